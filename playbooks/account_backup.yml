@@ -1,5 +1,8 @@
 ---
 # Deprecated; guide: docs/upgrading.md
+- name: Read the inventory
+  ansible.builtin.import_playbook: common/inventory.yml
+
 - name: Back up the JetStream streams of an account (deprecated, use natsops.jetstream.backup)
   hosts: "{{ found_natsops_hosts }}"
   gather_facts: false

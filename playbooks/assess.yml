@@ -1,5 +1,8 @@
 ---
 # Options: roles/assess/meta/argument_specs.yml; guide: docs/repair.md#assess
+- name: Read the inventory
+  ansible.builtin.import_playbook: common/inventory.yml
+
 - name: Assess a cluster and its backups
   hosts: "{{ found_natsops_hosts }}"
   gather_facts: false

@@ -1,5 +1,8 @@
 ---
 # Options: roles/backup/meta/argument_specs.yml; guide: docs/backup.md
+- name: Read the inventory
+  ansible.builtin.import_playbook: common/inventory.yml
+
 - name: Back up the streams of accounts
   hosts: "{{ found_natsops_hosts }}"
   gather_facts: false

@@ -1,5 +1,8 @@
 ---
 # Options: roles/cluster_loss/meta/argument_specs.yml; guide: docs/restore.md#a-whole-cluster
+- name: Read the inventory
+  ansible.builtin.import_playbook: common/inventory.yml
+
 - name: Restore whole accounts into an empty cluster
   hosts: "{{ found_natsops_hosts }}"
   gather_facts: false

@@ -1,5 +1,8 @@
 ---
 # Options: roles/controller_content/meta/argument_specs.yml; guide: docs/automation.md#awx
+- name: Read the inventory
+  ansible.builtin.import_playbook: common/inventory.yml
+
 - name: Put the runbooks into a controller
   hosts: "{{ found_natsops_hosts }}"
   gather_facts: false

@@ -1,5 +1,8 @@
 ---
 # Options: roles/drill/meta/argument_specs.yml; guide: docs/verify.md#a-drill
+- name: Read the inventory
+  ansible.builtin.import_playbook: common/inventory.yml
+
 - name: Rehearse the restore of backups
   hosts: "{{ found_natsops_hosts }}"
   gather_facts: false

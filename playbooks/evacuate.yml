@@ -1,5 +1,8 @@
 ---
 # Options: roles/evacuate/meta/argument_specs.yml; guide: docs/repair.md#evacuate
+- name: Read the inventory
+  ansible.builtin.import_playbook: common/inventory.yml
+
 - name: Empty a live server before its maintenance
   hosts: "{{ found_natsops_hosts }}"
   gather_facts: false

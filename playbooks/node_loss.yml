@@ -1,5 +1,8 @@
 ---
 # Options: roles/node_loss/meta/argument_specs.yml; guide: docs/runbooks/node_loss.md
+- name: Read the inventory
+  ansible.builtin.import_playbook: common/inventory.yml
+
 - name: Heal a cluster that has lost a server
   hosts: "{{ found_natsops_hosts }}"
   gather_facts: false

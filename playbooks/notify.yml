@@ -1,5 +1,8 @@
 ---
 # Options: roles/notify/meta/argument_specs.yml; guide: docs/automation.md#messages-to-people
+- name: Read the inventory
+  ansible.builtin.import_playbook: common/inventory.yml
+
 - name: Send a report or a finding to people
   hosts: "{{ found_natsops_hosts }}"
   gather_facts: false

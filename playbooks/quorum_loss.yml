@@ -1,5 +1,8 @@
 ---
 # Options: roles/quorum_loss/meta/argument_specs.yml; guide: docs/runbooks/quorum_loss.md
+- name: Read the inventory
+  ansible.builtin.import_playbook: common/inventory.yml
+
 - name: Bring a cluster back that has lost its quorum
   hosts: "{{ found_natsops_hosts }}"
   gather_facts: false

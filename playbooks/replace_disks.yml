@@ -1,5 +1,8 @@
 ---
 # Options: roles/replace_disks/meta/argument_specs.yml; guide: docs/repair.md#replace_disks
+- name: Read the inventory
+  ansible.builtin.import_playbook: common/inventory.yml
+
 - name: Give servers new disks, one after the other
   hosts: "{{ found_natsops_hosts }}"
   gather_facts: false

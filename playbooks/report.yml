@@ -1,5 +1,8 @@
 ---
 # Guide: docs/verify.md
+- name: Read the inventory
+  ansible.builtin.import_playbook: common/inventory.yml
+
 - name: Write a page about the backups
   hosts: "{{ found_natsops_hosts }}"
   gather_facts: false

@@ -1,5 +1,8 @@
 ---
 # Options: roles/restore/meta/argument_specs.yml; guide: docs/restore.md
+- name: Read the inventory
+  ansible.builtin.import_playbook: common/inventory.yml
+
 - name: Restore streams from the repository
   hosts: "{{ found_natsops_hosts }}"
   gather_facts: false

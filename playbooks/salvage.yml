@@ -1,5 +1,8 @@
 ---
 # Options: roles/salvage/meta/argument_specs.yml; guide: docs/repair.md#salvage
+- name: Read the inventory
+  ansible.builtin.import_playbook: common/inventory.yml
+
 - name: Restore what only a dead server held, from its disk
   hosts: "{{ found_natsops_hosts }}"
   gather_facts: false

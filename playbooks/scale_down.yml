@@ -1,5 +1,8 @@
 ---
 # Options: roles/scale_down/meta/argument_specs.yml; guide: docs/repair.md#scale_down
+- name: Read the inventory
+  ansible.builtin.import_playbook: common/inventory.yml
+
 - name: Take servers out of a cluster for good
   hosts: "{{ found_natsops_hosts }}"
   gather_facts: false

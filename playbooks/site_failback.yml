@@ -1,5 +1,8 @@
 ---
 # Options: roles/site_failback/meta/argument_specs.yml; guide: docs/sites.md#go-back
+- name: Read the inventory
+  ansible.builtin.import_playbook: common/inventory.yml
+
 - name: Bring streams back to their own site
   hosts: "{{ found_natsops_hosts }}"
   gather_facts: false

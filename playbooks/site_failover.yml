@@ -1,5 +1,8 @@
 ---
 # Options: roles/site_failover/meta/argument_specs.yml; guide: docs/sites.md#take-over-from-a-lost-site
+- name: Read the inventory
+  ansible.builtin.import_playbook: common/inventory.yml
+
 - name: Let the standby site take over from a lost site
   hosts: "{{ found_natsops_hosts }}"
   gather_facts: false

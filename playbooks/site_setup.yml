@@ -1,5 +1,8 @@
 ---
 # Options: roles/site_setup/meta/argument_specs.yml; guide: docs/sites.md#create-the-mirrors
+- name: Read the inventory
+  ansible.builtin.import_playbook: common/inventory.yml
+
 - name: Mirror the streams of a site on a second one
   hosts: "{{ found_natsops_hosts }}"
   gather_facts: false

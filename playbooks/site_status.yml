@@ -1,5 +1,8 @@
 ---
 # Options: roles/site_status/meta/argument_specs.yml; guide: docs/sites.md#prove-the-lag
+- name: Read the inventory
+  ansible.builtin.import_playbook: common/inventory.yml
+
 - name: Prove how far the standby site is behind
   hosts: "{{ found_natsops_hosts }}"
   gather_facts: false

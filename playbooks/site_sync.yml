@@ -1,5 +1,8 @@
 ---
 # Options: roles/site_sync/meta/argument_specs.yml; guide: docs/sites.md#sync-every-minute
+- name: Read the inventory
+  ansible.builtin.import_playbook: common/inventory.yml
+
 - name: Carry the positions of consumers to the standby site
   hosts: "{{ found_natsops_hosts }}"
   gather_facts: false

@@ -1,5 +1,8 @@
 ---
 # Options: roles/state/meta/argument_specs.yml; guide: docs/state.md#the-playbook
+- name: Read the inventory
+  ansible.builtin.import_playbook: common/inventory.yml
+
 - name: Compare accounts with their declaration, and make them as declared
   hosts: "{{ found_natsops_hosts }}"
   gather_facts: false

@@ -1,5 +1,8 @@
 ---
 # Options: roles/verify/meta/argument_specs.yml; guide: docs/verify.md
+- name: Read the inventory
+  ansible.builtin.import_playbook: common/inventory.yml
+
 - name: Check the newest backups of accounts
   hosts: "{{ found_natsops_hosts }}"
   gather_facts: false

@@ -9,6 +9,8 @@ from __future__ import annotations
 import typing as t
 import uuid
 
+from ansible import context
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.arguments import unit_of
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import engine
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.action import (
     RunbookAction,
@@ -16,6 +18,7 @@ from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.action 
     shared_run,
     unread_variables,
 )
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.command_line import call_of
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.hooks import (
     environment,
     read_hooks,
@@ -24,6 +27,10 @@ from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.hooks i
 )
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report import Json, now
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared.variables import ClusterVariables
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.unknown_variables import (
+    cut_values,
+    unknown_variables,
+)
 
 
 class ActionModule(RunbookAction):
@@ -41,7 +48,9 @@ class ActionModule(RunbookAction):
             result["warnings"] = [unread]
         hooks, wrong_hooks = read_hooks(args.get("hooks"))
         files, wrong_hooks = ({}, wrong_hooks) if wrong_hooks else task_files(verb, hooks, self._loader.load_from_file)
-        wrong = refusal(verb, given, args["options"]) or wrong_hooks
+        typed = [str(one) for one in context.CLIARGS.get("extra_vars") or ()]
+        unknown = unknown_variables(verb, args["options"], task_vars, call_of(verb, task_vars).variables)
+        wrong = cut_values(verb, typed) or unknown.refusal or refusal(verb, given, args["options"]) or wrong_hooks
         run, hosts = shared_run(task_vars), list(task_vars["groups"]["all"])
         own: ClusterVariables = {**self.own(task_vars), "hosts": hosts, "run": run}
         if wrong:
@@ -51,6 +60,12 @@ class ActionModule(RunbookAction):
         files = {} if self._task.check_mode else files
         parts = steps(verb, hooks, engine.needless_parts(verb, plan), files) if plan["act"] else []
         result.update(hooks=files, steps=parts, known=environment(verb, plan["facts"], own))
+        # Jinja would make 0 of 26h, so tasks that compute with a duration take it from here.
+        options = {name.removeprefix(f"{verb}_"): one for name, one in args["options"].items()}
+        result["seconds"] = {name: value for name, value in own.items() if unit_of(name, options.get(name, {}))}
+        result["unknown"] = unknown.warnings
+        if verb == "archive" and unknown.warnings:  # its report comes an hour later
+            result["warnings"] = [*result.get("warnings", ()), *unknown.warnings]
         # With -v, Ansible would print everything that was seen.
         result.update(plan, changed=False, started_at=started, run=uuid.uuid4().hex, _ansible_verbose_override=True)
         return result

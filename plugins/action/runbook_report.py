@@ -52,6 +52,7 @@ class ActionModule(RunbookAction):
         }
         own = self.own(task_vars)
         report, stats = engine.finish(verb, own, self.asking(task_vars), known)
+        report["warnings"] = [*plain(plan.get("unknown") or []), *report["warnings"]]
         report = complete(report, call_of(verb, task_vars or {}))
         file_path = ""
         if not check:

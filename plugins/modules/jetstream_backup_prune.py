@@ -64,7 +64,8 @@ options:
     type: float
   keep_within:
     description:
-      - Keep the sets that were finished within this time before the newest set, such as V(1y6m), V(14d) or V(36h).
+      - Keep the sets that were finished within this time before the newest set, such as V(1y6mo), V(14d) or V(36h).
+      - Years and months are those of the calendar. Here a bare V(m) means months, with a warning; V(min) means minutes.
       - The time counts from the newest set, not from today. So if backups stop, this option does not remove the old ones.
     type: str
 extends_documentation_fragment:

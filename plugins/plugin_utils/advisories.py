@@ -9,7 +9,6 @@ from __future__ import annotations
 import asyncio
 import collections
 import dataclasses
-import fnmatch
 import json
 import logging
 import time
@@ -29,6 +28,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors imp
     RequestTimeoutError,
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.options import Options, split_servers
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.selection import selected
 
 from .events import HOPELESS, Json, Pauses, Queue, harmless, read_arguments
 
@@ -110,9 +110,9 @@ class Wanted:
 
     def take(self, event: Json) -> Json | None:
         """The event, with `repeated`, how many like it were left out since the last one; else nothing."""
-        if not event or not _matches(event["kind"], self._params["events"]):
+        if not event or not selected(event["kind"], self._params["events"]):
             return None
-        if "stream" in event and not _matches(event["stream"], self._params["streams"]):
+        if "stream" in event and not selected(event["stream"], self._params["streams"]):
             return None
         ident = str(event.get("id") or "")
         if ident and ident in self._ids:
@@ -130,10 +130,6 @@ class Wanted:
             if len(known) > _REMEMBERED:
                 known.popitem(last=False)
         return {**event, "repeated": left_out} if fresh else None
-
-
-def _matches(name: str, globs: t.Iterable[str]) -> bool:
-    return any(fnmatch.fnmatchcase(name, glob) for glob in globs)
 
 
 async def run(queue: Queue, args: t.Mapping[str, t.Any]) -> None:

@@ -12,6 +12,7 @@ import typing as t
 
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.argspec import CONNECTION, ArgumentSpec
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.arguments import read_options
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import each_text, shown
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors import (
     AuthenticationError,
@@ -52,7 +53,10 @@ def read_arguments(name: str, args: t.Mapping[str, t.Any], spec: ArgumentSpec) -
     if unknown:
         known = ", ".join(sorted(("connection", *full.argument_spec)))
         raise OptionsError(f"{name}: there is no argument {', '.join(unknown)}. The arguments are {known}.")
-    checked = ArgumentSpecValidator(**full.to_kwargs()).validate(given)
+    arguments = read_options(full.argument_spec, given)
+    if arguments.errors:
+        raise OptionsError(f"{name}: {' '.join(arguments.errors)}")
+    checked = ArgumentSpecValidator(**full.to_kwargs()).validate(arguments.read)
     if checked.error_messages:
         raise OptionsError(f"{name}: {' '.join(one.rstrip('.') + '.' for one in checked.error_messages)}")
     params = t.cast("Json", checked.validated_parameters)

@@ -126,7 +126,7 @@ def test_every_runbook_has_the_same_course(role: Path) -> None:
 
 @each_verb
 def test_role_has_a_playbook_and_a_runbook(role: Path) -> None:
-    (play,) = load(ROOT / "playbooks" / f"{role.name}.yml")
+    _inventory, play = load(ROOT / "playbooks" / f"{role.name}.yml")
     # Validated by the role itself: what Ansible does before a role begins ends without a report.
     called = [task["ansible.builtin.import_role"] for task in play["tasks"]]
     assert called == [{"name": f"natsops.jetstream.{role.name}", "rolespec_validate": False}]

@@ -78,7 +78,8 @@ async def account_archive(context: Context) -> Outcome:
     check_backup_path(path, sets=True)
     options = AccountOptions(
         streams=named(params),
-        exclude=(*params["exclude"], *lock_streams(params)),
+        exclude=tuple(params["exclude"]),
+        locks=lock_streams(params),
         parallel=params["parallel"],
         stream=BackupOptions(
             mode="incremental", chain_max=most or MOST_MOMENTS - 1, chain_bytes=size, critical=critical(params)

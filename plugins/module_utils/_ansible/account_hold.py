@@ -13,7 +13,7 @@ from .._nats.session import Session
 from .._repository.local.directory import normal_path
 from .._repository.local.wrong_path import account_path
 from .._restore.recover.hold import Held, hold
-from .._restore.recover.newest import manifests, newest
+from .._restore.recover.newest import manifests, newest, selector_of
 from .argspec import ArgumentSpec, named
 from .module import Context, Outcome
 from .shared import sentences
@@ -26,9 +26,10 @@ async def account_hold(context: Context) -> Outcome:
     """The work of jetstream_account_hold."""
     directory = account_path(normal_path(context.params["path"]))
     path = newest(directory)
-    known, without = manifests(path, named(context.params))
+    selector = selector_of(directory, named(context.params))
+    known, without = manifests(path, selector.streams)
     async with Session(context.connection) as session:
-        record = open_record(context, session, directory)
+        record = open_record(session, directory, selector.streams)
         placement = placement_of(context.params)
         results = await session.run(lambda js: hold(js, path, known, record, placement, check=context.check_mode))
         account = session.account
@@ -41,7 +42,7 @@ async def account_hold(context: Context) -> Outcome:
     return Outcome(
         any(one.changed for one in results),
         {"path": path, "account": account, "streams": streams},
-        warnings=(*warnings, *without),
+        warnings=(*selector.warnings("backup"), *warnings, *without),
         sentence=sentences.hold_sentence(streams),
     )
 

@@ -16,7 +16,7 @@ from .._repository.errors import RestoreError
 from .._repository.local.directory import normal_path
 from .._repository.local.wrong_path import account_path
 from .._repository.results import failure_json
-from .._restore.recover.newest import before_losses, manifests, newest
+from .._restore.recover.newest import before_losses, manifests, newest, selector_of
 from .._restore.recover.recovery import Recovered, Recovery
 from .argspec import ArgumentSpec, named, positive
 from .module import Context, Outcome
@@ -31,10 +31,11 @@ async def account_recover(context: Context) -> Outcome:
     positive(context.params, "wait_timeout")
     directory = account_path(normal_path(context.params["path"]))
     path = newest(directory)
-    known, without = manifests(path, named(context.params))
+    selector = selector_of(directory, named(context.params))
+    known, without = manifests(path, selector.streams)
     async with Session(context.connection) as session:
-        record, placement = open_record(context, session, directory), placement_of(context.params)
-        older = before_losses(directory, named(context.params))
+        record, placement = open_record(session, directory, selector.streams), placement_of(context.params)
+        older = before_losses(directory, selector.streams)
         recovery = Recovery(session, path, known, record, placement, older=older, check=context.check_mode)
         streams, consumers = await recovery.run(context.params["wait_timeout"])
         account = session.account
@@ -48,7 +49,7 @@ async def account_recover(context: Context) -> Outcome:
     return Outcome(
         not acts.isdisjoint([one.status for one in streams] + [one.status for one in consumers]),
         values,
-        warnings=tuple(without),
+        warnings=(*selector.warnings("backup"), *without),
         failure=_failure(streams),
         sentence=sentences.recover_sentence(values["streams"], values["consumers"], context.took),
     )

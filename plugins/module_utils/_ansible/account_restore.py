@@ -52,7 +52,7 @@ async def account_restore(context: Context) -> Outcome:
     if parallel != "auto" and not (parallel.isdecimal() and int(parallel) > 0):
         raise OptionsError(f"parallel must be auto or a number more than 0, not {parallel!r}.")
     for name in ("until", "since"):
-        if (params[name] or "").isdigit():
+        if (params[name] or "").strip().isdigit():
             raise OptionsError(f"{name} is a sequence of one stream. To restore an account, give a time.")
     options = AccountRestoreOptions(
         streams=named(params),
@@ -85,9 +85,11 @@ async def _restore_account(context: Context, options: AccountRestoreOptions, dir
         options = dataclasses.replace(options, stream=dataclasses.replace(options.stream, strays=strays))
         if options.stream.critical.kinds and not context.check_mode:
             await _refuse_critical_warnings(session, path, options)
-        results = await AccountRestore(session, path, options, check=context.check_mode).run()
+        restore = AccountRestore(session, path, options, check=context.check_mode)
+        results = await restore.run()
         account = session.account
-    lost = lacking(chosen, options.streams, options.exclude) if chosen else []
+    lost = lacking(chosen, restore.selector) if chosen else []
+    idle = restore.selector.warnings("backup")
     statuses = [
         result.status.replace("would_create", "created").replace("would_replace", "replaced") for result in results
     ]
@@ -105,7 +107,7 @@ async def _restore_account(context: Context, options: AccountRestoreOptions, dir
             **(with_both_names({"set": chosen.name, "set_finished_at": chosen.finished_at}) if chosen else {}),
         },
         diff=restore_diff(results),
-        warnings=(*(warning for result in results for warning in result.warnings), *lost, *notes),
+        warnings=(*idle, *(warning for result in results for warning in result.warnings), *lost, *notes),
         failure=_failure(results) or nothing_done(results, options.stream.selection),
         sentence=restore_sentence(results, context.took),
     )

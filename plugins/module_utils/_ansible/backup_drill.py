@@ -23,7 +23,7 @@ from .._repository.errors import PathError
 from .._repository.local.directory import looks_like_backup
 from .._repository.local.wrong_path import ABOVE, REPOSITORY, SETS, STREAM, STREAMS, kind, no_sets, wrong_path_error
 from .._repository.results import failure_json
-from .._repository.selection import selected
+from .._repository.selection import Selector
 from .._restore.model import RestoreOptions
 from .._restore.send import Upload
 from .._sandbox.drill import Drill, DrillOptions, DrillRun, random_moments
@@ -61,7 +61,7 @@ async def drill(context: Context) -> Outcome:
     positive(params, "stall_timeout", "timeout")
     if params["moments"] < 0:
         raise OptionsError(f"moments must be 0 or more, not {params['moments']}.")
-    path, found = await asyncio.get_running_loop().run_in_executor(None, _find, params)
+    path, found, idle = await asyncio.get_running_loop().run_in_executor(None, _find, params)
     chosen = sample(found, params["sample"])
     upload = Upload(stall_timeout=params["stall_timeout"], timeout=params["timeout"])
     options = DrillOptions(
@@ -90,11 +90,11 @@ async def drill(context: Context) -> Outcome:
     evidence["passed"] = all(result.status == "identical" for result in results)
     newest = [result for result in results if result.moment is None]
     notes = [] if context.check_mode else [note(result, run.version) for result in newest]
-    return Outcome(False, evidence, warnings=tuple(filter(None, notes)), sentence=sentences.drill_sentence(evidence))
+    return Outcome(False, evidence, warnings=(*idle, *filter(None, notes)), sentence=sentences.drill_sentence(evidence))
 
 
-def _find(params: t.Mapping[str, t.Any]) -> tuple[str, list[Backup]]:
-    """The backups to choose from: of a repository, those that a restore would take."""
+def _find(params: t.Mapping[str, t.Any]) -> tuple[str, list[Backup], tuple[str, ...]]:
+    """The backups to choose from, and warnings. Of a repository, they are those that a restore would take."""
     path = real_directory(params["path"])
     accounts = [] if looks_like_backup(path) else account_directories(path)
     if not looks_like_backup(path) and (kind(path) == ABOVE or (not accounts and (params["set"] or params["before"]))):
@@ -103,14 +103,14 @@ def _find(params: t.Mapping[str, t.Any]) -> tuple[str, list[Backup]]:
         directories = chosen_backups(accounts, params["set"], params["before"])
     else:
         directories = all_backups(path)
-    globs, exclude = named(params), tuple(params["exclude"])
+    selector = Selector(map(os.path.basename, directories), named(params), params["exclude"])
     backups = [
         inspect(directory, "none")
         for directory in directories
-        if selected(os.path.basename(directory), globs, exclude) and holds(directory) is not False
+        if os.path.basename(directory) in selector and holds(directory) is not False
     ]
-    for name in globs:
-        if not any(c in name for c in "*?[") and name not in {os.path.basename(one.path) for one in backups}:
+    for name in selector.named:
+        if name not in {os.path.basename(one.path) for one in backups}:
             raise OptionsError(f"There is no backup of a stream {name} in {path}.", error="stream_not_found")
     if not backups:
         if accounts and not directories:
@@ -122,7 +122,7 @@ def _find(params: t.Mapping[str, t.Any]) -> tuple[str, list[Backup]]:
         if not directories:
             raise wrong_path_error(path, (STREAM, STREAMS, SETS, REPOSITORY), "the backup of a stream or of an account")
         raise PathError(f"There is no backup of a selected stream in {path}.", error="path_not_backup")
-    return path, backups
+    return path, backups, selector.warnings("backup")
 
 
 def sample(backups: t.Sequence[Backup], wanted: str | None) -> list[Backup]:

@@ -78,4 +78,4 @@ def _fetch(context: Context) -> Outcome:
         "bytes": done.fetched,
     }
     sentence = fetch_sentence(values, context.took, changed=done.changed, check=context.check_mode)
-    return Outcome(done.changed, values, sentence=sentence)
+    return Outcome(done.changed, values, warnings=done.warnings, sentence=sentence)

@@ -19,14 +19,14 @@ from .._nats.errors import OptionsError
 from .._nats.model import Json
 from .._repository.checks.backup import Backup, inspect
 from .._repository.errors import PathError
-from .._repository.local.as_of import as_of, begins_at, in_ns
+from .._repository.local.as_of import as_of, begins_at
 from .._repository.local.chain import chained
 from .._repository.local.directory import Staging, check_directory_path, looks_like_backup, normal_path, os_errors
 from .._repository.local.merge import Merged, Wanted, mark_of, merge
 from .._repository.local.new_set import link_stream
-from .._repository.local.sets import choose, held_backup, parse_moment, sets_of
+from .._repository.local.sets import choose, held_backup, in_ns, parse_moment, sets_of
 from .._repository.local.wrong_path import SETS, STREAM, STREAMS, account_path, has_sets, kind, wrong_path_error
-from .._repository.selection import selected
+from .._repository.selection import Selector
 from .argspec import PROGRESS, ArgumentSpec, named
 from .module import Context, Outcome
 from .shared.sentences import merge_sentence
@@ -56,7 +56,7 @@ def _merge_all(context: Context, stop: t.Callable[[], bool]) -> Outcome:
     path, dest = account_path(normal_path(params["path"])), normal_path(params["dest"])
     source = held_backup(os.path.realpath(path))
     hold(source)
-    alone, wanted = _wanted(source, params)
+    alone, wanted, idle = _wanted(source, params)
     check_directory_path(dest)
     directory = {name: dest if alone else os.path.join(dest, name) for name, _one, _backup in wanted}
     values: Json = {"path": path, "dest": dest}
@@ -68,7 +68,9 @@ def _merge_all(context: Context, stop: t.Callable[[], bool]) -> Outcome:
                 f"dest {dest} has other data. Remove it, or give another directory.", error="path_not_backup"
             )
         values["streams"] = [_json(name, directory[name], "unchanged", one, None) for name, one, _backup in wanted]
-        return Outcome(False, values, sentence=merge_sentence(values, context.took, check=context.check_mode))
+        return Outcome(
+            False, values, warnings=idle, sentence=merge_sentence(values, context.took, check=context.check_mode)
+        )
     # Backups without increments are linked.
     need = sum(backup.known_bytes for _name, one, backup in wanted if not _copies(one, backup))
     with os_errors(dest):
@@ -78,7 +80,7 @@ def _merge_all(context: Context, stop: t.Callable[[], bool]) -> Outcome:
     meter.plan([bytes_in(one.source) for _name, one, _backup in wanted])
     if context.check_mode:
         values["streams"] = [_make(name, one, backup, directory[name], "", stop) for name, one, backup in wanted]
-        return Outcome(True, values, sentence=merge_sentence(values, context.took, check=True))
+        return Outcome(True, values, warnings=idle, sentence=merge_sentence(values, context.took, check=True))
     with Staging(dest) as staging, os_errors(dest):
         whole = staging.stage if alone else staging.make("whole")
         made = []
@@ -91,13 +93,12 @@ def _merge_all(context: Context, stop: t.Callable[[], bool]) -> Outcome:
             os.rmdir(dest)
         staging.publish(os.path.join(whole, wanted[0][0]) if alone else whole, dest)
     values["streams"] = made
-    return Outcome(True, values, sentence=merge_sentence(values, context.took, check=False))
+    return Outcome(True, values, warnings=idle, sentence=merge_sentence(values, context.took, check=False))
 
 
-def _wanted(path: str, params: t.Mapping[str, t.Any]) -> tuple[bool, list[Work]]:
-    """The backups to read, by stream, and whether `path` is the backup of only one."""
+def _wanted(path: str, params: t.Mapping[str, t.Any]) -> tuple[bool, list[Work], tuple[str, ...]]:
+    """Whether `path` is the backup of only one stream, the backups to read, and warnings."""
     before = params["before"] or ""
-    globs, exclude = named(params), tuple(params["exclude"])
     moment = parse_moment(before) if before else None
     time_ns = in_ns(before) if moment else None
     form = "" if params["format"] == "auto" else params["format"]
@@ -118,9 +119,9 @@ def _wanted(path: str, params: t.Mapping[str, t.Any]) -> tuple[bool, list[Work]]
         directories = {os.path.basename(one): one for one in below(path)}
     else:
         raise wrong_path_error(path, (STREAM, STREAMS, SETS), "the backup of a stream or of an account")
-    wanted = []
+    wanted, selector = [], Selector(directories, named(params), params["exclude"])
     for name, directory in sorted(directories.items()):
-        if not alone and not selected(name, globs, exclude):
+        if not alone and name not in selector:
             continue
         backup = inspect(directory, "none")
         if moment and backup.manifest and begins_at(backup.manifest) > moment:
@@ -133,7 +134,7 @@ def _wanted(path: str, params: t.Mapping[str, t.Any]) -> tuple[bool, list[Work]]
         wanted.append((name, Wanted(directory, time_ns if with_increments else None, form), backup))
     if not wanted:
         raise OptionsError(f"There is no backup of a selected stream in {path}.", error="stream_not_found")
-    return alone, wanted
+    return alone, wanted, () if alone else selector.warnings("backup")
 
 
 def _copies(one: Wanted, backup: Backup) -> bool:

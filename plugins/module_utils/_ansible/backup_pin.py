@@ -9,6 +9,10 @@ from __future__ import annotations
 import asyncio
 import datetime
 
+from .._base import shapes
+from .._base.choices import InputError
+from .._base.times import format_time
+from .._base.values import moment
 from .._nats.errors import OptionsError
 from .._nats.model import Json
 from .._repository.local.prune import Pin, pin, pin_of, unpin
@@ -46,6 +50,7 @@ def _pin(context: Context) -> Outcome:
     reason, until = params["reason"].strip(), (params["until"] or "").strip()
     if not reason:
         raise OptionsError("reason is empty. Say why the set must stay: whoever cleans up later reads it.")
+    until = _as_stored(until) if until else ""
     if until and parse_moment(until) <= datetime.datetime.now(datetime.timezone.utc):
         raise OptionsError(f"until is {until}, which has passed. Give a moment in the future, or leave it out.")
     if before is not None and (before.reason, before.until) == (reason, until):
@@ -53,6 +58,18 @@ def _pin(context: Context) -> Outcome:
     if not context.check_mode:
         pin(one, reason, until)
     return _pinned(path, one.name, before.text if before else None, Pin(reason, until, "").text)
+
+
+def _as_stored(until: str) -> str:
+    """The file of a pin has RFC 3339. Raises OptionsError."""
+    try:
+        shapes.moment(until, "until")
+    except ValueError:
+        try:
+            return format_time(moment(until, "until"))
+        except InputError as exc:
+            raise OptionsError(str(exc)) from None
+    return until
 
 
 def _pinned(path: str, name: str, before: str | None, after: str | None) -> Outcome:

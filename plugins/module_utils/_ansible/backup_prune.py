@@ -18,7 +18,7 @@ from .._nats.errors import OptionsError
 from .._nats.model import Json
 from .._repository.local.directory import normal_path
 from .._repository.local.prune import Pruned, prune
-from .._repository.local.retention import Keep, parse_within
+from .._repository.local.retention import Keep
 from .._repository.local.sets import check_repository
 from .._repository.local.wrong_path import SETS, account_path, has_sets, wrong_path_error
 from .._repository.remote.last_copy import newest_copy
@@ -60,8 +60,6 @@ def _keep(params: t.Mapping[str, t.Any]) -> Keep:
     days = params["keep_days"]
     if days is not None and not 0 <= days < math.inf:
         raise OptionsError(f"keep_days must be 0 or more and finite, not {days}.")
-    if params["keep_within"] is not None:
-        parse_within(params["keep_within"])
     return Keep(**{name.removeprefix("keep_"): params[name] for name in _RULES})
 
 

@@ -14,7 +14,7 @@ from .._nats.api import JetStream
 from .._nats.connect import connect
 from .._nats.listing import with_consumers
 from .._nats.model import ConsumerInfo, Json, Listing, StreamInfo
-from .._repository.selection import selected
+from .._repository.selection import Selector
 from .argspec import ArgumentSpec
 from .module import Context, Outcome
 
@@ -34,7 +34,7 @@ async def info(context: Context) -> Outcome:
         api = JetStream(connection)
         account = await api.start()
         user = await api.user_info()
-        streams, unanswered = await _streams(api, context.params)
+        streams, unanswered, idle = await _streams(api, context.params)
     finally:
         await connection.close()
     ident = str(user.get("account") or "")
@@ -57,23 +57,24 @@ async def info(context: Context) -> Outcome:
     stored = f"{count(usage['streams'], 'stream')}, {count(usage['consumers'], 'consumer')}, {size(usage['storage'])}"
     server = f"{values['server']['name']} (nats-server {values['server']['version']})"
     sentence = f"Account {values['account']} on {server}: {stored} on disk."
-    return Outcome(False, values, warnings=_warnings(unanswered), sentence=sentence)
+    return Outcome(False, values, warnings=(*idle, *_warnings(unanswered)), sentence=sentence)
 
 
-async def _streams(api: JetStream, params: Json) -> tuple[list[Json], list[Json]]:
-    """The chosen streams, and those streams and consumers that exist but did not answer."""
+async def _streams(api: JetStream, params: Json) -> tuple[list[Json], list[Json], tuple[str, ...]]:
+    """The chosen streams, those streams and consumers that exist but did not answer, and warnings about the choice."""
     globs = params["streams"]
     if not globs:
-        return [], []
+        return [], [], ()
     found = await api.streams()
-    chosen = sorted((one for one in found.items if selected(one.name, globs, ())), key=lambda one: one.name)
+    selector = Selector(found.names, globs)
+    chosen = sorted((one for one in found.items if one.name in selector), key=lambda one: one.name)
     listed: list[tuple[StreamInfo, Listing[ConsumerInfo]]] = [(one, Listing(())) for one in chosen]
     if params["consumers"]:
         listed = await with_consumers(api, chosen)
-    silent = [one for one in _silent(found) if selected(one["stream"], globs, ())]
+    silent = [one for one in _silent(found) if one["stream"] in selector]
     for stream, consumers in listed:
         silent += [{**one, "stream": stream.name, "consumer": one["stream"]} for one in _silent(consumers)]
-    return [_stream(stream, consumers, api, params) for stream, consumers in listed], silent
+    return [_stream(stream, consumers, api, params) for stream, consumers in listed], silent, selector.warnings()
 
 
 def _silent(found: Listing[StreamInfo] | Listing[ConsumerInfo]) -> list[Json]:

@@ -21,13 +21,14 @@ import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
+from .._base.arguments import read_options
 from .._base.files import FileError, why
 from .._base.fold import fold
 from .._base.notes import kinds
 from .._base.progress import meter
 from .._base.text import each_text, secrets_in, shown, without_secrets
 from .._base.times import ANSIBLES, ASYNC
-from .._nats.errors import MissingLibraryError, NatsError
+from .._nats.errors import MissingLibraryError, NatsError, OptionsError
 from .._nats.options import Options, context_path, looks_like_path, make_options, secrets_in_addresses
 from .._repository.errors import CriticalWarningError
 from .argspec import CONNECTION, ArgumentSpec, critical, variables_used
@@ -89,6 +90,12 @@ Says = t.Callable[[Outcome, bool], str]
 class _Module(AnsibleModule):  # type: ignore[misc]
     """Hides secrets where addresses and options hold them, in the log of the host as well as in what is returned."""
 
+    def _load_params(self) -> None:
+        """Ansible calls this before it converts the options to their types."""
+        super()._load_params()
+        self.arguments = read_options(self.argument_spec, self.params)
+        self.params: dict[str, t.Any] = self.arguments.read
+
     def _log_invocation(self) -> None:
         self.no_log_values.update(hidden_in(self.params))
         super()._log_invocation()
@@ -113,6 +120,8 @@ def run_module(spec: ArgumentSpec, work: Work, *, connects: bool = True, says: S
     if connects and _import_error():
         fail(module, MissingLibraryError("nats-py is not installed", "nats-py"), {})
     try:
+        if module.arguments.errors:
+            raise OptionsError(" ".join(module.arguments.errors))
         options = make_options(module.params) if connects else None
         if options is not None and module._verbosity >= _SHOWS_CONNECTION:  # noqa: SLF001 - no public way to ask
             shown["connection"] = effective_connection(module.params, options)
@@ -131,6 +140,7 @@ def run_module(spec: ArgumentSpec, work: Work, *, connects: bool = True, says: S
         meter.close()
     # The copy takes the place of the original: Ansible makes more copies, and a result can have 50 MiB.
     outcome = dataclasses.replace(outcome, values=safe_values({**outcome.values, **shown}))
+    outcome = dataclasses.replace(outcome, warnings=(*module.arguments.warnings, *outcome.warnings))
     finish(module, outcome, time.monotonic() - started)
 
 

@@ -15,6 +15,7 @@ from .._nats.errors import OptionsError
 from .._repository.errors import BackupError
 from .._repository.local.directory import normal_path
 from .._repository.results import result_json
+from .._repository.selection import Selector
 from .._sandbox.salvage import (
     Salvaged,
     SalvageOptions,
@@ -71,7 +72,10 @@ async def salvage_store(context: Context) -> Outcome:
         version = await asyncio.get_running_loop().run_in_executor(
             None, lambda: program_version(find_program(options.binary))
         )
-        stored = await with_replicas_known(root, stored_streams(root), options)
+        stored = stored_streams(root)
+        selector = Selector((one.stream for one in stored), options.streams)
+        options = dataclasses.replace(options, streams=selector.streams)
+        stored = await with_replicas_known(root, stored, options)
         wanted = chosen(stored, options)
         if not stored:
             raise BackupError(f"There is no stream in {root}.", error="store_invalid")
@@ -87,7 +91,7 @@ async def salvage_store(context: Context) -> Outcome:
         "left_out": [_left_out(one, options) for one in stored if not options.takes(one)],
     }
     changed = any(one["status"] in ("would_salvage", "transferred") for one in streams)
-    warnings = tuple(f"{one.account}: {text}" for one in results for text in one.result.warnings)
+    warnings = (*selector.warnings(), *(f"{one.account}: {text}" for one in results for text in one.result.warnings))
     sentence = backup_sentence(streams, context.took, verbs=("Saved", "save"))
     return Outcome(changed, values, warnings=warnings, failure=_failure(results), sentence=sentence)
 
@@ -144,8 +148,7 @@ def _failure(results: t.Sequence[Salvaged]) -> BackupError | None:
         reasons.insert(0, f"encryption_key is not the key of the encrypted streams {names}.")
     if len(keyless) == len(results):
         return BackupError(
-            f"None of the {len(results)} streams could be saved: {reasons[0]} Give the key of the configuration of"
-            " their server.",
+            f"No stream could be saved: {reasons[0]} Give the key of the configuration of their server.",
             error="store_encrypted",
         )
     text = " ".join(reasons)

@@ -53,7 +53,7 @@ async def failover(context: Context) -> Outcome:
     origin = origin_connection(params)
     async with _this_site(context.connection) as session:
         bucket = SiteBucket(session.js, params["bucket"])
-        members = await find_members(session.js, bucket, params["streams"], params["exclude"])
+        members, selector = await find_members(session.js, bucket, params["streams"], params["exclude"])
         domain = domain_apart(session.js, members)
         ways = ways_to(origin, context.connection, (one.api for one in members))
         async with OtherSite(ways) as other:
@@ -68,7 +68,7 @@ async def failover(context: Context) -> Outcome:
         any(one.changed for one in results),
         values,
         diff_of(results),
-        all_warnings(results, domain),
+        (*selector.warnings("mirror"), *all_warnings(results, domain)),
         failure_of(results, work.failure),
         promoted_sentence(results, values["confirm"], check=context.check_mode, took=context.took),
     )

@@ -13,7 +13,7 @@ from .._base.text import count, listing
 from .._cluster.findings.finding import SEVERITIES, Finding
 from .._nats.errors import NatsError
 from .._nats.session import Session
-from .._repository.selection import selected
+from .._repository.selection import Selector, is_glob
 from .._sites.members import Member, SiteBucket, find_members
 from .._sites.mirrors.lag import finding_of, silence
 from .._sites.mirrors.measure import Seen, look_at_all
@@ -35,10 +35,10 @@ async def site_info(context: Context) -> Outcome:
     origin = origin_connection(params)
     async with Session(context.connection) as session:
         bucket = SiteBucket(session.js, params["bucket"])
-        members = await find_members(session.js, bucket, params["streams"], params["exclude"])
+        members, selector = await find_members(session.js, bucket, params["streams"], params["exclude"])
         async with open_reaches(session.js, origin, members) as reaches:
             seen = await look_at_all(session.js, reaches, members, params["heard_within"])
-            bare, unseen = await _unmirrored(params, reaches, bucket, members)
+            bare, unseen = await _unmirrored(selector, own_streams(params), reaches, bucket, members)
             answers = all(reach.js is not None for reach in reaches.values())
             ways = [reach.silence() for reach in reaches.values() if reach.js is None]
     silent = [one.member.name for one in seen if one.lag.state == "silent"]
@@ -65,23 +65,27 @@ async def site_info(context: Context) -> Outcome:
             "origin_silence": " ".join(ways),
             "findings": [_finding_json(one) for one in found],
         },
-        warnings=tuple(Note("not_compared", text) for text in unseen),
+        warnings=(*selector.warnings("mirror"), *(Note("not_compared", text) for text in unseen)),
         sentence=_looked(seen, found, whole=not unseen),
     )
 
 
 async def _unmirrored(
-    params: t.Mapping[str, t.Any], reaches: t.Mapping[str, Reach], bucket: SiteBucket, members: t.Sequence[Member]
+    selector: Selector,
+    own: t.Container[str],
+    reaches: t.Mapping[str, Reach],
+    bucket: SiteBucket,
+    members: t.Sequence[Member],
 ) -> tuple[dict[str, bool], list[str]]:
     """The streams of the other sites without a mirror, and warnings about sites that do not list their streams."""
     found: dict[str, bool] = {}
-    unseen, own = [], own_streams(params)
+    unseen = []
 
     def wanted(name: str) -> bool:
-        return name not in own and selected(name, params["streams"], params["exclude"])
+        return name not in own and name in selector
 
     # A name without a wildcard has its mirror among the members.
-    for api, reach in reaches.items() if set("".join(params["streams"])) & set("*?[") else ():
+    for api, reach in reaches.items() if any(map(is_glob, selector.streams)) else ():
         try:
             if reach.js is not None:
                 found.update(await unmirrored(reach.js, bucket, api or "$JS.API", members, wanted))

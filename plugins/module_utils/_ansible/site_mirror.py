@@ -15,6 +15,7 @@ from .._base.text import count
 from .._nats.errors import OptionsError
 from .._nats.session import Session
 from .._repository.local.directory import normal_path
+from .._repository.selection import Selector
 from .._sites.errors import SiteError
 from .._sites.members import SiteBucket
 from .._sites.mirrors.config import NOT_COPIED, Choices, Link
@@ -99,7 +100,7 @@ async def mirror(context: Context) -> Outcome:
                 )
                 results = [_with_record(one, carried) for one in results]
                 await remember_choice(bucket, link.api, mirroring.choice)
-    return _outcome(context, results)
+    return _outcome(context, results, mirroring.selector)
 
 
 def _with_record(one: Mirrored, carried: t.Iterable[Carried]) -> Mirrored:
@@ -112,9 +113,9 @@ def _with_record(one: Mirrored, carried: t.Iterable[Carried]) -> Mirrored:
     return dataclasses.replace(one, warnings=tuple(dict.fromkeys([*one.warnings, *own.warnings])))
 
 
-def _outcome(context: Context, results: t.Sequence[Mirrored]) -> Outcome:
+def _outcome(context: Context, results: t.Sequence[Mirrored], selector: Selector) -> Outcome:
     refused = [one for one in results if one.action == "refused"]
-    notes = [warning for one in results for warning in one.warnings]
+    notes = [*selector.warnings(), *(warning for one in results for warning in one.warnings)]
     notes += [Note("stream_skipped", f"stream {one.stream} is not mirrored: {one.reason}.") for one in refused]
     changed = [one for one in results if one.changed]
     return Outcome(
@@ -129,7 +130,7 @@ def _outcome(context: Context, results: t.Sequence[Mirrored]) -> Outcome:
             "after": {one.mirror: one.config or {} for one in changed},
         },
         tuple(notes),
-        _failure(context.params, results),
+        _failure(selector, results),
         _sentence(results, check=context.check_mode),
     )
 
@@ -146,19 +147,19 @@ def _json(one: Mirrored) -> dict[str, t.Any]:
     }
 
 
-def _failure(params: t.Mapping[str, t.Any], results: t.Sequence[Mirrored]) -> SiteError | None:
+def _failure(selector: Selector, results: t.Sequence[Mirrored]) -> SiteError | None:
     """The error of a run that did not mirror all that the user named."""
     changed = any(one.changed for one in results)
     failed = [one for one in results if one.failure is not None]
     if failed:
         text = f"{count(len(failed), 'stream')} of {len(results)} could not be mirrored. {failed[0].reason}"
         return SiteError(text, error=getattr(failed[0].failure, "error", None), changed=changed)
-    named = [one for one in results if one.action == "refused" and one.stream in params["streams"]]
+    named = [one for one in results if one.action == "refused" and one.stream in selector.named]
     if named:
         return SiteError(
             f"The stream {named[0].stream} is not mirrored: {named[0].reason}.", error="mirror_refused", changed=changed
         )
-    taking = [one.takes_jobs for one in results if one.takes_jobs and one.stream in params["streams"]]
+    taking = [one.takes_jobs for one in results if one.takes_jobs and one.stream in selector.named]
     if taking:
         return SiteError(f"{taking[0]} Or delete the mirror.", error="mirror_refused", changed=changed)
     silent = [one for one in results if one.reason and one.action != "refused"]

@@ -47,7 +47,7 @@ async def rejoin(context: Context) -> Outcome:
         any(one.changed for one in results),
         values,
         diff,
-        (*_warnings(results), *(text for one in results for text in one.warnings)),
+        (*both.warnings, *_warnings(results), *(text for one in results for text in one.warnings)),
         _failure(results),
         _sentence(results, diverged, check=context.check_mode, took=context.took),
     )

@@ -31,7 +31,7 @@ async def sync(context: Context) -> Outcome:
     slots = asyncio.Semaphore(_AT_ONCE)
     async with Session(context.connection) as session:
         bucket = SiteBucket(session.js, params["bucket"])
-        members = await find_members(session.js, bucket, params["streams"], params["exclude"])
+        members, selector = await find_members(session.js, bucket, params["streams"], params["exclude"])
         async with open_reaches(session.js, origin, members) as reaches:
             apis = {api: reach.require() for api, reach in reaches.items()}
             if not check:
@@ -55,6 +55,7 @@ async def sync(context: Context) -> Outcome:
         any(one.changed for one in results),
         {"streams": [_carried_json(one) for one in results], "consumers": consumers, "behind": behind},
         warnings=(
+            *selector.warnings("mirror"),
             *(Note("stream_skipped", f"stream {one.stream}: {one.reason}.") for one in skipped),
             *(text for one in results for text in one.warnings),
         ),

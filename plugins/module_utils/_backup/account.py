@@ -42,7 +42,7 @@ from .._repository.local.stream_directory import (
 )
 from .._repository.manifest import Manifest
 from .._repository.results import StreamResult, failed
-from .._repository.selection import Shard, require_matches, selected
+from .._repository.selection import Selector, Shard
 from .full import BackupOptions
 from .preflight import check_memory, release_line_notes
 from .stream import check_sizes, glances, predict_backup, transfer_if_changed
@@ -75,6 +75,7 @@ class AccountBackup:
         self._options = options
         self._check, self._allow_empty = check, allow_empty
         self._stop = False
+        self._selector = Selector((), options.streams, options.exclude)
         #: Streams whose names cannot be directory names. They are reported as failures.
         self._refused: dict[str, StreamResult] = {}
         #: Streams that somebody deleted during this run.
@@ -83,7 +84,7 @@ class AccountBackup:
         self._glances = True
         self.changed = False
 
-    async def run(self) -> tuple[list[StreamResult], list[Note]]:
+    async def run(self) -> tuple[list[StreamResult], list[str]]:
         """Back up every selected stream. Returns their results, sorted by name, and warnings about the account.
 
         Raises errors of the whole run. The failure of a stream is in its result.
@@ -118,13 +119,15 @@ class AccountBackup:
                 error="path_other_account",
             )
 
-    async def _look(self) -> tuple[Listing[StreamInfo], tuple[Note, ...]]:
+    async def _look(self) -> tuple[Listing[StreamInfo], tuple[str, ...]]:
         """The streams of the account, and warnings about this server version. Raises OptionsError."""
         check_sizes(self._session.js, self._options.stream)
         listing = await self._session.js.streams()
+        self._selector = Selector(listing.names, self._options.streams, self._options.exclude)
         self._refuse(listing)
-        require_matches(names_of(listing), self._options.streams)
-        return listing, release_line_notes(self._session.js, self._chosen(listing), self._options.stream.critical)
+        self._selector.require_named()
+        notes = release_line_notes(self._session.js, self._chosen(listing), self._options.stream.critical)
+        return listing, (*self._selector.warnings(), *notes)
 
     async def _predict_all(self, listing: Listing[StreamInfo]) -> list[StreamResult]:
         """What a backup of the chosen streams would do."""
@@ -152,12 +155,12 @@ class AccountBackup:
         return [info for name, info in named.items() if self._selected(name)]
 
     def _selected(self, name: str) -> bool:
-        shard, left_out = self._options.shard, (*self._options.exclude, *self._options.locks, PROBES)
-        return selected(name, self._options.streams, left_out) and (shard is None or shard.has(name))
+        shard, own = self._options.shard, (*self._options.locks, PROBES)
+        return name in self._selector and name not in own and (shard is None or shard.has(name))
 
     def _refuse(self, listing: Listing[StreamInfo], directory: str = "") -> None:
         """Note names that cannot be directory names, or that the file system of `directory` cannot tell apart."""
-        wanted = {name for name in names_of(listing) if self._selected(name)} - set(self._refused)
+        wanted = {name for name in listing.names if self._selected(name)} - set(self._refused)
         self._refused.update(
             colliding_names(self._path, wanted, directory) if directory else refused_names(self._path, wanted)
         )
@@ -242,7 +245,7 @@ class AccountBackup:
 
     def _existing(self, listing: Listing[StreamInfo]) -> set[str]:
         """The names of the account's streams at the end of this run."""
-        return names_of(listing) - self._deleted
+        return listing.names - self._deleted
 
     def _is_empty(self, existing: t.AbstractSet[str]) -> bool:
         """Whether the account has no streams of its applications."""
@@ -266,11 +269,6 @@ class AccountBackup:
         pruned, warnings = clean_account_directory(self._path, names, prune=self._options.prune, check=self._check)
         self.changed |= pruned
         return warnings
-
-
-def names_of(listing: Listing[StreamInfo]) -> set[str]:
-    """The names of all streams of a listing, also of those that did not answer."""
-    return {info.name for info in listing.items} | set(listing.missing) | set(listing.offline)
 
 
 # ------------------------------------------------------------

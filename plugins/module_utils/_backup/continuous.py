@@ -39,7 +39,7 @@ from .._repository.local.stream_directory import directory_of
 from .._repository.manifest import Manifest, load_manifest
 from .._repository.results import StreamResult
 from .._snapshot.states import is_recreated, of_backup
-from .account import AccountOptions, names_of
+from .account import AccountOptions
 from .sets import SetBackup
 
 # How many failed intervals and how many warnings the result lists.
@@ -78,7 +78,7 @@ class Followed:
     failure: Exception | None = None
     lags: list[float] = dataclasses.field(default_factory=list)
     results: list[StreamResult] = dataclasses.field(default_factory=list)
-    notes: dict[str, Note] = dataclasses.field(default_factory=dict)
+    notes: dict[str, str] = dataclasses.field(default_factory=dict)
 
 
 class Follow:
@@ -253,7 +253,7 @@ class Interval(SetBackup):
         if not self._same:
             known.forget()
 
-    async def run(self) -> tuple[list[StreamResult], list[Note]]:
+    async def run(self) -> tuple[list[StreamResult], list[str]]:
         """Back up what has changed. Returns the results of all streams, and warnings."""
         results, notes = await super().run()
         known = self._known
@@ -282,7 +282,7 @@ class Interval(SetBackup):
         if result.stream not in self._postponed:
             track.current, track.behind = self.listed, 0
 
-    async def _look(self) -> tuple[Listing[StreamInfo], tuple[Note, ...]]:
+    async def _look(self) -> tuple[Listing[StreamInfo], tuple[str, ...]]:
         self.listed, self._moment = time.monotonic(), now()
         listing, notes = await super()._look()
         if self._known.newest is None:
@@ -300,7 +300,7 @@ class Interval(SetBackup):
 
         Raises BackupError if all are gone.
         """
-        known, there = self._known, names_of(listing)
+        known, there = self._known, listing.names
         about = known.newest.about if known.newest else None
         held = {name for name, member in about.streams.items() if member.digest} if about else set()
         self._require_streams(there, f"its newest set {known.newest.path if known.newest else ''}", len(held))

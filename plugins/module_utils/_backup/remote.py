@@ -45,7 +45,7 @@ from .._repository.results import StreamResult
 from .._store.age import recipients_of
 from .._store.place import StoreError
 from .._store.store import Store
-from .account import AccountOptions, names_of
+from .account import AccountOptions
 from .sets import SetBackup
 
 
@@ -88,7 +88,7 @@ class PlaceBackup(SetBackup):
         """Also what only sets from before a closed one have."""
         return {**self._heir.vanished, **super().vanished}
 
-    async def run(self) -> tuple[list[StreamResult], list[Note]]:
+    async def run(self) -> tuple[list[StreamResult], list[str]]:
         """As `SetBackup.run`. Raises StoreError too."""
         with contextlib.ExitStack() as marks:
             await in_thread(lambda stop: self._begin(marks, stop))
@@ -173,7 +173,7 @@ class PlaceBackup(SetBackup):
             self._glanced = {name: self._manifests[name] for name in self._files if not self._manifests[name].suspect}
         return found
 
-    async def _look(self) -> tuple[Listing[StreamInfo], tuple[Note, ...]]:
+    async def _look(self) -> tuple[Listing[StreamInfo], tuple[str, ...]]:
         listing, notes = await super()._look()
         self._require_same_streams(listing)
         some = [(info.name, info.created) for info in listing.items[:5]]
@@ -186,7 +186,7 @@ class PlaceBackup(SetBackup):
         if not (self._closed or held) or self._heir.gives_up_all:
             return
         name, take_over = self._there[-1], self._copies.take_over
-        if self._closed and self._is_empty(names_of(listing)):
+        if self._closed and self._is_empty(listing.names):
             self._require_streams(set(), f"the set {name} in {self._store.place}", 1)
         if take_over and parse_moment(name) <= parse_moment(take_over):
             return
@@ -200,7 +200,7 @@ class PlaceBackup(SetBackup):
             for info, before in ((info, self._manifests[stream]) for stream, info in states.items())
         )
         unknown = held.keys() & {*listing.missing, *listing.offline}
-        if not (same or unknown or self._is_empty(names_of(listing)) or all(map(self._heir.confirmed, held))):
+        if not (same or unknown or self._is_empty(listing.names) or all(map(self._heir.confirmed, held))):
             raise BackupError(
                 f"{self._store.place}/{self._account} has the set {name}, and no stream of this account goes on from"
                 " there. If the cluster lost them, restore them. If another cluster is backed up there, give each its"

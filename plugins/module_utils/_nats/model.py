@@ -117,6 +117,11 @@ class Listing(t.Generic[T]):
     missing: tuple[str, ...] = ()
     offline: t.Mapping[str, str] = dataclasses.field(default_factory=dict)
 
+    @property
+    def names(self: Listing[StreamInfo]) -> set[str]:
+        """The names of all streams, also of those that did not answer."""
+        return {info.name for info in self.items} | set(self.missing) | set(self.offline)
+
 
 @dataclasses.dataclass(frozen=True)
 class StoredMessage:

@@ -8,28 +8,87 @@ from __future__ import annotations
 
 import dataclasses
 import fnmatch
+import glob
 import hashlib
+import re
 import typing as t
 
 from .._nats.errors import OptionsError
 
-
-def selected(name: str, streams: t.Sequence[str], exclude: t.Sequence[str]) -> bool:
-    """Whether a name matches one of the globs `streams` and none of `exclude`."""
-    return any(fnmatch.fnmatchcase(name, glob) for glob in streams) and not any(
-        fnmatch.fnmatchcase(name, glob) for glob in exclude
-    )
+# Not inside the brackets of a glob.
+_BETWEEN = re.compile(r"[,;\s]+(?![^[]*\])")
 
 
-def require_matches(names: t.Collection[str], streams: t.Sequence[str]) -> None:
-    """Raise OptionsError if a stream that the user named does not exist."""
-    for glob in streams:
-        if not any(character in glob for character in "*?[") and glob not in names:
+def selected(name: str, streams: t.Sequence[str], exclude: t.Sequence[str] = ()) -> bool:
+    """Whether a name is or matches one of `streams`, and none of `exclude`. For what people typed, use `Selector`."""
+    return any(_matches(name, one) for one in streams) and not any(_matches(name, one) for one in exclude)
+
+
+def _matches(name: str, pattern: str) -> bool:
+    return name == pattern or fnmatch.fnmatchcase(name, pattern)
+
+
+def is_glob(entry: str) -> bool:
+    """Whether an entry has a wildcard."""
+    return any(character in entry for character in "*?[")
+
+
+def patterns(entries: t.Iterable[str], names: t.Collection[str]) -> tuple[str, ...]:
+    """The names and globs in what a person typed. Only the names that exist tell `A,B` from `A` and `B`."""
+    found: list[str] = []
+    for entry in entries:
+        parts = [part for part in _BETWEEN.split(entry) if part]
+        whole = parts in ([entry], []) or any(_matches(name, entry) for name in names)
+        found += [entry] if whole else parts
+    return tuple(found)
+
+
+class Selector:
+    """The streams that the options streams and exclude choose among `names`. `name in selector` asks for one.
+
+    An entry that is the name of a stream means only that stream, also if it looks like a glob, as `T[1]` does.
+    """
+
+    def __init__(self, names: t.Iterable[str], streams: t.Iterable[str], exclude: t.Iterable[str] = ()) -> None:
+        self.names = frozenset(names)
+        self._typed = {"streams": patterns(streams, self.names), "exclude": patterns(exclude, self.names)}
+        #: The entries of streams that are names, not globs.
+        self.named = tuple(one for one in self._typed["streams"] if one in self.names or not is_glob(one))
+        #: Those of them that no stream has.
+        self.missing = tuple(one for one in self.named if one not in self.names)
+        #: Globs that mean the same also among other names.
+        self.streams, self.exclude = (tuple(map(self._glob, typed)) for typed in self._typed.values())
+
+    def _glob(self, entry: str) -> str:
+        return glob.escape(entry) if entry in self.names else entry
+
+    def __contains__(self, name: str) -> bool:
+        return selected(name, self.streams, self.exclude)
+
+    def require_named(self) -> None:
+        """Raise OptionsError if a stream that the user named does not exist."""
+        if self.missing:
             raise OptionsError(
-                f"There is no stream {glob} in this account. It has: {', '.join(sorted(names)[:20]) or 'no streams'}."
-                " Correct the name.",
+                f"There is no stream {self.missing[0]} in this account. It has:"
+                f" {', '.join(sorted(self.names)[:20]) or 'no streams'}. Correct the name.",
                 error="stream_not_found",
             )
+
+    def warnings(self, what: str = "stream") -> tuple[str, ...]:
+        """One for each option with entries that match nothing.
+
+        They have no kind, so critical_warnings does not make errors of them: a pattern may wait for its streams.
+        """
+        found = []
+        for option, typed in self._typed.items():
+            idle = [
+                one
+                for one in dict.fromkeys(typed)
+                if one != "*" and one not in self.names and not any(_matches(name, one) for name in self.names)
+            ]
+            if idle:
+                found.append(f"{option}: no {what} matches {', '.join(map(repr, idle))}. Check the spelling.")
+        return tuple(found)
 
 
 @dataclasses.dataclass(frozen=True)

@@ -29,7 +29,7 @@ from .._repository.local.set_file import Member as SetMember
 from .._repository.local.set_file import SetFile, load
 from .._repository.local.wrong_path import no_account
 from .._repository.results import RestoreResult, SkipCause
-from .._repository.selection import selected
+from .._repository.selection import Selector
 from .._snapshot.errors import FormatError
 from .errors import no_backup_there
 from .model import RestoreOptions, Target
@@ -57,6 +57,8 @@ class AccountRestore:
         self._check = check
         self._stop = False
         self._carried: dict[str, SetMember] = {}
+        #: What streams and exclude choose among the backups, once `run` has looked.
+        self.selector = Selector((), options.streams, options.exclude)
         self._sizes: dict[str, int] = {}
         self._seen: dict[str, t.AbstractSet[str]] = {}
         self._ahead = asyncio.Semaphore(1 if options.on_error == "stop" else _AHEAD)
@@ -68,6 +70,7 @@ class AccountRestore:
         """
         found = find_members(self._path, self._options)
         members, results, self._carried = found.members, found.results, found.carried
+        self.selector = found.selector
         target = await look_at_target(self._session.js)
         also = sourced(member.config for member in members)
         target = dataclasses.replace(target, sourced=target.sourced | also, coming=tuple(m.config for m in members))
@@ -202,6 +205,7 @@ class AccountRestoreOptions:
     `held`: backups of later sets that show the moment `until_ns`, by stream. They replace those of the set.
     `only_held`: the set is later than the moment, so its other backups are left out. `carried`: those of `held`
     that end before the moment, because later backups failed. `arrivals`: the data of the backups is at a place.
+    `not_fetched`: the streams that the place has too.
     """
 
     streams: tuple[str, ...] = ("*",)
@@ -215,6 +219,7 @@ class AccountRestoreOptions:
     only_held: bool = False
     carried: t.Mapping[str, SetMember] = dataclasses.field(default_factory=dict)
     arrivals: Prefetcher | None = None
+    not_fetched: frozenset[str] = frozenset()
 
     def of(self, name: str, *, increments: bool) -> RestoreOptions:
         """The options of one stream. `increments`: whether its backup has some."""
@@ -232,6 +237,7 @@ class Found:
     members: list[Member]
     results: list[RestoreResult]
     carried: dict[str, SetMember]
+    selector: Selector
 
 
 def find_members(path: str, options: AccountRestoreOptions) -> Found:
@@ -248,22 +254,23 @@ def find_members(path: str, options: AccountRestoreOptions) -> Found:
     held = options.held
     known = described.streams if described else {}
     carried = {name: one for name, one in known.items() if one.status == "carried" and name not in held}
+    places = {**{name: os.path.join(path, name) for name in os.listdir(path)}, **held}
+    places = {name: place for name, place in places.items() if not name.startswith(".") and os.path.isdir(place)}
+    selector = Selector({*places, *known, *options.not_fetched}, options.streams, options.exclude)
+    options = dataclasses.replace(options, streams=selector.named)
     members, results = [], []
-    for name in sorted({*os.listdir(path), *held}):
-        directory = held.get(name) or os.path.join(path, name)
-        if name.startswith(".") or not os.path.isdir(directory):
-            continue
-        if not selected(name, options.streams, options.exclude):
+    for name, directory in sorted(places.items()):
+        if name not in selector:
             continue
         left_out = None if name in held else _unusable(options, name, directory, described)
         if left_out:
             results.append(left_out)
         else:
             members.append(Member(name, directory, _config_in(directory)))
-    results += _absent(path, options, {m.name for m in members} | {r.stream for r in results}, described)
+    results += _absent(path, options, selector, {m.name for m in members} | {r.stream for r in results}, described)
     if not members and not results:
         raise no_backup_there(path, described)
-    return Found(members, results, {**carried, **options.carried})
+    return Found(members, results, {**carried, **options.carried}, selector)
 
 
 def _config_in(directory: str) -> Json:
@@ -274,18 +281,18 @@ def _config_in(directory: str) -> Json:
 
 
 def _absent(
-    path: str, options: AccountRestoreOptions, found: set[str], described: SetFile | None
+    path: str, options: AccountRestoreOptions, selector: Selector, found: set[str], described: SetFile | None
 ) -> list[RestoreResult]:
     """Results for selected streams without a directory. Raises OptionsError if the user named an unknown stream."""
-    for name in options.streams:
-        if not any(c in name for c in "*?[") and name not in found and (not described or name not in described.streams):
+    for name in selector.named:
+        if name not in found and (not described or name not in described.streams):
             raise OptionsError(
                 f"There is no backup of a stream {name} in {path}. Correct streams, or use another set.",
                 error="stream_not_found",
             )
     results = []
     for name, member in (described.streams if described else {}).items():
-        if name in found or not selected(name, options.streams, options.exclude):
+        if name in found or name not in selector:
             continue
         directory = os.path.join(path, name)
         if member.status in ("current", "carried"):

@@ -18,7 +18,7 @@ from .._nats.kv import Bucket, deleted
 from .._nats.listing import subject_pages
 from .._nats.model import ConsumerInfo, Json, StreamInfo
 from .._repository.checks.compare import keeps_position
-from .._repository.selection import selected
+from .._repository.selection import Selector
 from .._restore.live.marker import marker_of
 from .errors import SiteError
 from .records import (
@@ -136,18 +136,20 @@ async def _late(js: JetStream, name: str) -> StreamInfo:
 
 async def find_members(
     js: JetStream, bucket: SiteBucket, streams: t.Sequence[str], exclude: t.Sequence[str]
-) -> list[Member]:
-    """The chosen members, sorted by name. `streams`, `exclude`: names or globs of their origins.
+) -> tuple[list[Member], Selector]:
+    """The chosen members, sorted by name, and what has chosen them. `streams` and `exclude` name their origins.
 
     Raises OptionsError if a named stream is not among them, or if there is none at all.
     """
     records, promotions = await asyncio.gather(bucket.stream_records(), bucket.promotions())
     own = str(js.connection.info.get("cluster") or "")
 
+    recorded = Selector((one.origin.name for one in records.values() if one.origin), streams, exclude)
+
     def needed(name: str) -> bool:
         """In a super-cluster, the list also has the streams of the other site, which may be dead."""
         origin = records[name].origin if name in records else None
-        return origin is not None and origin.site != own and selected(origin.name, streams, exclude)
+        return origin is not None and origin.site != own and origin.name in recorded
 
     infos = await streams_of(js, needed)
     external = {name for name, info in infos.items() if (info.config.get("mirror") or {}).get("external")}
@@ -155,21 +157,20 @@ async def find_members(
     revisions = dict(zip(names, await asyncio.gather(*(bucket.promotion(name) for name in names))))
     every = [Member(name, infos.get(name), records.get(name), *revisions[name]) for name in names]
     members = [one for one in every if _is_here(js, one)]
-    known = {one.origin_name for one in members}
-    for wanted in streams:
-        if not any(character in wanted for character in "*?[") and wanted not in known:
-            raise OptionsError(
-                f"This site has no mirror of a stream {wanted}. It has mirrors of"
-                f" {', '.join(sorted(known)[:20]) or 'none'}. Correct streams.",
-                error="stream_not_found",
-            )
-    found = [one for one in members if selected(one.origin_name, streams, exclude)]
+    selector = Selector((one.origin_name for one in members), streams, exclude)
+    if selector.missing:
+        raise OptionsError(
+            f"This site has no mirror of a stream {selector.missing[0]}. It has mirrors of"
+            f" {', '.join(sorted(selector.names)[:20]) or 'none'}. Correct streams.",
+            error="stream_not_found",
+        )
+    found = [one for one in members if one.origin_name in selector]
     if not found:
         raise OptionsError(
             "This site has no such mirror. Check that servers names the standby site, and correct streams and exclude.",
             error="stream_not_found",
         )
-    return found
+    return found, selector
 
 
 # ------------------------------------------------------------

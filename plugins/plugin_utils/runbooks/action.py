@@ -16,6 +16,7 @@ from ansible import constants
 from ansible.module_utils.common import validation
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
 from ansible.utils.display import Display
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.arguments import is_number, read_options
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.connection_options import CONNECTION
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import shown
@@ -164,7 +165,13 @@ def own_variables(verb: str, given: t.Any, options: t.Any) -> Json:
 
     `-e name=false` gives a text, and every text but the empty one would count as true.
     """
-    found, types = plain(given), {name: one.get("type") for name, one in plain(options).items()}
+    spec, found = plain(options), plain(given)
+    found.update(read_options(spec, found, f"{verb}_").read)
+    types = {name: one.get("type") for name, one in spec.items()}
+    accounts = found.get(f"{verb}_accounts")
+    for account in accounts if isinstance(accounts, list) else ():
+        if isinstance(account, dict) and is_number(account.get("name")):
+            account["name"] = str(account["name"])
     for name, value in found.items():
         if value and isinstance(value, str) and types.get(name) in _FROM_TEXT:
             with contextlib.suppress(TypeError):  # the refusal names it
@@ -174,8 +181,9 @@ def own_variables(verb: str, given: t.Any, options: t.Any) -> Json:
 
 def refusal(verb: str, given: t.Any, options: t.Any) -> str:
     """What is wrong with the variables of a role, as a sentence; empty if nothing is."""
-    known = {name: value for name, value in plain(given).items() if value is not None}
-    errors = ArgumentSpecValidator(plain(options)).validate(known).error_messages
+    arguments = read_options(plain(options), plain(given), f"{verb}_")
+    known = {name: value for name, value in arguments.read.items() if value is not None}
+    errors = arguments.errors or ArgumentSpecValidator(plain(options)).validate(known).error_messages
     if errors:
         return " ".join(f"{error.rstrip('.')}." for error in errors)
     accounts, system = f"{verb}_accounts", f"{verb}_system"

@@ -13,9 +13,11 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices im
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import is_transient
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.shapes import stamped
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import count, listing
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.values import entries
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.commands import PLAYBOOK, replace_from, run
 from ansible_collections.natsops.jetstream.plugins.module_utils._render.overview import TRENDS
+from ansible_collections.natsops.jetstream.plugins.module_utils._render.report import NO_OBJECT
 
 from . import site_status
 from .report import Draft, Json, ResultEntry, result_entry, sentence_of, texts
@@ -23,7 +25,7 @@ from .shared import cluster, comparison, given_up, pods, routes, strays
 from .shared.facts import BaseDecision, ClusterFacts
 from .shared.modules import BACKUP_INFO, BACKUP_REPORT, CLUSTER_INFO, Ask, checked, has_failed, ran
 from .shared.repository import account_named, newest_backups, store_options, time_span
-from .shared.results import Finding, Overview, Picture, Server, Stream
+from .shared.results import Backups, Finding, Overview, Picture, Server, Stream
 from .shared.runbook import Runbook
 from .shared.sites import SiteVariables
 from .shared.strays import STRAYS
@@ -41,6 +43,7 @@ _WITHOUT = {
 }
 HELD = "pod_held_back"
 _ORDER = {"critical": 0, "warning": 1, "info": 2}
+_NOUNS = {"critical": "critical finding", "warning": "warning"}
 _FATES = {
     "survives": "survive",
     "loses_redundancy": "lose redundancy",
@@ -96,6 +99,8 @@ class Facts(ClusterFacts, total=False):
     #: Whether the repository is in an object store, and whether that could not be read.
     in_store: bool
     unread: bool
+    #: The repository, if it has no backup of any kind.
+    empty: str
     #: The second site, or why it was not seen.
     lag: Lag
     lag_trouble: str
@@ -115,6 +120,8 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
         facts["overview"] = ask(BACKUP_REPORT, wanted, check=True)
     elif store_options(own):
         facts["unread"] = facts["backups"].get("error") != "set_not_found"
+    if _holds_nothing(ask, own, facts["backups"]):
+        facts["empty"] = own["repository"]
     facts.update({"picture": comparison.picture_path(own), "saved_in": strays.place(own["repository"])})
     options = comparison.known_before(ask, own, facts["picture"])
     if facts["backups"].get("backups"):
@@ -133,7 +140,7 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
             facts["kubernetes"] = pods.unreadable(own["kubernetes"])
     losses: list[SimulatedLoss] = []
     for one in own["simulate_loss"]:
-        names = [name.strip() for name in str(one).split(",")]
+        names = entries(str(one)) or [str(one)]
         found = checked(ask(CLUSTER_INFO, {"simulate_loss": names, "streams": False, "sample_interval": 0}))
         losses.append({**found, "asked": ", ".join(names)})
     facts["losses"] = {"results": losses}
@@ -143,6 +150,14 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
         except InputError as exc:
             facts["lag_trouble"] = str(exc)
     return decide(facts)
+
+
+def _holds_nothing(ask: Ask, own: Variables, backups: Backups) -> bool:
+    """Whether there is no set because there is no backup at all. Otherwise the module's sentence says what is there."""
+    if backups.get("error") != "path_not_backup":
+        return backups.get("error") in ("path_not_found", "set_not_found")
+    found = ask(BACKUP_INFO, {"path": own["repository"], "newest_only": True})
+    return not has_failed(found) and not found["backups"]
 
 
 def _cluster(ask: Ask, options: Json) -> tuple[Picture, list[str]]:
@@ -180,6 +195,9 @@ def _finding(word: str, severity: str, objects: t.Sequence[str], detail: str, re
 
 def _backup_findings(facts: Facts, cluster: Picture) -> list[Finding]:
     backups = ran(facts.get("backups"))
+    if facts.get("empty"):
+        remedy = "Back up. If there should be some, check that this is the right place, and that it is mounted."
+        return [_finding("no_backups", "critical", [], f"There are no backups yet in {facts['empty']}.", remedy)]
     if not backups or has_failed(backups):
         detail = sentence_of(backups) if backups else "Nothing is known about the repository."
         remedy = "" if backups.get("error") == "wrong_key" else "Back up, or correct the repository's path."
@@ -356,14 +374,17 @@ def conclude(facts: Facts) -> Draft:
         report["next"][:0] = strays.steps(cluster.get("stray_copies") or (), str(facts.get("saved_in")))
     report["streams"] = _streams(facts, cluster)
     report["details"] = {"findings": found, "status": decision["status"], "only_on_dead": cluster.get("only_on_dead")}
-    counts = {word: sum(one["severity"] == word for one in found) for word in ("critical", "warning")}
+    counts = {word: sum(one["severity"] == word for one in found) for word in _NOUNS}
     if decision["status"] == "ok":
-        total = count(len(report["streams"]), "stream")
-        report["sentence"] = " ".join([f"All is well. {total}, all backed up and whole.", *_site_sentence(facts)])
+        total = len(report["streams"])
+        held = f"{count(total, 'stream')}, {'all ' if total > 1 else ''}backed up and whole."
+        report["sentence"] = " ".join(
+            ["All is well.", held if total else "There are no streams.", *_site_sentence(facts)]
+        )
     else:
         first = found[0]
         objects = f" ({listing(first['objects'], 3)})" if first["objects"] else ""
-        numbers = " and ".join(f"{number} {word}" for word, number in counts.items() if number)
+        numbers = " and ".join(count(number, _NOUNS[word]) for word, number in counts.items() if number)
         report["sentence"] = f"{numbers}. Worst: {first['id'].replace('_', ' ')}{objects}. {first['detail']}"
     wanted = facts.get("fail_on") or "none"
     if wanted != "none" and decision["status"] != "ok" and _ORDER[decision["status"]] <= _ORDER[wanted]:
@@ -373,7 +394,7 @@ def conclude(facts: Facts) -> Draft:
 
 
 def _result(one: Finding) -> ResultEntry:
-    objects = listing(one["objects"], 6) or "-"
+    objects = listing(one["objects"], 6) or NO_OBJECT
     return result_entry(str(one["id"]), objects, str(one["severity"]), f"{one['detail']} {one['remedy']}".strip())
 
 
@@ -393,7 +414,7 @@ def _evidence(facts: Facts, picture: Picture) -> list[str]:
             )
     for result in _losses(facts):
         simulation = result["simulation"]
-        safe = "nothing is lost" if simulation["safe"] else "not safe"
+        safe = "Nothing is lost" if simulation["safe"] else "That is not safe"
         evidence.append(f"If {_lost(result)} died: {simulation['meta']['arithmetic']} {safe}.")
     evidence += _site_sentence(facts)
     return evidence + [str(sentence) for sentence in picture.get("missing") or ()]

@@ -9,6 +9,7 @@ from __future__ import annotations
 import glob
 import typing as t
 
+from ansible_collections.natsops.jetstream.plugins.module_utils._base import values
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import account_directory_name, is_address
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import (
@@ -20,9 +21,10 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.text impor
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.times import with_both_names
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.selection import Selector
 
 from .report import Draft, Json, ResultEntry, Step, result_entry, sentence_of, texts
-from .shared import comparison, restoring, strays
+from .shared import comparison, strays
 from .shared.facts import BaseDecision, BaseFacts
 from .shared.modules import BACKUP_INFO, CLUSTER_INFO, Ask, has_failed, loop_item, ran
 from .shared.repository import account_names, full_backups, listed_name, sets_for_names
@@ -196,7 +198,11 @@ def check_keep(keep: object, name: str) -> str:
     for field in keep:
         least = 0 if field == "days" else 1
         value = str(keep[field])
-        if field != "within" and (not value.replace(".", "", field == "days").isdigit() or float(value) < least):
+        if field == "within":
+            values.period(value, f"{name}.within")
+        elif field == "days" and value[:1].isdigit() and value[-1].isalpha():
+            values.duration(value, f"{name}.days")
+        elif not value.replace(".", "", field == "days").isdigit() or float(value) < least:
             raise InputError(f"{name}.{field} is {keep[field]!r}; it must be a number, {least} or more.")
     words = [f"{field} {keep[field]}" for field in (*_COUNTS, "days", "within") if field in keep]
     return ", ".join(words) or "all"
@@ -263,7 +269,7 @@ def _stray_streams(facts: Facts) -> list[tuple[str, StrayCopy]]:
         for account in facts["accounts"]
         if account in (one["account"], one["account_id"])
         and one["has_more"]
-        and restoring.is_wanted(one["stream"], facts["streams"], facts["exclude"])
+        and one["stream"] in Selector([one["stream"]], facts["streams"], facts["exclude"])
     ]
 
 
@@ -470,7 +476,8 @@ def _backup_detail(done: AccountBackup) -> str:
         counted["transferred"] += f" ({parts} as {'an increment' if parts == 1 else 'increments'})"
     counts = ", ".join(counted.values())
     place = f" in set {done['set']}" if done.get("set") else ""
-    return f"{counts or 'no streams'}, {size(int(done.get('bytes') or 0))}{place}"
+    moved = f", {size(done['bytes'])}" if done.get("bytes") else ""
+    return f"{counts or 'no streams'}{moved}{place}"
 
 
 def _stream(account: str, one: BackedUpStream) -> Json:

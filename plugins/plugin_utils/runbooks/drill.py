@@ -6,7 +6,6 @@
 
 from __future__ import annotations
 
-import fnmatch
 import os
 import typing as t
 
@@ -15,6 +14,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices im
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import account_of
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.times import with_both_names
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.selection import Selector
 
 from .report import Draft, Json, Step
 from .shared.facts import BaseDecision, BaseFacts
@@ -106,11 +106,17 @@ def decide(facts: Facts) -> Decision:
     newest = {one["path"] for one in facts["info"].get("sets") or () if one["newest"]}
     if newest and not facts.get("one_set"):
         backups = [one for one in backups if one["path"].rpartition("/")[0] in newest]
-    chosen = [one for one in backups if _wanted(one["path"].rpartition("/")[2], facts)]
+    names = [one["path"].rpartition("/")[2] for one in backups]
+    selector = Selector(names, facts["streams"], facts["exclude"])
+    chosen = [name for name in names if name in selector]
+    if not backups:
+        raise InputError(
+            f"There are no backups in {facts['repository']}. Check the repository, or make a backup first."
+        )
     if not chosen:
         raise InputError(
             f"There is no backup of {text.listing(facts['streams'])} in {facts['repository']}; there are"
-            f" {text.listing(sorted({one['path'].rpartition('/')[2] for one in backups})) or 'none'}."
+            f" {text.listing(sorted(selector.names))}."
         )
     count = text.count(len(chosen), "backup")
     effect = f"a sample of {facts['sample']} of {count}" if facts.get("sample") else count
@@ -121,12 +127,6 @@ def decide(facts: Facts) -> Decision:
         "effect": f"{effect}, in a private server",
     }
     return {"plan": [step], "confirmed": True, "backups": len(chosen)}
-
-
-def _wanted(name: str, facts: Facts) -> bool:
-    return any(fnmatch.fnmatchcase(name, glob) for glob in facts["streams"]) and not any(
-        fnmatch.fnmatchcase(name, glob) for glob in facts["exclude"]
-    )
 
 
 def label(one: DrilledStream, repository: str) -> str:
@@ -167,8 +167,9 @@ def conclude(facts: Facts) -> Draft:
         for one in rows
     ]
     summary = done["summary"]
+    messages = text.count(summary["messages"], "message")
     report["evidence"] = [
-        f"nats-server {done['server_version']}, private and on loopback, read back {summary['messages']} messages.",
+        f"nats-server {done['server_version']}, private and on loopback, read back {messages}.",
         f"Recovery time {text.duration(summary['rto'])} on this machine, recovery point {_age(summary['rpo'])}.",
         *([f"The page about the repository: {facts['page']}"] if facts.get("page") else []),
     ]
@@ -184,7 +185,7 @@ def conclude(facts: Facts) -> Draft:
         return report
     report["outcome"] = "done"
     report["sentence"] = (
-        f"{text.count(len(rows), 'backup')} came back identical: {summary['messages']} messages, recovery time"
+        f"{text.count(len(rows), 'backup')} came back identical: {messages}, recovery time"
         f" {text.duration(summary['rto'])}, recovery point {_age(summary['rpo'])}."
     )
     return report
@@ -204,7 +205,7 @@ def _detail(one: DrilledStream) -> str:
         return str(one.get("reason") or "")
     if one["status"] == "invalid":
         return "; ".join(f"{each['id']} ({each['place']}): {each['message']}" for each in one["problems"][:2])
-    held = f"{text.count(one['messages'], 'message')}, {text.count(one['consumers'], 'consumer')}"
+    held = text.contents(one["messages"], one["consumers"])
     if one.get("moment"):
         return f"{held}, as of {text.moment(one['moment'])}"
     return f"{held}, made {_age(one['age'])} ago"

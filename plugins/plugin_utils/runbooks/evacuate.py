@@ -11,6 +11,7 @@ import typing as t
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._base import text
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.values import entries
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.sources_at_risk import warn_of_sources
 
@@ -102,7 +103,7 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
 
 def names_in(value: t.Any) -> list[str]:
     """The names in a list, or in a text with commas; each once."""
-    parts = value if isinstance(value, list) else str("" if value is None else value).split(",")
+    parts = value if isinstance(value, list) else entries(str("" if value is None else value))
     return list(dict.fromkeys(filter(None, (str(one).strip() for one in parts))))
 
 
@@ -452,7 +453,7 @@ def _results(facts: Facts, decision: Decision) -> list[ResultEntry]:
             str(evacuated.get("msg") or "")
             if has_failed(evacuated)
             else f"{text.count(len(evacuated.get('streams') or ()), 'stream')} moved, {_left(evacuated)} left"
-            + (f", {evacuated['whole']} streams and consumers whole" if "whole" in evacuated else "")
+            + cluster.whole_again(evacuated.get("whole"))
         )
         found.append(result_entry("evacuate", str(decision.get("server")), status_of(evacuated), detail, evacuated))
     return found

@@ -69,7 +69,7 @@ def decide(facts: Facts) -> RestoreDecision:
     backups = restoring.backups_of(facts, variable="restore_streams")
     sources = restoring.chosen_sources(facts, backups)
     evidence = [
-        f"{one['account']} > {one['stream']}: {one['messages']} messages, backup found current"
+        f"{one['account']} > {one['stream']}: {count(one['messages'], 'message')}, backup found current"
         f" {one.get('current_at') or one.get('finished_at')}, {one.get('verified') or 'never'} checked."
         for one in backups[:20]
     ]
@@ -103,7 +103,7 @@ def _sources(facts: Facts) -> list[Source]:
         variable = "restore_account" if chosen else "an account of restore_accounts"
         restoring.check_stored(account, stored, str(facts["repository"]), variable)
     streams = facts.get("streams") or []
-    if name and (not chosen or len(streams) != 1 or any(character in streams[0] for character in "*?[")):
+    if name and (not chosen or len(streams) != 1 or "*" in streams[0]):
         raise InputError(
             "restore_stream_name needs restore_account and the one stream in restore_streams, without a glob."
         )

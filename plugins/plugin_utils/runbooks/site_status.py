@@ -6,11 +6,11 @@
 
 from __future__ import annotations
 
-import fnmatch
 import typing as t
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import count, duration, listing
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.commands import run
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.selection import Selector
 
 from .report import Draft, result_entry, sentence_of, texts
 from .shared import sites
@@ -138,12 +138,8 @@ def findings(lag: Lag) -> list[Finding]:
 def _unmirrored_here(lag: Lag, finding: Finding) -> list[Finding]:
     """The finding about streams of the standby site without a mirror. Promoted streams have one of their own."""
     known = {one["mirror"] for one in lag["forth"]["streams"]}
-    globs = lag.get("streams") or ["*"]
-    names = [
-        name
-        for name in finding["objects"]
-        if name not in known and any(fnmatch.fnmatchcase(name, glob) for glob in globs)
-    ]
+    selector = Selector([*known, *finding["objects"]], lag.get("streams") or ["*"])
+    names = [name for name in finding["objects"] if name not in known and name in selector]
     if finding["severity"] != "info":
         finding = {**finding, "detail": f"The loss of {lag['here']} would lose them.", "remedy": _EXCHANGED}
     return [{**finding, "objects": names}] if names else []

@@ -45,13 +45,13 @@ argument_specs:
       archive_interval:
         description:
           - Seconds from one increment to the next, from 5 to 3600. A loss costs about that much.
-        type: float
+        type: raw
         default: 10.0
       archive_duration:
         description:
           - Seconds after which the run writes the last increment and ends. 0 means that only a signal ends it.
           - Choose it so that the run ends before the next one starts.
-        type: float
+        type: raw
         default: 3540.0
       archive_chain_max:
         description:
@@ -74,7 +74,7 @@ argument_specs:
       archive_lock_wait:
         description:
           - Seconds to wait for the end of another run.
-        type: float
+        type: raw
         default: 60.0
       archive_reports:
         description:

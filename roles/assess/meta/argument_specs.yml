@@ -50,13 +50,13 @@ argument_specs:
         description:
           - Seconds after which the backup of a stream is too old. The default is 26 hours, which fits a backup every
             night.
-        type: float
+        type: raw
         default: 93600.0
       assess_max_unverified:
         description:
           - Seconds after which the last full check of an account's backups is too long ago. The default is 8 days, which
             fits the runbook verify every week. 0 means no limit.
-        type: float
+        type: raw
         default: 691200.0
       assess_fail_on:
         description:
@@ -67,7 +67,7 @@ argument_specs:
       assess_sample_interval:
         description:
           - Seconds between two looks while something is in doubt.
-        type: float
+        type: raw
         default: 12.0
       assess_site:
         description:

@@ -78,7 +78,7 @@ argument_specs:
       backup_keep:
         description:
           - Which sets to keep. C(last) is a number of sets. C(hourly), C(daily), C(weekly), C(monthly) and C(yearly)
-            keep one set for each of so many periods. C(days) and C(within) (such as C(1y6m)) keep all sets of a time.
+            keep one set for each of so many periods. C(days) and C(within) (such as C(1y6mo)) keep all sets of a time.
           - A set stays if any of them covers it. Empty keeps all sets.
           - The module M(natsops.jetstream.jetstream_backup_prune) describes the rules, and which sets always stay.
         type: dict
@@ -170,7 +170,7 @@ argument_specs:
       backup_lock_wait:
         description:
           - Seconds to wait for the lock of another run, with O(backup_lock=kv).
-        type: float
+        type: raw
         default: 0.0
       backup_reports:
         description:

@@ -1988,7 +1988,7 @@ controller_templates:
           type: float
           min: 0
           max: 2147483647
-          default: 600
+          default: 600.0
   - name: NATS state plan
     description: 'Make accounts as declared: only the plan, nothing is changed'
     organization: "{{ controller_content_organization }}"
@@ -2118,7 +2118,7 @@ controller_templates:
           type: float
           min: 0
           max: 2147483647
-          default: 600
+          default: 600.0
   - name: NATS drill
     description: Restore the newest backups into a private server and compare them
     organization: "{{ controller_content_organization }}"
@@ -2224,7 +2224,7 @@ controller_templates:
           type: float
           min: 0
           max: 2147483647
-          default: 0
+          default: 0.0
         - question_name: Rpo
           question_description: Age in seconds that the oldest backup may have. If it is older, the run fails. 0 means no limit.
           variable: drill_rpo
@@ -2232,7 +2232,7 @@ controller_templates:
           type: float
           min: 0
           max: 2147483647
-          default: 0
+          default: 0.0
         - question_name: Page
           question_description: A page about the repository to write afterwards. Its name must end in .html. Empty means none.
           variable: drill_page_text
@@ -2410,7 +2410,7 @@ controller_templates:
           type: float
           min: 0
           max: 2147483647
-          default: 0
+          default: 0.0
         - question_name: Fail on
           question_description: Severity of findings at which the run fails.
           variable: site_status_fail_on

@@ -1311,7 +1311,7 @@ controller_workflows:
           type: float
           min: 0
           max: 2147483647
-          default: 600
+          default: 600.0
   - name: NATS weekly drill
     description: Restore the newest backups into a private server, remove the leftovers if it was killed, and report
     organization: "{{ controller_content_organization }}"

@@ -81,13 +81,13 @@ argument_specs:
       drill_rto:
         description:
           - Seconds that all restores together may take. If they take longer, the run fails. 0 means no limit.
-        type: float
-        default: 0
+        type: raw
+        default: 0.0
       drill_rpo:
         description:
           - Age in seconds that the oldest backup may have. If it is older, the run fails. 0 means no limit.
-        type: float
-        default: 0
+        type: raw
+        default: 0.0
       drill_page:
         description:
           - A page about the repository to write afterwards. Its name must end in C(.html). Empty means none.

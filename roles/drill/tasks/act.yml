@@ -21,7 +21,7 @@
     identity_file: "{{ drill_identity_file or omit }}"
     identity_command: "{{ drill_identity_command or omit }}"
     dest: "{{ drill_page }}"
-    max_age: "{{ (drill_rpo | float > 0) | ternary(drill_rpo, omit) }}"
+    max_age: "{{ (__common_plan.seconds.rpo | float > 0) | ternary(drill_rpo, omit) }}"
   # The page is a report of this run, so it does not count as a change.
   changed_when: false
   when: drill_page | length > 0

@@ -28,7 +28,7 @@ argument_specs:
         default: "{{ jetstream_accounts | default([]) }}"
       evacuate_wait_timeout:
         description: Seconds to wait until the server is empty.
-        type: float
+        type: raw
         default: 600.0
       evacuate_repository:
         description:

@@ -46,11 +46,11 @@ argument_specs:
       node_loss_wait_return:
         description:
           - Seconds to wait for the return of a server that alone holds something, if its disk is not lost.
-        type: int
+        type: raw
         default: 600
       node_loss_wait_timeout:
         description: Seconds to wait until the streams are whole.
-        type: float
+        type: raw
         default: 600.0
       node_loss_placement:
         description:

@@ -25,12 +25,12 @@
   until:
     - __node_loss_look.servers is defined
     - __node_loss_look.servers | selectattr('name', 'eq', __common_plan.decision.server) | selectattr('alive') | list | length > 0
-  retries: "{{ [node_loss_wait_return | int // 5, 1] | max }}"
+  retries: "{{ [__common_plan.seconds.wait_return | int // 5, 1] | max }}"
   delay: 5
   failed_when: false
   when:
     - __common_plan.decision.wait
-    - node_loss_wait_return | int > 0
+    - __common_plan.seconds.wait_return | int > 0
 
 - name: Wait until the server is empty
   natsops.jetstream.jetstream_peer_evacuate:

@@ -39,11 +39,11 @@ argument_specs:
         default: "{{ jetstream_commands | default({}) }}"
       quorum_loss_wait_leader:
         description: Seconds to wait for a leader after the servers were started.
-        type: int
+        type: raw
         default: 120
       quorum_loss_wait_timeout:
         description: Seconds to wait until the streams are whole.
-        type: float
+        type: raw
         default: 600.0
       quorum_loss_placement:
         description:

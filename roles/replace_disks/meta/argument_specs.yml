@@ -28,7 +28,7 @@ argument_specs:
         default: "{{ jetstream_commands | default({}) }}"
       replace_disks_wait_timeout:
         description: Seconds to wait for each move, and for each server to catch up.
-        type: float
+        type: raw
         default: 600.0
       replace_disks_system:
         description: Connection options of the modules, with credentials of the system account.

@@ -58,7 +58,7 @@ argument_specs:
         default: "{{ jetstream_commands | default({}) }}"
       salvage_wait_timeout:
         description: Seconds to wait until the streams are whole after the removal.
-        type: float
+        type: raw
         default: 600.0
       salvage_placement:
         description:

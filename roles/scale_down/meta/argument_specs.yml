@@ -28,7 +28,7 @@ argument_specs:
         default: "{{ jetstream_commands | default({}) }}"
       scale_down_wait_timeout:
         description: Seconds to wait for each move and each removal.
-        type: float
+        type: raw
         default: 600.0
       scale_down_system:
         description: Connection options of the modules, with credentials of the system account.

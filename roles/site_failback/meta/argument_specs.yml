@@ -50,7 +50,7 @@ argument_specs:
         description:
           - Longest time in seconds to wait until the returned site has the new messages. Publishers continue
             meanwhile.
-        type: int
+        type: raw
         default: 3600
       site_failback_safety_path:
         description:

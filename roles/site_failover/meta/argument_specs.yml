@@ -39,7 +39,7 @@ argument_specs:
       site_failover_wait:
         description:
           - Seconds for which the lost site must be silent.
-        type: float
+        type: raw
         default: 10.0
       site_failover_options:
         description:

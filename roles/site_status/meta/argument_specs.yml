@@ -33,8 +33,8 @@ argument_specs:
         description:
           - Age in seconds that a missing message may have. If one is older, or if the lag cannot be proven, the
             run fails. 0 means no limit.
-        type: float
-        default: 0
+        type: raw
+        default: 0.0
       site_status_fail_on:
         description:
           - Severity of findings at which the run fails.

@@ -89,8 +89,8 @@ argument_specs:
       state_wait_timeout:
         description:
           - The longest time to wait until the servers have carried out a change of replicas or placement, in seconds.
-        type: float
-        default: 600
+        type: raw
+        default: 600.0
         version_added: 1.1.0
       state_reports:
         description:

@@ -34,7 +34,7 @@ argument_specs:
         description:
           - Seconds for each account after which no further full check begins. Backups that were checked longest ago
             come first. 0 means no limit.
-        type: float
+        type: raw
         default: 0.0
       verify_store:
         description:

@@ -4,7 +4,7 @@
     path: "{{ __common_plan.facts.on_disk }}/{{ __verify_account | natsops.jetstream.directory }}"
     set: latest
     verify: "{{ verify_level }}"
-    max_duration: "{{ verify_max_duration if verify_level == 'full' and verify_max_duration | float > 0 else omit }}"
+    max_duration: "{{ verify_max_duration if verify_level == 'full' and __common_plan.seconds.max_duration | float > 0 else omit }}"
   register: __verify_seen
   loop: "{{ __common_plan.facts.accounts }}"
   loop_control:

@@ -65,6 +65,9 @@ def question(name: str, option: dict[str, Any], role: str) -> Question:
     }
     default = option.get("default")
     kind, choices = option.get("type", "str"), option.get("choices")
+    if kind == "raw" and type(default) in (int, float):
+        # A duration. Programs that launch the template send it as a number, which a question for a text would refuse.
+        kind = type(default).__name__
     expression = ""
     if kind == "bool":
         item |= {"variable": name + TEXT_SUFFIX, "type": "multiplechoice", "choices": ["true", "false"]}

@@ -107,7 +107,7 @@ NO_QUORUM["meta"] = {**NO_QUORUM["meta"], "has_quorum": False, "live_voters": 1}
 @pytest.mark.parametrize(
     ("found", "more", "words"),
     [
-        (stored(config={"num_replicas": 5}), {}, "3 servers answer, and APP > ORDERS need 5"),
+        (stored(config={"num_replicas": 5}), {}, "3 servers answered, and APP > ORDERS need 5"),
         (stored(config={"placement": {"tags": ["az:1"]}}), {}, "tags az:1, and 0 of the target's have them"),
         (stored(bytes=2 << 30), {}, "need 6.0 GiB of storage, and the servers' limits are 3.0 GiB"),
         (stored(config={"storage": "memory"}, bytes=4 << 20), {}, "of memory"),
@@ -594,12 +594,27 @@ def test_assess_warns_of_a_simulated_loss_that_costs_data() -> None:
     report = assessment(pictures, {"simulate_loss": ["n1", "az:b"]})
     (found,) = steps(report)
     assert found.startswith("loss_simulated az:b (n2) | warning | 2 of 3 are left. 1 would lose data: APP > ORDERS")
-    assert "If n1 died: 2 of 3 are left. nothing is lost." in report["evidence"]
+    assert "If n1 died: 2 of 3 are left. Nothing is lost." in report["evidence"]
+
+
+@pytest.mark.parametrize(
+    ("error", "without_sets", "said"),
+    [
+        ("path_not_found", [], "There are no backups yet in /r."),
+        ("set_not_found", [], "There are no backups yet in /r."),
+        ("path_not_backup", [], "There are no backups yet in /r."),
+        ("path_not_backup", [{"stream": "A"}], "Its own words. No stream was compared with a backup."),
+    ],
+)
+def test_the_first_assess_says_that_there_are_no_backups_yet(error, without_sets, said) -> None:
+    answers = [failure("Its own words.", error=error), {"backups": without_sets}]
+    report = assessment(own={"repository": "/r"}, backup_info=answers)
+    assert report["sentence"] == f"1 critical finding. Worst: no backups. {said}"
 
 
 def test_assess_keeps_its_old_picture_if_the_place_cannot_be_read() -> None:
     report = assessment(own={"repository": FAR}, backup_info=failure("Denied.", error="store_denied"))
-    assert report["sentence"] == "1 critical. Worst: no backups. Denied. No stream was compared with a backup."
+    assert report["sentence"] == "1 critical finding. Worst: no backups. Denied. No stream was compared with a backup."
     assert report["warnings"] == [
         "This picture was not saved, because the backups in the object store could not be read."
     ]

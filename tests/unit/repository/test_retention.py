@@ -9,12 +9,7 @@ import datetime
 from typing import Any
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.errors import PathError
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.retention import (
-    Keep,
-    kept_by,
-    parse_within,
-)
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.retention import Keep, kept_by
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.set_file import SetFile
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.sets import BackupSet
 
@@ -82,11 +77,10 @@ def test_longer_than_the_calendar_keeps_all(within: str) -> None:
     assert len(kept(DAILY, within=within)) == (len(DAILY))
 
 
-def test_durations() -> None:
-    assert parse_within("1y6m14d12h") == (1, 6, 14, 12)
-    for text in ("", "5", "12h1d", "-1d", "1w", "1.5d"):
-        with pytest.raises(PathError, match="not a duration"):
-            parse_within(text)
+@pytest.mark.parametrize(("one", "same"), [("6m", "6mo"), ("1y", "12 months"), ("2w", "14d"), ("36h", "2160min")])
+def test_durations(one: str, same: str) -> None:
+    assert kept(DAILY, within=one) == kept(DAILY, within=same)
+    assert len(kept(DAILY, within="2160min")) == 2
 
 
 def test_more_days_than_the_calendar_has() -> None:

@@ -22,6 +22,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._repository.loca
     loss_notes,
     vanished_streams,
 )
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.selection import Selector
 
 ONE, TWO = "20261120T020000Z", "20261121T020000Z"
 AT = "2026-11-20T02:10:00.000000Z"
@@ -75,7 +76,7 @@ def test_warnings_name_the_sets_with_the_lost_messages() -> None:
     gone, back = loss_notes(noted)
     assert gone.startswith(f"stream GONE no longer exists. The last backup is in {ONE}.")
     assert back.startswith(f"stream BACK went back. The lost messages are in {ONE}, {TWO}.")
-    assert loss_notes({}) == lacking(a_set(TWO, {}, noted), ["OTHER"], []) == []
-    assert lacking(a_set(TWO, {}, noted), ["*"], ["GONE"]) == [
+    assert loss_notes({}) == lacking(a_set(TWO, {}, noted), Selector(noted, ["OTHER"])) == []
+    assert lacking(a_set(TWO, {}, noted), Selector(noted, ["*"], ["GONE"])) == [
         f"the set {TWO} lacks messages of BACK, which were lost before it. They are in {ONE}."
     ]

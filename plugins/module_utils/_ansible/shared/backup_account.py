@@ -16,7 +16,8 @@ from ..._repository.local.directory import looks_like_backup, normal_path
 from ..._repository.local.set_file import load
 from ..._repository.local.sets import choose, holds_sets, sets_of
 from ..._repository.local.wrong_path import account_path, check_account, no_account
-from ..._repository.selection import selected
+from ..._repository.selection import Selector
+from ..account_export import chooser
 
 #: What a backup without a manifest came from is unknown. The newest version treats it as most others do.
 _UNKNOWN = "2.15.0"
@@ -29,9 +30,12 @@ class BackedUp(t.NamedTuple):
     streams: dict[str, FoundStream]
     line: Line
     absent: dict[str, str]
+    selector: Selector
 
 
-def backup_account(path: str, set_name: str, streams: t.Sequence[str], exclude: t.Sequence[str]) -> BackedUp:
+def backup_account(
+    path: str, set_name: str, streams: t.Sequence[str], exclude: t.Sequence[str], declared: t.Iterable[str]
+) -> BackedUp:
     """Read the configurations in the backup of an account: a set, or a directory with streams. Raises PathError."""
     folder = account_path(normal_path(path))
     check_account(folder, sets=bool(set_name))
@@ -40,11 +44,14 @@ def backup_account(path: str, set_name: str, streams: t.Sequence[str], exclude: 
     if holds_sets(folder):
         folder = choose(sets_of(folder), folder, set_name or "latest").path
     described = load(folder)
+    known = described.streams if described else {}
+    selector = Selector({*os.listdir(folder), *known, *declared}, streams, exclude)
+    wanted = chooser(selector)
     found: dict[str, FoundStream] = {}
     line = Line.of(_UNKNOWN)
     for name in sorted(os.listdir(folder)):
         directory = os.path.join(folder, name)
-        if not looks_like_backup(directory) or not selected(name, streams, exclude):
+        if not looks_like_backup(directory) or not wanted(name):
             continue
         backup = _read(directory)
         if backup.manifest:
@@ -52,13 +59,10 @@ def backup_account(path: str, set_name: str, streams: t.Sequence[str], exclude: 
         consumers = {one.name: one.config for one in backup.consumers if is_declared(one.config)}
         config = backup.manifest.config if backup.manifest else backup.config
         found[backup.stream] = FoundStream(config, consumers)
-    known = described.streams if described else {}
     absent = {
-        name: member.reason or member.status
-        for name, member in known.items()
-        if name not in found and selected(name, streams, exclude)
+        name: member.reason or member.status for name, member in known.items() if name not in found and wanted(name)
     }
-    return BackedUp(folder, found, line, absent)
+    return BackedUp(folder, found, line, absent, selector)
 
 
 def _read(directory: str) -> Backup:

@@ -42,6 +42,7 @@ class Both:
     members: list[Member]
     demotion: Demotion
     root: str
+    warnings: tuple[str, ...]
 
 
 @contextlib.asynccontextmanager
@@ -51,12 +52,12 @@ async def both_sites(context: Context) -> t.AsyncIterator[Both]:
     root = normal_path(params["safety_path"]) if params["safety_path"] else ""
     async with Session(context.connection) as here:
         bucket = SiteBucket(here.js, params["bucket"])
-        members = await find_members(here.js, bucket, params["streams"], params["exclude"])
+        members, selector = await find_members(here.js, bucket, params["streams"], params["exclude"])
         async with Session(_other(context, members)) as there:
             require_other_site(here.js, there.js, members)
             link = _link_back(params, here.js.domain)
             demotion = Demotion(here.js, there, link, root, params["bucket"], copy=params["copy_over_link"])
-            yield Both(here, there, bucket, members, demotion, root)
+            yield Both(here, there, bucket, members, demotion, root, selector.warnings("mirror"))
 
 
 def _other(context: Context, members: t.Iterable[Member]) -> Options:

@@ -33,14 +33,15 @@ async def restore_from(context: Context, options: AccountRestoreOptions, restore
         account = os.path.basename(path)
         with contextlib.ExitStack() as marks:
 
-            def look(_stop: t.Callable[[], bool]) -> Prefetcher:
+            def look(_stop: t.Callable[[], bool]) -> AccountRestoreOptions:
                 wanted = (params["set"] or LATEST, before, options.streams, options.exclude)
-                parts = parts_of(store, account, *wanted, keys(params))
+                parts, selector = parts_of(store, account, *wanted, keys(params))
                 if not context.check_mode:
                     marks.enter_context(using(store, account, required=False))
-                return Prefetcher(path, parts)
+                left = frozenset(name for name in selector.names if name not in selector)
+                return dataclasses.replace(options, arrivals=Prefetcher(path, parts), not_fetched=left)
 
-            supplied = dataclasses.replace(options, arrivals=await in_thread(look))
+            supplied = await in_thread(look)
             return await restore(dataclasses.replace(context, params=params), supplied, path)
 
     return await at_place(context, params["temp_path"] or "", work)

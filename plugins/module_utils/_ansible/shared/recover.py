@@ -11,8 +11,7 @@ import typing as t
 from ..._nats.model import Json
 from ..._nats.session import Session
 from ..._repository.local.held import Record
-from ..argspec import PLACEMENT, PROGRESS, named
-from ..module import Context
+from ..argspec import PLACEMENT, PROGRESS
 
 COMMON: dict[str, t.Any] = {
     **PROGRESS,
@@ -22,10 +21,10 @@ COMMON: dict[str, t.Any] = {
 }
 
 
-def open_record(context: Context, session: Session, directory: str) -> Record:
+def open_record(session: Session, directory: str, streams: tuple[str, ...]) -> Record:
     info = session.js.connection.info
     cluster = str(info.get("cluster") or info.get("server_name") or "")
-    return Record(directory, session.account, cluster, named(context.params))
+    return Record(directory, session.account, cluster, streams)
 
 
 def placement_of(params: t.Mapping[str, t.Any]) -> Json | None:

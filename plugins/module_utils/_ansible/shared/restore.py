@@ -12,8 +12,9 @@ import typing as t
 
 from ansible.module_utils.basic import env_fallback
 
+from ..._base import values
+from ..._base.choices import InputError
 from ..._base.notes import Note
-from ..._base.times import parse_ns
 from ..._nats.errors import OptionsError
 from ..._nats.model import Json
 from ..._nats.session import Session
@@ -140,11 +141,9 @@ def _moment(name: str, text: str) -> tuple[int | None, int | None]:
             raise OptionsError(f"{name}: {text} is not a sequence. The first sequence is 1.")
         return int(text), None
     try:
-        return None, parse_ns(text.replace(" ", "T", 1))
-    except ValueError:
-        raise OptionsError(
-            f"{name}: {text!r} is neither a sequence nor a time as in 2026-11-22T10:15:00Z (RFC 3339, with the zone)."
-        ) from None
+        return None, values.moment(text, name)
+    except InputError as exc:
+        raise OptionsError(f"{exc} Or give a sequence.") from None
 
 
 def _check_subject(name: str, subject: str) -> None:

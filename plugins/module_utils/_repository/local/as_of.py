@@ -23,7 +23,7 @@ from ..._snapshot.errors import FormatError
 from ..errors import InvalidBackupError, PathError
 from ..manifest import Manifest, load_manifest, tails_of
 from .set_file import Member
-from .sets import BackupSet, choose, parse_moment
+from .sets import BackupSet, choose, in_ns, parse_moment
 
 
 @dataclasses.dataclass(frozen=True)
@@ -40,15 +40,6 @@ class AsOf:
     later: BackupSet
     held: dict[str, str]
     carried: dict[str, Member]
-
-
-def in_ns(before: str) -> int:
-    """A moment, as `parse_moment` takes it, in nanoseconds since 1970. Raises PathError."""
-    moment = parse_moment(before)
-    try:
-        return parse_ns(before.strip().replace(" ", "T", 1))
-    except ValueError:
-        return parse_ns(moment.isoformat())
 
 
 def as_of(sets: t.Sequence[BackupSet], path: str, before: str) -> AsOf:

@@ -8,13 +8,11 @@ from __future__ import annotations
 
 import dataclasses
 import datetime
-import re
 import typing as t
 
-from ..errors import PathError
+from ..._base.values import period
 from .sets import BackupSet, parse_moment
 
-_WITHIN = re.compile(r"(?:(\d{1,3})y)?(?:(\d{1,4})m)?(?:(\d{1,5})d)?(?:(\d{1,6})h)?")
 # What the times of two sets have in common if they are of the same period.
 _PERIODS = {"hourly": "%Y-%m-%d %H:00", "daily": "%Y-%m-%d", "weekly": "%G-W%V", "monthly": "%Y-%m", "yearly": "%Y"}
 
@@ -24,7 +22,7 @@ class Keep:
     """A policy. A set stays if any rule covers it; `None` is a rule that is not set.
 
     `last`: so many newest sets. `hourly` to `yearly`: one set for each of so many periods that have one.
-    `days` and `within` (such as `1y6m14d12h`) count back from the newest set, not from today: if backups stop, the
+    `days` and `within` (such as `1y6mo14d12h`) count back from the newest set, not from today: if backups stop, the
     rules do not empty the repository.
     """
 
@@ -38,22 +36,10 @@ class Keep:
     yearly: int | None = None
 
 
-def parse_within(text: str) -> tuple[int, int, int, int]:
-    """Years, months, days and hours. Raises PathError."""
-    match = _WITHIN.fullmatch(text.strip())
-    if match is None or not any(match.groups()):
-        raise PathError(
-            f"{text!r} is not a duration. Write years, months, days and hours in this order, as in 1y6m, 14d or 36h.",
-            error="invalid_options",
-        )
-    years, months, days, hours = (int(part or 0) for part in match.groups())
-    return years, months, days, hours
-
-
 def _back(moment: datetime.datetime, within: str) -> datetime.datetime:
     """The moment that is `within` earlier. The 31st becomes the last day of a shorter month."""
-    years, months, days, hours = parse_within(within)
-    count = moment.year * 12 + moment.month - 1 - years * 12 - months
+    length = period(within, "keep_within")
+    count = moment.year * 12 + moment.month - 1 - length.months
     if count < 12:
         return datetime.datetime.min.replace(tzinfo=datetime.timezone.utc)
     year, month = divmod(count, 12)
@@ -61,7 +47,7 @@ def _back(moment: datetime.datetime, within: str) -> datetime.datetime:
     last_day = (after - datetime.timedelta(days=1)).day
     earlier = moment.replace(year=year, month=month + 1, day=min(moment.day, last_day))
     try:
-        return earlier - datetime.timedelta(days=days, hours=hours)
+        return earlier - datetime.timedelta(microseconds=length.rest // 1000)
     except OverflowError:
         return datetime.datetime.min.replace(tzinfo=datetime.timezone.utc)
 
@@ -88,8 +74,8 @@ def kept_by(sets: t.Sequence[BackupSet], keep: Keep, now: datetime.datetime) -> 
             if moment >= limit:
                 found[one.name].append(f"within {words}")
     for rule, form in _PERIODS.items():
-        for name, period in _chosen(dated, getattr(keep, rule) or 0, form):
-            found[name].append(f"{rule} ({period})")
+        for name, when in _chosen(dated, getattr(keep, rule) or 0, form):
+            found[name].append(f"{rule} ({when})")
     return found
 
 
@@ -99,9 +85,9 @@ def _chosen(
     """One set for each of the newest periods: the newest complete one, or the newest if none is complete."""
     periods: dict[str, BackupSet] = {}
     for one, moment in sorted(dated, key=lambda pair: pair[1]):
-        period = moment.strftime(form)
-        before = periods.get(period)
+        when = moment.strftime(form)
+        before = periods.get(when)
         if before is None or one.complete or not before.complete:
-            periods[period] = one
-    for period in sorted(periods, reverse=True)[:count]:
-        yield periods[period].name, period
+            periods[when] = one
+    for when in sorted(periods, reverse=True)[:count]:
+        yield periods[when].name, when

@@ -19,10 +19,11 @@ import re
 import typing as t
 import zlib
 
+from ..._base import values
+from ..._base.choices import InputError
 from ..._base.files import SET_FILE, read_bytes
 from ..._base.locks import hold
 from ..._base.text import count, is_or_are
-from ..._base.times import parse_datetime
 from .. import formats
 from ..errors import InvalidBackupError, NewerBackupError, PathError
 from .directory import check_directory_path, looks_like_backup
@@ -32,6 +33,7 @@ from .set_file import STREAMS, Member, SetFile, load, parse, set_path
 READ_WHOLE = 500
 LATEST = "latest"
 _NAME = re.compile(r"[0-8]\d{7}T\d{6}Z")
+_EPOCH = datetime.datetime(1970, 1, 1, tzinfo=datetime.timezone.utc)
 _FORMAT = "%Y%m%dT%H%M%SZ"
 
 
@@ -189,18 +191,17 @@ def _choose(sets: t.Sequence[BackupSet], path: str, wanted: str, before: str) ->
     raise PathError(f"There is no set {wanted!r} in {path}. Choose one of these: {there}.", error="set_not_found")
 
 
-def parse_moment(text: str) -> datetime.datetime:
-    """A time in UTC, RFC 3339 or in the form of a set's name. Raises PathError."""
-    if is_set_name(text):
-        return datetime.datetime.strptime(text, _FORMAT).replace(tzinfo=datetime.timezone.utc)
+def in_ns(text: str) -> int:
+    """A moment, stored or typed, in nanoseconds since 1970. Raises PathError."""
     try:
-        return parse_datetime(text.strip())
-    except ValueError:
-        raise PathError(
-            f"{text!r} is not a valid time. Give it with its time zone, as in 2026-11-22T10:15:00Z or"
-            " 20261122T101500Z.",
-            error="invalid_options",
-        ) from None
+        return values.moment(text, "moment")
+    except InputError as exc:
+        raise PathError(str(exc), error="invalid_options") from None
+
+
+def parse_moment(text: str) -> datetime.datetime:
+    """The same as a datetime in UTC."""
+    return _EPOCH + datetime.timedelta(microseconds=in_ns(text) // 1000)
 
 
 def holds_sets(path: str) -> bool:

@@ -16,7 +16,7 @@ from ..._nats.model import Json
 from ..checks.compare import went_back
 from ..errors import InvalidBackupError
 from ..manifest import load_manifest
-from ..selection import selected
+from ..selection import Selector
 from .set_file import Vanished
 from .sets import BackupSet
 from .stream_directory import directory_of
@@ -54,8 +54,7 @@ def vanished_streams(
             # It lost messages again, which came after the first loss.
             others = dict.fromkeys((*was.others, previous.name))
             found[name] = dataclasses.replace(found[name], others=tuple(others))
-    # Names can contain brackets, which have another meaning in a glob.
-    confirmed = {name for name in found if name in given_up or selected(name, given_up, ())}
+    confirmed = Selector(found, given_up)
     return {
         name: dataclasses.replace(one, given_up=moment) if name in confirmed and not one.given_up else one
         for name, one in sorted(found.items())
@@ -110,9 +109,9 @@ def loss_notes(vanished: t.Mapping[str, Vanished]) -> list[Note]:
     return notes
 
 
-def lacking(one: BackupSet, streams: t.Sequence[str], exclude: t.Sequence[str]) -> list[Note]:
+def lacking(one: BackupSet, selector: Selector) -> list[Note]:
     """A warning if messages of the selected streams were lost before this set, and are in older ones."""
-    lost = {name: gone for name, gone in sorted(unconfirmed(one).items()) if selected(name, streams, exclude)}
+    lost = {name: gone for name, gone in sorted(unconfirmed(one).items()) if name in selector}
     if not lost:
         return []
     sets = listing(sorted({gone.set for gone in lost.values()}), 5)

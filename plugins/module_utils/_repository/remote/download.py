@@ -26,7 +26,7 @@ from ..local.set_file import SetFile, parse, set_path
 from ..local.sets import BackupSet, is_set_name, newest, sets_of
 from ..local.stream_directory import directory_of
 from ..manifest import FileDigest
-from ..selection import selected
+from ..selection import Selector
 from . import layout
 from .contents import needed
 from .marks import using
@@ -57,6 +57,7 @@ class Fetched:
     fetched: int
     changed: bool
     sets: tuple[str, ...]
+    warnings: tuple[str, ...] = ()
 
 
 @contextlib.contextmanager
@@ -93,13 +94,14 @@ def fetch_set(
     `streams`: globs. If only some streams of a set were fetched, the set is not complete. With `before`, each stream
     comes from the set that shows this moment.
     """
-    parts = parts_of(store, account, wanted, before, streams, exclude, identities)
+    parts, selector = parts_of(store, account, wanted, before, streams, exclude, identities)
     found = tuple(sorted(name for _source, index in parts for name in index.streams))
     sets = tuple(source.about.name for source, _index in parts)
     done = [_fetch(source, index, path, parallel, check=check) for source, index in parts]
     size = sum(_size(index.streams) for _source, index in parts)
     missing, changed = sum(one for one, _new in done), any(new for _one, new in done)
-    return Fetched(sets[0], os.path.join(path, sets[0]), found, size, missing, changed, sets)
+    idle = selector.warnings("backup")
+    return Fetched(sets[0], os.path.join(path, sets[0]), found, size, missing, changed, sets, idle)
 
 
 def parts_of(
@@ -110,20 +112,22 @@ def parts_of(
     streams: t.Sequence[str],
     exclude: t.Sequence[str],
     identities: list[t.Any],
-) -> list[tuple[Source, layout.Index]]:
-    """The sets to read, each with an index of the selected streams that come from it. Raises StoreError, PathError."""
+) -> tuple[list[tuple[Source, layout.Index]], Selector]:
+    """The sets to read, each with an index of the selected streams that come from it, and what has selected them.
+
+    Raises StoreError, PathError.
+    """
     parts: list[tuple[Source, layout.Index]] = []
-    listed = False
-    for source, only in needed(store, account, wanted, before, identities):
-        index = source.index()
-        names = [name for name in index.streams if (only is None or name in only) and selected(name, streams, exclude)]
-        listed |= bool(index.streams)
+    sets = [(source, source.index(), only) for source, only in needed(store, account, wanted, before, identities)]
+    selector = Selector((name for _source, index, _only in sets for name in index.streams), streams, exclude)
+    for source, index, only in sets:
+        names = [name for name in index.streams if (only is None or name in only) and name in selector]
         if names or not parts:
             parts.append((source, dataclasses.replace(index, streams={name: index.streams[name] for name in names})))
-    if listed and not any(index.streams for _source, index in parts):
+    if selector.names and not any(index.streams for _source, index in parts):
         first = parts[0][0].about.name
         raise PathError(f"No stream of the set {first} matches {', '.join(streams)}.", error="nothing_selected")
-    return parts
+    return parts, selector
 
 
 def only_streams(about: SetFile, here: t.Container[str]) -> SetFile:

@@ -69,7 +69,7 @@ class Heir:
 
     def confirmed(self, stream: str) -> bool:
         """Whether a person has given the stream up."""
-        return stream in self.given_up or selected(stream, self.given_up, ())
+        return selected(stream, self.given_up)
 
     def require_streams(self, store: Store, inherited: t.Iterable[layout.StoredSet], own: BackupSet) -> None:
         """Raise BackupError if a set without streams would become the newest one. A restore takes that by default."""

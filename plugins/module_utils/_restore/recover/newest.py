@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import contextlib
 import os
+import typing as t
 
 from ..._repository.errors import InvalidBackupError
 from ..._repository.local import set_file as setfile
@@ -17,7 +18,7 @@ from ..._repository.local.sets import sets_of
 from ..._repository.local.vanished import unconfirmed
 from ..._repository.local.wrong_path import ABOVE, REPOSITORY, SETS, STREAM, STREAMS, kind, wrong_path_error
 from ..._repository.manifest import Manifest, load_manifest
-from ..._repository.selection import selected
+from ..._repository.selection import Selector, selected
 
 
 def newest(path: str) -> str:
@@ -28,6 +29,11 @@ def newest(path: str) -> str:
     return whole.path if whole else path
 
 
+def selector_of(path: str, streams: t.Sequence[str]) -> Selector:
+    """What `streams` chooses among the backups that `newest` and `before_losses` find in `path`."""
+    return Selector({*os.listdir(newest(path)), *unconfirmed(newest_set(sets_of(path)))}, streams)
+
+
 def before_losses(path: str, streams: tuple[str, ...]) -> dict[str, tuple[str, Manifest]]:
     """For streams that lost messages before the newest set: the set that has them, and the stream's manifest there."""
     found = {}
@@ -35,7 +41,7 @@ def before_losses(path: str, streams: tuple[str, ...]) -> dict[str, tuple[str, M
         directory = os.path.join(path, lost.set)
         with contextlib.suppress(InvalidBackupError):
             manifest = load_manifest(os.path.join(directory, name))
-            if manifest and selected(name, streams, ()):
+            if manifest and selected(name, streams):
                 found[name] = directory, manifest
     return found
 

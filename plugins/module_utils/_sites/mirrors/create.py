@@ -25,7 +25,7 @@ from ..._repository.checks.backup import Backup, inspect
 from ..._repository.errors import BackupError, LockedError, PathError
 from ..._repository.local.directory import looks_like_backup
 from ..._repository.local.sets import choose, holds_sets, sets_of
-from ..._repository.selection import require_matches, selected
+from ..._repository.selection import Selector
 from ..._restore.live.marker import RestoreLock, marker_of, require_other_run_ended
 from ..._restore.model import RestoreOptions
 from ..._restore.stream import restore_stream
@@ -96,19 +96,21 @@ class Mirroring:
         self._seeds = seeds
         self._slots = asyncio.Semaphore(_AT_ONCE)
         self._wants_max_bytes = False
+        self.selector = Selector((), wanted.streams, wanted.exclude)
         self.choice = Choice(wanted.streams, wanted.exclude, "")
 
     async def choose(self) -> list[StreamInfo]:
         """Return the chosen streams of the origin, sorted by name. Raises OptionsError if a named one is missing."""
         wanted = self._wanted
-        found = await streams_of(self._there, lambda name: selected(name, wanted.streams, wanted.exclude))
+        found = await streams_of(self._there, lambda name: name in Selector([name], wanted.streams, wanted.exclude))
         infos = {name: info for name, info in found.items() if name not in wanted.ignored}
         if wanted.link.local:
             # One account has the streams and the mirrors of both sites.
             infos = {name: info for name, info in infos.items() if not info.config.get("mirror")}
-        self.choice = dataclasses.replace(self.choice, newest=newest_of(infos.values()))
-        require_matches(infos, wanted.streams)
-        return [infos[name] for name in sorted(infos) if selected(name, wanted.streams, wanted.exclude)]
+        self.selector = selector = Selector(infos, wanted.streams, wanted.exclude)
+        self.choice = Choice(selector.streams, selector.exclude, newest_of(infos.values()))
+        selector.require_named()
+        return [infos[name] for name in sorted(infos) if name in selector]
 
     async def run(self, chosen: t.Sequence[StreamInfo], bucket: SiteBucket, *, check: bool) -> list[Mirrored]:
         """Mirror these streams. With `check`, only say what would happen. Failures of single streams are results."""

@@ -74,7 +74,8 @@ class Switch:
             results += await self._take_over(ready, catch_up)
         moved = [one for one in results if one.action in ("promoted", "unchanged")]
         try:
-            members = {one.name: one for one in await find_members(self._here.js, self._bucket, ["*"], [])}
+            found, _selector = await find_members(self._here.js, self._bucket, ["*"], [])
+            members = {one.name: one for one in found}
         except NatsError as exc:
             text = f"{exc.message} The switch is not finished, and publishers may be held until you run it again."
             raise SiteError(text, error=exc.error, changed=bool(ready)) from exc

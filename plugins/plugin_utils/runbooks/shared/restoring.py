@@ -6,7 +6,6 @@
 
 from __future__ import annotations
 
-import fnmatch
 import glob
 import re
 import typing as t
@@ -14,6 +13,7 @@ import typing as t
 from ansible_collections.natsops.jetstream.plugins.module_utils._base import text
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError, one_of
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import account_directory_name, account_of
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.selection import Selector
 
 from ..report import Json, ResultEntry, Step, result_entry, sentence_of, texts
 from . import given_up
@@ -228,7 +228,8 @@ def _call(source: Source, own: RestoreVariables, options: Json, backups: t.Seque
         which = {"before": own["before"]} if own["before"] else {"set": source["set"]}
         return {"kind": "account", "options": {**options, **wanted, "path": source["path"], **which}}
     some = {key: value for key, value in options.items() if key not in _OF_ACCOUNTS}
-    backup = next(one for one in backups if one["path"].rpartition("/")[2] == own["streams"][0])
+    by_name = {one["path"].rpartition("/")[2]: one for one in backups}
+    backup = by_name[one_of(own["streams"][0], by_name, "restore_streams")]
     own_name = {"path": backup["path"], "stream": source["stream_name"], "on_conflict": own["on_conflict"]}
     if own["before"] and backup.get("increments"):
         some.setdefault("until", own["before"])
@@ -270,30 +271,22 @@ def check_stored(account: str, stored: t.Sequence[str], repository: str, name: s
         one_of(account, accounts, name)
 
 
-def is_wanted(name: str, streams: t.Sequence[str], exclude: t.Sequence[str]) -> bool:
-    """Whether a stream is asked for."""
-    hits = any(fnmatch.fnmatchcase(name, glob) for glob in streams)
-    return hits and not any(fnmatch.fnmatchcase(name, glob) for glob in exclude)
-
-
 def backups_of(facts: RestoreFacts, *, variable: str) -> list[SourceBackup]:
     """The backups in the chosen set of each source, with `account` and `into`; those of the streams asked for.
 
     Raises InputError with the module's sentence where a set was not found, and for a stream that no set has.
     """
-    streams, exclude = facts.get("streams") or ["*"], facts.get("exclude") or []
-    found: list[SourceBackup] = []
-    known: set[str] = set()
+    every: list[SourceBackup] = []
     for source, info in zip(facts["sources"], facts["infos"]["results"]):
         if has_failed(info):
             raise InputError(sentence_of(info))
-        for one in info["backups"]:
-            known.add(str(one["stream"]))
-            if is_wanted(str(one.get("stream") or one["path"].rsplit("/", 1)[-1]), streams, exclude):
-                found.append({**one, "account": source["account"], "into": source["into"]})
-    for name in streams:
-        if not any(character in name for character in "*?["):
-            one_of(name, sorted(known), variable)
+        every += [{**one, "account": source["account"], "into": source["into"]} for one in info["backups"]]
+    names = [str(one.get("stream") or one["path"].rsplit("/", 1)[-1]) for one in every]
+    known = set(names)
+    selector = Selector(known, facts.get("streams") or ["*"], facts.get("exclude") or [])
+    for name in selector.missing:
+        one_of(name, sorted(known), variable)
+    found = [one for name, one in zip(names, every) if name in selector]
     if not found:
         raise InputError(f"No stream of the backups matches {variable}; they have {text.listing(sorted(known), 20)}.")
     return found
@@ -355,7 +348,7 @@ def plan_of(runs: t.Sequence[RestoreRun], backups: t.Sequence[Backup]) -> list[S
             # Of an earlier moment, or of a part, the preview knows the number.
             held = int(backup.get("messages") or one["messages"] or 0)
             effect = text.count(int((one.get("selected") or {}).get("messages", held)), "message")
-            if backup.get("manifest"):
+            if backup.get("manifest") and backup["consumers"]:
                 effect += f", {text.count(len(backup['consumers']), 'consumer')}"
             if lost:
                 effect += f"; {text.count(lost.get('messages', 0), 'message')} of the live stream are deleted"
@@ -406,7 +399,7 @@ def _moment(lies: Moment) -> str:
 
 
 def _held(one: RestoredStream) -> str:
-    return f"{text.count(one['messages'], 'message')}, {text.count(one['consumers'], 'consumer')}"
+    return text.contents(one["messages"], one["consumers"])
 
 
 def warnings_of(runs: t.Sequence[RestoreRun]) -> list[str]:

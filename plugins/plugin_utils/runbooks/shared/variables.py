@@ -78,13 +78,16 @@ def check_accounts(accounts: t.Any, name: str) -> list[Json]:
         raise InputError(f"{name} must be a list of dicts, each with name and connection options.")
     found: list[Json] = []
     for index, entry in enumerate(accounts):
-        if not isinstance(entry, t.Mapping) or not isinstance(entry.get("name"), str) or not entry["name"].strip():
+        given = entry.get("name") if isinstance(entry, t.Mapping) else None
+        if isinstance(given, (bool, float)):
+            raise InputError(f"{name}[{index}]: YAML has read the name as {given}. Put it in quotes.")
+        if not isinstance(given, (str, int)) or not str(given).strip():
             raise InputError(f"{name}[{index}] has no name: each entry is a dict with the account's name.")
-        own = str(entry["name"])
+        own = str(given)
         if any(other["name"] == own for other in found):
             raise InputError(f"{name}: the account {own} is listed twice.")
         check_connection({key: value for key, value in entry.items() if key != "name"}, f"{name}[{index}] ({own})")
-        found.append(dict(entry))
+        found.append({**entry, "name": own})
     return found
 
 
@@ -100,6 +103,6 @@ def connection_of(
     """
     shared = {key: value for key, value in system.items() if key in INHERITED}
     for entry in accounts:
-        if name in (entry.get("name"), (ids or {}).get(str(entry.get("name")))):
+        if name in (str(entry.get("name")), (ids or {}).get(str(entry.get("name")))):
             return {**shared, **{key: value for key, value in entry.items() if key != "name"}}
     raise InputError(f"There is no account {name}; there are {', '.join(str(one.get('name')) for one in accounts)}.")

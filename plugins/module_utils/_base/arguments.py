@@ -1,0 +1,214 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Reads what a person gave for the options of a module or a role, before Ansible converts it to their types.
+
+Ansible keeps the spaces in `A, B`, makes the text `True` of `yes` and `None` of an empty entry, and knows no units.
+An option means the same in every module and role, so its name says how it is read.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import datetime
+import typing as t
+
+from . import values
+from .choices import InputError
+from .times import SECOND
+
+Spec = t.Mapping[str, t.Any]
+
+_MOMENTS = ("before", "as_of", "take_over")
+#: A sequence or a moment.
+_BOUNDS = ("since", "until")
+_SIZES = ("max_bytes", "max_msg_size", "max_bucket_size", "max_value_size")
+_BYTES = ("chunk_size", "window_size")
+#: Numbers that are large enough for people to group their thousands.
+_LARGE = (
+    *("max_msgs", "max_msgs_per_subject", "max_ack_pending", "max_batch", "max_waiting", "max_consumers"),
+    *("first_seq", "opt_start_seq", "rate_limit_bps"),
+)
+_NAMES = (
+    *("name", "stream", "stream_name", "consumer", "bucket", "account", "into", "server", "peer", "preferred"),
+    *("cluster", "domain", "origin_domain", "deliver_group", "deliver_subject", "filter_subject", "src", "dest"),
+)
+_FREE_TEXTS = ("description", "reason", "title")
+_SUBJECTS = ("subjects", "exclude_subjects", "filter_subjects")
+#: The entries of these lists are written `ACCOUNT > STREAM`.
+_LABELS = ("given_up", "replace_confirm")
+
+
+@dataclasses.dataclass
+class Arguments:
+    """`read`: the options, in forms that Ansible converts without a loss. Only without `errors` are all of them."""
+
+    read: dict[str, t.Any] = dataclasses.field(default_factory=dict)
+    errors: list[str] = dataclasses.field(default_factory=list)
+    warnings: list[str] = dataclasses.field(default_factory=list)
+
+
+def read_options(spec: Spec, given: t.Mapping[str, t.Any], prefix: str = "") -> Arguments:
+    """Read `given` by an argument specification. `prefix`: what the variables of a role begin with."""
+    found = Arguments()
+    found.read = _Reader(found, prefix).options(spec, given, "")
+    return found
+
+
+def is_number(value: object) -> bool:
+    """Whether it is a number and no truth value. On the controller, Ansible has its own subclasses for numbers."""
+    return isinstance(value, (int, float)) and not isinstance(value, bool)
+
+
+def unit_of(name: str, option: Spec) -> str:
+    """The unit of a bare number, if an option takes a duration that the code gets as a number; else empty.
+
+    Such an option of a role has the type raw and a number as its default: Ansible checks a role's variables before
+    any of its tasks can read them.
+    """
+    of_role = option.get("type") == "raw" and is_number(option.get("default"))
+    if of_role or name == "timeout" or (option.get("type") == "float" and name != "fraction"):
+        return "d" if name.endswith("_days") else "s"
+    return ""
+
+
+@dataclasses.dataclass(frozen=True)
+class _Reader:
+    found: Arguments
+    prefix: str
+
+    def options(self, spec: Spec, given: t.Mapping[str, t.Any], where: str) -> dict[str, t.Any]:
+        read = dict(given)
+        for name, option in spec.items():
+            for key in (name, *option.get("aliases", ())):
+                if given.get(key) is None or option.get("no_log"):
+                    continue
+                own = name.removeprefix(self.prefix)
+                try:
+                    read[key] = self._value(own, option, given[key], f"{where}{key}")
+                except InputError as exc:
+                    self.found.errors.append(str(exc))
+                    if unit_of(own, option) or option.get("type") == "int":
+                        del read[key]  # or Ansible would fail first, with a sentence about types
+        return read
+
+    def _value(self, name: str, option: Spec, value: t.Any, label: str) -> t.Any:
+        kind, inner = option.get("type", "str"), option.get("options")
+        if inner and isinstance(value, dict):
+            return self.options(inner, value, f"{label}.")
+        if inner and isinstance(value, list):
+            return [
+                self.options(inner, one, f"{label}[{index}].") if isinstance(one, dict) else one
+                for index, one in enumerate(value)
+            ]
+        if kind == "list" and option.get("elements") != "dict":
+            return _list(name, value, label)
+        if unit := unit_of(name, option):
+            return _number_of(unit, value, label, whole=kind == "int")
+        if name in ("metadata", "declared"):
+            return self._free_texts(name, value, label)
+        if kind == "int":
+            return _integer(name, value, label)
+        return self._text(name, value, label) if kind == "str" and not option.get("choices") else value
+
+    def _text(self, name: str, value: t.Any, label: str) -> t.Any:
+        if name in _FREE_TEXTS:
+            return self._free_text(value, label)
+        if name in _NAMES:
+            return _name(value, label)
+        if name in _SIZES:
+            values.size(value, label)  # As a text, it no longer shows that YAML has read a fraction.
+        if isinstance(value, datetime.date):
+            value = value.isoformat()
+        if name in _MOMENTS and value != "":
+            values.moment(value, label)
+        if name in _BOUNDS and values.looks_like_time(str(value).strip()):
+            self.found.warnings.append(
+                f"{label}: {value} is read as a sequence. For a time, write one such as 2026-11-22T10:15:00Z."
+            )
+        if name == "keep_within" and (warning := values.period(value, label).warning):
+            self.found.warnings.append(warning)
+        return str(value) if is_number(value) else value
+
+    def _free_texts(self, name: str, value: t.Any, label: str) -> t.Any:
+        """Metadata, and the texts in a declaration. Its other fields have a reader of their own."""
+        if isinstance(value, list):
+            return [self._free_texts("", one, f"{label}[{index}]") for index, one in enumerate(value)]
+        if not isinstance(value, dict):
+            return self._free_text(value, label) if name in _FREE_TEXTS else value
+        if name == "metadata":
+            return {key: "" if one is None else self._free_text(one, f"{label}.{key}") for key, one in value.items()}
+        return {key: self._free_texts(key, one, f"{label}.{key}") for key, one in value.items()}
+
+    def _free_text(self, value: t.Any, label: str) -> t.Any:
+        """Not refused: most numbers come through whole, and playbooks rely on that."""
+        if not isinstance(value, (bool, float)):
+            return value
+        text = str(value).lower()
+        self.found.warnings.append(f"{_unquoted(value, label)} It is stored as {text}. Put it in quotes.")
+        return text
+
+
+def _unquoted(value: bool | float, label: str) -> str:
+    if isinstance(value, bool):
+        words = "true, yes or on" if value else "false, no or off"
+        return f"{label}: YAML has read a truth value, so it is not known whether you wrote {words}."
+    return f"{label}: YAML has read the number {value}, so zeros at its end are lost."
+
+
+def _name(value: t.Any, label: str) -> t.Any:
+    if isinstance(value, (bool, float)):
+        raise InputError(f"{_unquoted(value, label)} Put the name in quotes.")
+    return str(value).strip() if isinstance(value, (str, int, datetime.date)) else value
+
+
+def _list(name: str, value: t.Any, label: str) -> t.Any:
+    given = value if isinstance(value, list) else [value]
+    if name in _SUBJECTS and any(one is None or not str(one).strip() for one in given):
+        raise InputError(
+            f"{label} has an empty entry: YAML makes one of a lone - and of an unquoted >. Remove it, or put the"
+            ' subject in quotes, as in ">".'
+        )
+    if name == "mail_to":
+        return values.mail_addresses((str(one) for one in given if one is not None), label)
+    if isinstance(value, str) and value.strip():
+        given = values.entries(value)
+    elif not isinstance(value, (list, int, float, datetime.date)):
+        return value
+    # Some empty lists mean "all" or "not encrypted". So an entry that may be an unset variable is not just dropped.
+    kept = [one for one in given if one is not None]
+    if len(kept) < len(given) and name != "exclude" and (name == "recipients" or not kept):
+        raise InputError(f"{label} has an empty entry, such as a lone - or an unset variable. Fill it in or remove it.")
+    if not kept and isinstance(value, str) and value.strip() != "[]":
+        raise InputError(f"{label} has nothing but separators. Fill it in or leave it out.")
+    found = [one if name == "backoff" else _name(one, label) for one in kept]
+    if name in _SUBJECTS:
+        return [part for one in found for part in (_words(one) if isinstance(one, str) else [one])]
+    if name in _LABELS:
+        return [" > ".join(part.strip() for part in str(one).rsplit(">", 1)) for one in found]
+    return found
+
+
+def _words(entry: str) -> list[str]:
+    """A subject can have a comma, but no space. So only `a, b` is surely two of them."""
+    parts = values.entries(entry)
+    return parts if len(parts) == len(entry.split()) else [entry]
+
+
+def _number_of(unit: str, value: t.Any, label: str, *, whole: bool) -> t.Any:
+    """A duration as a number of `unit`. What is a number already is left to the checks of its option."""
+    if not isinstance(value, bool):
+        with contextlib.suppress(TypeError, ValueError):
+            number = float(value)
+            return number if isinstance(value, str) and not whole else value
+    found = values.duration(value, label)
+    return -(-found // SECOND) if whole else found / values.UNITS[unit]
+
+
+def _integer(name: str, value: t.Any, label: str) -> t.Any:
+    if name in _BYTES and not isinstance(value, int):
+        return values.size(value, label)
+    number = values.whole_number(value, label) if name in _LARGE else None
+    return value if number is None else number

@@ -1,0 +1,106 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Values as people type them, through real modules and playbooks. A plain client says what has happened."""
+
+from __future__ import annotations
+
+import datetime
+import json
+
+import pytest
+
+from integration import rounds
+from integration.runbook import Runbooks
+from servers import oracle
+from servers.ansible import run_module
+
+NAMES = ["2024", "B", "PAY", "T1", "T[1]"]
+
+
+@pytest.fixture
+def server(make_server):
+    made = make_server()
+    rounds.create_streams(made, NAMES)
+    for name in NAMES:
+        rounds.publish(made, f"{name}.x", b"old")
+    return made
+
+
+def counts(server):
+    return {one["config"]["name"]: one["state"]["messages"] for one in oracle.request(server, "STREAM.LIST")["streams"]}
+
+
+@pytest.mark.parametrize("place", ["", "file://"])
+def test_lists_choose_what_was_meant(server, tmp_path, place):
+    path = f"{place}{tmp_path}/sets/APP"
+    (tmp_path / "sets").mkdir()
+    saved = rounds.backup_account(server, path, sets=True, streams="B, PAY, T*, TMP_*")
+    assert sorted(rounds.statuses(saved)) == ["B", "PAY", "T1", "T[1]"]
+    assert "streams: no stream matches 'TMP_*'. Check the spelling." in rounds.warnings(saved)
+    for name in NAMES:
+        rounds.publish(server, f"{name}.x", b"new")
+    options = {"set": "latest", "on_conflict": "replace", "safety_backup": False, "timeout": "10min"}
+    done = rounds.restore_account(server, path, exclude="B, PAY, T[1], PAI", **options)
+    assert counts(server) == {"2024": 2, "B": 2, "PAY": 2, "T1": 1, "T[1]": 2}
+    assert "exclude: no backup matches 'PAI'. Check the spelling." in rounds.warnings(done)
+
+
+def test_a_name_that_yaml_has_changed_creates_nothing(server):
+    refused = run_module("jetstream_consumer", {**server.connection(), "stream": "B", "name": True})
+    assert (refused["error"], "in quotes" in refused["msg"]) == ("invalid_options", True), refused
+    assert not run_module("jetstream_consumer", {**server.connection(), "stream": 2024, "name": 0}).get("failed")
+    assert [oracle.request(server, f"CONSUMER.NAMES.{name}")["consumers"] for name in ("B", "2024")] == [[], ["0"]]
+
+
+def test_a_pin_keeps_a_typed_time_readable(server, tmp_path):
+    rounds.backup_account(server, tmp_path / "APP", sets=True)
+    options = {"path": str(tmp_path / "APP"), "reason": "audit", "until": "2999-01-02 03:04 UTC"}
+    assert [run_module("jetstream_backup_pin", options)["changed"] for _run in range(2)] == [True, False]
+    (pin,) = (tmp_path / "APP").glob("*.pin")
+    assert json.loads(pin.read_text(encoding="utf-8"))["until"] == "2999-01-02T03:04:00Z"
+
+
+def test_runbooks_with_typed_variables(server, tmp_path):
+    runbooks = Runbooks(server, tmp_path)
+    hosts = tmp_path / "hosts.ini"
+    hosts.write_text("[keepers]\nkeeper ansible_connection=local\n[all:vars]\nnatsops_hosts=keepers\n", "utf-8")
+    saved = runbooks.run("backup", "-i", str(hosts), "-e", "backup_stream=B", backup_keep={"within": "6m"})
+    assert saved.code == 0, saved.output
+    assert saved.output.rsplit("PLAY RECAP", 1)[1].splitlines()[1].startswith("keeper "), saved.output
+    said = " ".join(saved.report["warnings"])
+    assert "no variable backup_stream. Did you mean backup_streams?" in said
+    assert "means months" in said
+    rounds.delete_all(server)
+    misspelt = runbooks.run("restore", "-e", "restore_stream=B", "-e", "restore_befor=2999-01-01T00:00:00Z")
+    assert (misspelt.report["outcome"], counts(server)) == ("refused", {})
+    assert "Did you mean restore_before?" in misspelt.report["sentence"]
+    assert "Did you mean restore_streams?" in misspelt.report["sentence"]
+    soon = datetime.datetime.now(datetime.timezone.utc) + datetime.timedelta(seconds=1)
+    words = ("-e", f"restore_before='{soon:%Y-%m-%d %H:%M:%S} UTC'", "-e", "restore_account=APP")
+    done = runbooks.run("restore", *words, restore_streams=[2024, "T[1]"])
+    assert (done.code, counts(server)) == (0, {"2024": 1, "T[1]": 1}), done.output
+
+
+@pytest.mark.slow
+def test_durations_of_runbooks(server, tmp_path):
+    runbooks = Runbooks(server, tmp_path)
+    assert runbooks.run("backup").code == 0
+    found = {}
+    for age in ("26h", "1ms"):
+        ran = runbooks.run("assess", "-e", f"assess_max_age={age}", "-e", "assess_sample_interval=0s")
+        found[age] = {one["id"] for one in ran.report["details"]["findings"]}
+    assert found["1ms"] - found["26h"] == {"backup_old"}
+    assert runbooks.run("verify", "-e", "verify_max_duration=1h").report["outcome"] != "failed"
+
+
+@pytest.mark.slow
+def test_what_cannot_be_honoured_is_refused(server, tmp_path):
+    runbooks = Runbooks(server, tmp_path)
+    cut = runbooks.run("restore", "-e", "restore_exclude=B, PAY")
+    assert (cut.report["outcome"], "restore_exclude has a space" in cut.report["sentence"]) == ("refused", True)
+    hosts = tmp_path / "hosts.ini"
+    hosts.write_text("a natsops_hosts=a\nb natsops_hosts=b\n", "utf-8")
+    several = runbooks.run("backup", "-i", str(hosts))
+    assert (several.code != 0, "several values for natsops_hosts" in several.output) == (True, True), several.output
+    assert not runbooks.repository.exists()

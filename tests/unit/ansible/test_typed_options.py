@@ -1,0 +1,219 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Options as YAML hands them over, and the variables that a runbook does not know."""
+
+from __future__ import annotations
+
+import re
+
+import pytest
+import yaml
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.account_restore import ACCOUNT_RESTORE
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.backup_prune import BACKUP_PRUNE
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.consumer import CONSUMER
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.stream import STREAM
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.arguments import read_options, unit_of
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.selection import Selector
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.action import own_variables, refusal
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.engine import VERBS
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.unknown_variables import (
+    SHARED,
+    cut_values,
+    unknown_variables,
+)
+from hypothesis import given
+from hypothesis import strategies as st
+
+from tools.checkout import ROOT
+
+NAMES = st.sets(st.text("AB1[],;?!-", min_size=1, max_size=4), min_size=1)
+PLAIN_NAMES = st.sets(st.text("AB1_", min_size=1, max_size=3), min_size=1)
+
+
+def read(spec, text):
+    return read_options(spec.argument_spec, yaml.safe_load(text))
+
+
+def role(verb):
+    specs = yaml.safe_load((ROOT / "roles" / verb / "meta" / "argument_specs.yml").read_text(encoding="utf-8"))
+    return specs["argument_specs"]["main"]["options"]
+
+
+@pytest.mark.parametrize(
+    ("spec", "typed", "meant"),
+    [
+        (ACCOUNT_RESTORE, "exclude: B, PAY", {"exclude": ["B", "PAY"]}),
+        (ACCOUNT_RESTORE, "streams: [2024, ' A ', 2024-01-01, ~]", {"streams": ["2024", "A", "2024-01-01"]}),
+        (ACCOUNT_RESTORE, "exclude: [~]", {"exclude": []}),
+        (ACCOUNT_RESTORE, "timeout: 2h", {"timeout": 7200.0}),
+        (ACCOUNT_RESTORE, "chunk_size: 512KiB", {"chunk_size": 524288}),
+        (ACCOUNT_RESTORE, "system: {request_timeout: 500ms}", {"system": {"request_timeout": 0.5}}),
+        (ACCOUNT_RESTORE, "before: 2026-12-26T01:55:35Z", {"before": "2026-12-26T01:55:35+00:00"}),
+        (BACKUP_PRUNE, "keep_days: 2w", {"keep_days": 14.0}),
+        (CONSUMER, "name: 0", {"name": "0"}),
+        (CONSUMER, "backoff: [1.5, 2m]", {"backoff": [1.5, "2m"]}),
+        (STREAM, "subjects: ['a.>, b.*', 'c,d']", {"subjects": ["a.>", "b.*", "c,d"]}),
+        (STREAM, "max_msgs: 1,000,000", {"max_msgs": 1000000}),
+        (STREAM, "metadata: {owner: }", {"metadata": {"owner": ""}}),
+    ],
+)
+def test_what_is_typed_is_what_is_meant(spec, typed, meant):
+    found = read(spec, typed)
+    assert (found.read, found.errors, found.warnings) == (meant, [], [])
+
+
+@pytest.mark.parametrize(
+    ("spec", "typed", "said"),
+    [
+        (CONSUMER, "name: true", "name: YAML .* in quotes"),
+        (ACCOUNT_RESTORE, "exclude: [SE, NO]", "exclude: YAML .* false, no or off. Put the name in quotes"),
+        (ACCOUNT_RESTORE, "streams: [~]", "streams has an empty entry"),
+        (ACCOUNT_RESTORE, "subjects: ' , '", "nothing but separators"),
+        (ACCOUNT_RESTORE, "before: 2026-12-26 01:55:35", "before: .* no time zone"),
+        (STREAM, "subjects:\n- a\n-\n", "subjects has an empty entry"),
+        (STREAM, "subjects:\n- >\n- a\n", "in quotes"),
+        (STREAM, "subjects: >\nname: A\n", "in quotes"),
+        (STREAM, "subjects: [1.10]", "zeros at its end are lost"),
+        (STREAM, "sources: [{name: on}]", r"sources\[0\].name: YAML"),
+        (STREAM, "max_bytes: 500.000", "max_bytes: .* thousands"),
+        (STREAM, "max_msgs: 500.000", "max_msgs: .* thousands"),
+    ],
+)
+def test_what_cannot_be_known_is_refused(spec, typed, said):
+    (error,) = read(spec, typed).errors
+    assert re.search(said, error), error
+
+
+@pytest.mark.parametrize(
+    ("spec", "typed", "said"),
+    [
+        (STREAM, "metadata: {version: 1.10}", "metadata.version: .* stored as 1.1. Put it in quotes"),
+        (ACCOUNT_RESTORE, "until: 20200101", "until: 20200101 is read as a sequence"),
+        (ACCOUNT_RESTORE, "since: 1798250135", "since: 1798250135 is read as a sequence"),
+        (BACKUP_PRUNE, "keep_within: 6m", "means months"),
+    ],
+)
+def test_what_a_release_took_is_taken_with_a_warning(spec, typed, said):
+    found = read(spec, typed)
+    assert not found.errors
+    assert re.search(said, " ".join(found.warnings)), found.warnings
+
+
+def test_the_texts_of_a_declaration_are_read_as_those_of_a_task():
+    declared = {"streams": [{"name": "A", "max_age": 1.5, "metadata": {"v": 1.5}, "description": True}]}
+    found = read_options({"declared": {"type": "dict"}}, {"declared": declared})
+    (stream,) = found.read["declared"]["streams"]
+    assert stream == {"name": "A", "max_age": 1.5, "metadata": {"v": "1.5"}, "description": "true"}
+    assert [one.partition(":")[0] for one in found.warnings] == [
+        "declared.streams[0].metadata.v",
+        "declared.streams[0].description",
+    ]
+
+
+def test_an_empty_recipient_does_not_turn_encryption_off():
+    spec = {"recipients": {"type": "list", "elements": "str"}}
+    assert read_options(spec, {"recipients": [""]}).read == {"recipients": [""]}
+    assert read_options(spec, {"recipients": ["age1a", None]}).errors
+
+
+@pytest.mark.parametrize("verb", VERBS)
+def test_every_duration_of_a_role_takes_a_unit(verb):
+    options = role(verb)
+    durations = {name for name, one in options.items() if re.search(r"[Ss]econds", str(one["description"]))}
+    assert {name for name in options if unit_of(name, options[name])} == durations
+    # Ansible checks the type before the role can read the unit.
+    assert all(options[name]["type"] == "raw" for name in durations)
+    assert set(own_variables(verb, dict.fromkeys(durations, "26h"), options).values()) <= {93600.0}
+
+
+def test_the_variables_of_a_role():
+    typed = {"restore_streams": [2024], "restore_account": 7, "restore_accounts": [{"name": 7}]}
+    typed["restore_replace_confirm"] = "7>2024, 7 > B"
+    assert not refusal("restore", typed, role("restore"))
+    assert own_variables("restore", typed, role("restore")) == {
+        "streams": ["2024"],
+        "account": "7",
+        "accounts": [{"name": "7"}],
+        "replace_confirm": ["7 > 2024", "7 > B"],
+    }
+    assert "restore_before: " in refusal("restore", {"restore_before": "yesterday"}, role("restore"))
+
+
+@given(NAMES, st.data())
+def test_an_exact_name_means_only_that_stream(names, data):
+    name = data.draw(st.sampled_from(sorted(names)))
+    assert {one for one in names if one in Selector(names, [name])} == {name}
+    assert {one for one in names if one in Selector(names, ["*"], [name])} == names - {name}
+    assert not Selector(names, [name], [name]).warnings()
+
+
+@given(PLAIN_NAMES, st.sampled_from([",", ", ", ";", " ", "\n"]), st.data())
+def test_several_names_in_one_entry(names, between, data):
+    meant = data.draw(st.sets(st.sampled_from(sorted(names)), min_size=1))
+    selector = Selector(names, ["*"], [between.join([*meant, "TMP_*"])])
+    assert {one for one in names if one not in selector} == meant
+    assert selector.warnings() == ("exclude: no stream matches 'TMP_*'. Check the spelling.",)
+
+
+def test_brackets_are_a_glob_if_no_stream_has_them():
+    assert [one for one in ("T1", "T2", "T3") if one in Selector(["T1", "T2", "T3"], ["T[1,2]"])] == ["T1", "T2"]
+
+
+def unknown(verb, variables, typed=()):
+    return unknown_variables(verb, role(verb), variables, typed)
+
+
+@pytest.mark.parametrize(
+    ("verb", "name", "meant"),
+    [
+        ("restore", "restore_stream", "restore_streams"),
+        ("restore", "restore_befor", "restore_before"),
+        ("restore", "restore_exlcude", "restore_exclude"),
+        ("restore", "restor_set", "restore_set"),
+        ("restore", "RESTORE-BEFORE", "restore_before"),
+        ("cluster_loss", "jetstream_repositry", "jetstream_repository"),
+        ("node_loss", "natsops_host", "natsops_hosts"),
+        ("backup", "backup_keep_by_acount", "backup_keep_by_account"),
+    ],
+)
+def test_a_near_miss_stops_a_change_of_data(verb, name, meant):
+    assert f"no variable {name}. Did you mean {meant}?" in unknown(verb, {name: "x"}, [name]).refusal
+
+
+@pytest.mark.parametrize(
+    ("verb", "name", "meant"),
+    [
+        ("restore", "restore_only_streams", "restore_streams"),
+        ("restore", "before", "restore_before"),
+        ("cluster_loss", "restore_before", "cluster_loss_before"),
+        ("backup", "backup_stream", "backup_streams"),
+        ("assess", "assess_maxage", "assess_max_age"),
+    ],
+)
+def test_other_unknown_variables_are_named(verb, name, meant):
+    found = unknown(verb, {name: "x"}, [name])
+    assert (found.refusal, found.warnings) == (
+        "",
+        [f"The runbook {verb} has no variable {name}. Did you mean {meant}?"],
+    )
+
+
+def test_the_users_own_variables_are_left_alone():
+    variables = {"restore_streams": ["{{ mine }}"], "mine": "{{ restore_stream }}", "restore_stream": "B"}
+    variables |= {"restore_report": {"changed": False}, "restored_streams": [], "before": 1, "jetstream_enabled": True}
+    found = unknown("restore", {**variables, "restore_before_text": ""})
+    assert (found.refusal, found.warnings) == ("", [])
+
+
+def test_the_shared_variables_are_those_that_the_roles_read():
+    text = "".join(path.read_text(encoding="utf-8") for path in ROOT.glob("roles/*/[dt]*/*.yml"))
+    modules = {path.stem for path in ROOT.glob("plugins/modules/*.py")}
+    assert set(re.findall(r"(?<![\w.])jetstream_\w+", text)) - modules == set(SHARED) - {"natsops_hosts"}
+
+
+def test_a_value_that_ansible_has_cut_is_refused():
+    assert "restore_exclude has a space" in cut_values("restore", ["a=1 restore_exclude=B, PAY"])
+    assert "restore_before has a space" in cut_values("restore", ["restore_before=2026-12-26 01:55 UTC"])
+    whole = ["restore_exclude='B, PAY' restore_set=x", '{"restore_exclude": "B, PAY"}', "note=my own", "@my file.yml"]
+    assert not cut_values("restore", whole)
