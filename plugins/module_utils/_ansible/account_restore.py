@@ -26,7 +26,7 @@ from .._restore.account import AccountRestore, AccountRestoreOptions
 from .._restore.errors import nothing_done
 from .argspec import OPENS, ArgumentSpec, named
 from .module import Context, Outcome
-from .shared.restore import RESTORE, check_chunk, restore_diff, restore_options, stray_finder
+from .shared.restore import RESTORE, check_chunk, restore_diff, restore_options, stray_finder, unmatched_subjects
 from .shared.sentences import restore_sentence
 
 ACCOUNT_RESTORE = ArgumentSpec(
@@ -89,7 +89,7 @@ async def _restore_account(context: Context, options: AccountRestoreOptions, dir
         results = await restore.run()
         account = session.account
     lost = lacking(chosen, restore.selector) if chosen else []
-    idle = restore.selector.warnings("backup")
+    idle = (*restore.selector.warnings("backup"), *unmatched_subjects(results, options.stream.selection))
     statuses = [
         result.status.replace("would_create", "created").replace("would_replace", "replaced") for result in results
     ]

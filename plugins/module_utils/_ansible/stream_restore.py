@@ -24,7 +24,7 @@ from .._restore.model import RestoreOptions
 from .._restore.stream import restore_stream
 from .argspec import ArgumentSpec
 from .module import Context, Outcome
-from .shared.restore import RESTORE, check_chunk, restore_diff, restore_options, stray_finder
+from .shared.restore import RESTORE, check_chunk, restore_diff, restore_options, stray_finder, unmatched_subjects
 from .shared.sentences import restore_sentence
 
 STREAM_RESTORE = ArgumentSpec({"stream": {"type": "str", "aliases": ["name"]}, **RESTORE})
@@ -49,7 +49,7 @@ async def stream_restore(context: Context) -> Outcome:
         result.changed,
         values,
         diff=restore_diff([result]),
-        warnings=(*result.warnings, *notes),
+        warnings=(*unmatched_subjects([result], options.selection), *result.warnings, *notes),
         sentence=restore_sentence([result], context.took),
     )
 

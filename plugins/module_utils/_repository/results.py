@@ -71,6 +71,8 @@ class RestoreResult:
     now: str = ""
     relaxed: tuple[Json, ...] = ()
     selected: Json | None = None
+    #: The entries of subjects and exclude_subjects that match none of its messages.
+    unmatched: frozenset[str] = frozenset()
     before: Json = dataclasses.field(default_factory=dict)
     after: Json = dataclasses.field(default_factory=dict)
     warnings: tuple[Note, ...] = ()

@@ -104,6 +104,7 @@ class Part:
         return dataclasses.replace(
             result,
             selected=None if self.job.options.selection.everything and chained(whole) else selected,
+            unmatched=rewritten.unmatched,
             warnings=(
                 *result.warnings,
                 *notes_on_moment(result.stream, lies),

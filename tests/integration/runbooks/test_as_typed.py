@@ -46,6 +46,14 @@ def test_lists_choose_what_was_meant(server, tmp_path, place):
     assert "exclude: no backup matches 'PAI'. Check the spelling." in rounds.warnings(done)
 
 
+def test_a_subject_that_matches_nothing_is_named(server, tmp_path):
+    rounds.backup_account(server, tmp_path / "APP")
+    rounds.delete_all(server)
+    done = rounds.restore_account(server, tmp_path / "APP", streams="B, PAY, T1", exclude_subjects="B.x, PAI.*")
+    assert counts(server) == {"B": 0, "PAY": 1, "T1": 1}
+    assert "exclude_subjects: no message to restore matches 'PAI.*'. Check the spelling." in rounds.warnings(done)
+
+
 def test_a_name_that_yaml_has_changed_creates_nothing(server):
     refused = run_module("jetstream_consumer", {**server.connection(), "stream": "B", "name": True})
     assert (refused["error"], "in quotes" in refused["msg"]) == ("invalid_options", True), refused

@@ -10,6 +10,7 @@ from dataclasses import dataclass, field, replace
 from typing import Any, BinaryIO, Callable, Union
 
 from ..._base.times import ZERO, format_ns
+from ..._nats.subjects import matches
 from ..reader import Consumer, Snapshot
 from ..sources import parse_source
 from ..v1.writer import V1Writer
@@ -31,7 +32,7 @@ class Rewritten:
 
     largest: (bytes, sequence), or None if it is not known. format: "V1" or "V2".
     copied: for each source, its position in the last message before the cut, and the sequence of that message. This
-    includes messages that were not selected.
+    includes messages that were not selected. unmatched: the selection's subjects that no message in its time has.
     """
 
     state: dict[str, Any]
@@ -41,6 +42,7 @@ class Rewritten:
     largest: tuple[int, int] | None
     format: str = "V2"
     copied: dict[str, tuple[int, int]] = field(default_factory=dict)
+    unmatched: frozenset[str] = frozenset()
 
 
 class _Counter:
@@ -49,6 +51,7 @@ class _Counter:
     def __init__(self, snapshot: Snapshot, selection: Selection) -> None:
         self._selection = selection
         self._known: dict[str, bool] = {}
+        self.unmatched = frozenset((*selection.subjects, *selection.exclude))
         state = snapshot.state
         self.messages = self.bytes = 0
         self.first: Message | None = None
@@ -86,6 +89,8 @@ class _Counter:
         found = self._known.get(subject)
         if found is None:
             found = self._selection.takes(subject)
+            if self.unmatched:
+                self.unmatched = frozenset(one for one in self.unmatched if not matches(subject, one))
             if len(self._known) < _MOST_KNOWN:
                 self._known[subject] = found
         return found
@@ -170,7 +175,9 @@ def rewrite(
         writer.finish(state, tuple(consumers))
     state["consumer_count"] = len(consumers)
     form = "V1" if v1 else "V2"
-    return Rewritten(state, tuple(consumers), tuple(moved), tuple(left_out), counter.largest, form, counter.copied)
+    return Rewritten(
+        state, tuple(consumers), tuple(moved), tuple(left_out), counter.largest, form, counter.copied, counter.unmatched
+    )
 
 
 def _spliced(snapshot: Snapshot, file: BinaryIO, time_ns: int, stop: Stop, v1: StreamMeta | None) -> Rewritten | None:
