@@ -62,6 +62,7 @@ class Runbooks:
             ],
             "jetstream_reports": str(self.reports),
             "jetstream_repository": str(self.repository),
+            "jetstream_fetch_path": str(self.home / "fetched"),
             **self._shared,
         }
 
