@@ -18,6 +18,3 @@
         title: "{{ report_title | default('JetStream backups') }}"
         max_age: "{{ report_max_age | default(omit) }}"
       register: report_written
-    - name: Show what matters
-      ansible.builtin.debug:
-        msg: "{{ report_written.sentence }}"

@@ -111,7 +111,7 @@ def test_an_encrypted_store_needs_its_key(make_server: MakeServer, tmp_path: Pat
         assert not (tmp_path / "saved").exists()
     wrong = run_module("jetstream_salvage", {**own, "encryption_key": "wrong"})
     assert wrong["error"] == "store_encrypted"
-    assert wrong["msg"].startswith("None of the 3 streams could be saved: encryption_key is not the key of ")
+    assert wrong["msg"].startswith("No stream could be saved: encryption_key is not the key of ")
     assert "[WRN]" not in wrong["msg"]
     right = run_module("jetstream_salvage", {**own, "encryption_key": ENCRYPTION_KEY})
     assert {one["stream"]: one["messages"] for one in right["streams"]} == {"ONE": 3, "TWO": 3, "THREE": 3}

@@ -72,6 +72,7 @@ def test_what_a_report_says_to_run_next_runs_as_it_is(make_server: MakeServer, t
     missing = runbooks.run("assess", *words)
     (command,) = missing.report["next"]
     assert without_backup(missing)
+    assert "There are no backups yet in " in missing.report["sentence"]
     assert runbooks.paste(command).report["outcome"] == "done"
     assert not without_backup(runbooks.run("assess", *words))
     oracle.request(server, "STREAM.DELETE.PLAIN")

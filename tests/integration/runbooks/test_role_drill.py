@@ -91,5 +91,6 @@ def test_the_page(books: Runbooks) -> None:
     for changed in (1, 0):
         done = books.run("report", report_page=str(page))
         assert (done.code, done.recap["changed"]) == (0, changed)
+        assert done.output.count("newest backup") == 1, done.output
     assert json.loads(page.with_suffix(".json").read_text())["summary"]["accounts"] == 2
     shutil.rmtree(page.parent)
