@@ -29,7 +29,8 @@ class Sshd:
     def __enter__(self) -> Sshd:
         program = _program("sshd")
         if os.geteuid() == 0:
-            Path("/run/sshd").mkdir(mode=0o755, exist_ok=True)
+            # As root, sshd confines itself to an empty directory: Debian's to the first, conda-forge's to the second.
+            Path("/run/sshd" if program.startswith("/usr/") else "/var/empty").mkdir(mode=0o755, exist_ok=True)
         for name in ("host", "user"):
             command = [_program("ssh-keygen"), "-q", "-t", "ed25519", "-N", "", "-f", str(self._directory / name)]
             subprocess.run(command, check=True, timeout=60)
@@ -56,13 +57,15 @@ class Sshd:
         socket.create_connection(("127.0.0.1", self.port), 5).close()
         return self
 
-    def _environment(self) -> dict[str, str] | None:
-        """Let this sshd read a list of users of its own: the account of a build often has no home and no shell."""
-        if os.geteuid() == 0:
-            return None
+    def _environment(self) -> dict[str, str]:
+        """Let this sshd read a list of users of its own.
+
+        The account of a build often has no home and no shell, and a machine without sshd lacks the user of that name.
+        """
         user = pwd.getpwuid(os.getuid())
         passwd, group = self._directory / "passwd", self._directory / "group"
-        passwd.write_text(f"{user.pw_name}:x:{user.pw_uid}:{os.getgid()}::{self._directory}:/bin/sh\n", "utf-8")
+        own = f"{user.pw_name}:x:{user.pw_uid}:{os.getgid()}::{self._directory}:/bin/sh\n"
+        passwd.write_text(f"{own}sshd:x:65533:65533::/var/empty:/bin/false\n", "utf-8")
         group.write_text(f"{user.pw_name}:x:{os.getgid()}:\n", "utf-8")
         library = packages.from_conda("nss_wrapper", "1.1.16", "lib/libnss_wrapper.so")
         return {"LD_PRELOAD": str(library), "NSS_WRAPPER_PASSWD": str(passwd), "NSS_WRAPPER_GROUP": str(group)}
