@@ -120,7 +120,9 @@ def decide(facts: Facts, leaving: t.Sequence[str]) -> Decision:
     warnings += warn_of_sources(preview.get("sources_at_risk") or ())
     replicas = len([one for one in seen["servers"] if one not in leaving]) if seen else None
     if seen and leaving:
-        plan.append({"step": "scale", "object": seen["statefulset"], "reason": f"to {text.count(replicas or 0, 'pod')}"})
+        plan.append(
+            {"step": "scale", "object": seen["statefulset"], "reason": f"to {text.count(replicas or 0, 'pod')}"}
+        )
         warnings.append(
             f"Set config.cluster.replicas to {replicas} in the chart's values, or Helm or Argo CD starts these pods"
             " again. Pause a self-healing Argo CD until then."
