@@ -156,7 +156,7 @@ def play(
             "ANSIBLE_INVENTORY_UNPARSED_WARNING": "false",
             "ANSIBLE_NOCOLOR": "true",
             "ANSIBLE_HOME": f"{directory}/home",
-            "ANSIBLE_REMOTE_TMP": f"{directory}/home/tmp",
+            "ANSIBLE_REMOTE_TMP": f"{directory}/tmp",
             # By default, a job writes below HOME, and Ansible looks for it in the home of the user's account.
             "ANSIBLE_ASYNC_DIR": f"{directory}/async",
             "PYTHONPATH": f"{KEPT}{os.pathsep}{collections_path()}",
