@@ -9,9 +9,12 @@ meta/runtime.yml routes the modules with the option progress here.
 
 from __future__ import annotations
 
+import contextlib
 import copy
+import hashlib
 import json
 import os
+import pathlib
 import re
 import secrets
 import shlex
@@ -20,20 +23,20 @@ import threading
 import time
 import typing as t
 
+from ansible import constants
 from ansible.errors import AnsibleError
 from ansible.utils import color
 from ansible.utils.display import Display
 from ansible_collections.natsops.jetstream.plugins.module_utils._base import text
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.files import replace_file
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.progress import TEMPORARY
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import shown
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.sentence import SentenceAction, several_hosts
 
 #: Seconds before the first line is shown, between two looks at the file, and between two lines of a log.
 PATIENCE, LOOK, LOG = 2.0, 1.0, 10.0
-#: Seconds before a log says that the same wait goes on.
-STILL = 30.0
-#: When each wait was last in the log. A task has a process of its own, and a runbook's task runs several modules.
-_NAMED: dict[str, float] = {}
+#: Seconds before a log says that the same wait goes on, and before it gives its reason again.
+STILL, AGAIN = 30.0, 300.0
 _EXPANDED = re.compile(r"(^~[\w.-]*/|\$[A-Za-z_]\w*|\$\{[A-Za-z_]\w*\})", re.ASCII)
 
 
@@ -133,12 +136,16 @@ class Follower(threading.Thread):
 
     def _once(self, line: dict[str, t.Any], said: str) -> str:
         """A log keeps its lines. So it names a wait once, and then only says now and then that it goes on."""
-        key, now = self._host + line["waiting"], time.monotonic()
-        if key in _NAMED:
-            if now - _NAMED[key] < STILL:
-                return ""
-            said = f"Still waiting ({text.duration(line['waited'])})"
-        _NAMED[key] = now
+        # Each task has a process of its own. Ansible makes this directory for one run, and removes it.
+        key = hashlib.sha256(f"{self._host}{line['waiting']}".encode(errors="replace")).hexdigest()
+        mark = pathlib.Path(constants.DEFAULT_LOCAL_TMP, f"natsops-wait-{key}")
+        with contextlib.suppress(OSError):  # without the mark, the line is only shown once more
+            since = time.time() - mark.stat().st_mtime if mark.exists() else AGAIN
+            if since < AGAIN:
+                if min(since, line["waited"]) < STILL:
+                    return ""
+                said = f"Still waiting ({text.duration(line['waited'])})"
+            replace_file(str(mark), b"")
         return said
 
     def _show(self, text: str) -> None:
@@ -192,7 +199,7 @@ def sentence(line: dict[str, t.Any]) -> str:
     if rate:
         parts.append(f"{text.size(rate)}/s")
         parts.append(f"{text.duration(max(total - done, 0) / rate)} left")
-    if all_streams > 1:
+    if all_streams > 1 and (streams or parts):
         parts.append(f"{streams:,} of {text.count(all_streams, 'stream')}")
     names = ", ".join(shown(name) for name in line["now"])
     return f"{names}: {', '.join(parts)}" if names and parts else ", ".join(parts)

@@ -24,6 +24,11 @@ from tools import checkout
 MIB = 1 << 20
 
 
+@pytest.fixture(autouse=True)
+def _own_run(monkeypatch, tmp_path_factory):
+    monkeypatch.setattr(reading.constants, "DEFAULT_LOCAL_TMP", str(tmp_path_factory.mktemp("run")))
+
+
 @pytest.fixture
 def meter(monkeypatch: pytest.MonkeyPatch) -> writing.Meter:
     monkeypatch.setattr(writing, "EVERY", 0.001)
@@ -154,7 +159,6 @@ def test_a_line_is_drawn_until_the_module_ends(redraw: bool, monkeypatch: pytest
     screen = Screen(2)
     for name in ("PATIENCE", "LOOK", "LOG", "STILL"):
         monkeypatch.setattr(reading, name, 0.001)
-    monkeypatch.setattr(reading, "_NAMED", {})
     monkeypatch.setattr(reading, "Display", lambda: screen)
     answers = iter(["", "half a li", json.dumps({"waiting": "for n3", "waited": 1.0})])
     follower = reading.Follower(
@@ -171,10 +175,9 @@ def test_a_line_is_drawn_until_the_module_ends(redraw: bool, monkeypatch: pytest
     assert (screen.shown[-1] == ("\r\x1b[K", False)) is redraw
 
 
-def test_a_log_names_a_wait_once_for_all_modules_of_a_task(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_log_names_a_wait_once_in_a_run(monkeypatch: pytest.MonkeyPatch) -> None:
     for name in ("PATIENCE", "LOOK", "LOG"):
         monkeypatch.setattr(reading, name, 0.001)
-    monkeypatch.setattr(reading, "_NAMED", {})
     shown = []
     for last in ("for n4", "for n5"):
         screen = Screen(1 if shown else 2)
