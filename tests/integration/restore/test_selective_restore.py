@@ -251,8 +251,8 @@ def test_a_whole_account_on_older_lines(sources, newer, version):
     ("options", "text"),
     [
         ({"until": "0"}, "is not a sequence"),
-        ({"until": "yesterday"}, "neither a sequence nor a time"),
-        ({"until": "2026-11-22T10:15:00"}, "with the zone"),
+        ({"until": "yesterday"}, "Or give a sequence"),
+        ({"until": "2026-11-22T10:15:00"}, "it has no time zone"),
         ({"since": "9", "until": "8"}, "is after"),
         ({"subjects": ["a..b"]}, "not a subject"),
         ({"exclude_subjects": ["a.>.b"]}, "not a subject"),

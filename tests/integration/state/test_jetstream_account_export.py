@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible.parsing.dataloader import DataLoader
+import yaml
 
 from integration.expect import run_here
 from integration.state import accounts
@@ -53,9 +53,9 @@ def test_one_file_for_each_stream(empty: Server, tmp_path: Path) -> None:
     done = export(empty, tmp_path, layout="streams")
     assert [Path(one).name for one in done["files"]] == ["-rf.yml", "ORDERS.yml", "Straße.yml"]
     assert stat.S_IMODE(os.stat(tmp_path / "ORDERS.yml").st_mode) == 0o644
-    assert DataLoader().load((tmp_path / "ORDERS.yml").read_text("utf-8"))["streams"] == [
-        {"name": "ORDERS", "description": "{{ x }}: - no"}
-    ]
+    # Not Ansible's loader: a process that has imported it prints the warnings of modules instead of returning them.
+    written = yaml.load((tmp_path / "ORDERS.yml").read_text("utf-8"), yaml.BaseLoader)
+    assert written["streams"] == [{"name": "ORDERS", "description": "{{ x }}: - no"}]
     oracle.ask(empty, "STREAM.DELETE.-rf")
     assert export(empty, tmp_path, layout="streams", check=True)["removed"] == [str(tmp_path / "-rf.yml")]
     assert (tmp_path / "-rf.yml").exists()
