@@ -208,6 +208,7 @@ releases:
       bugfixes:
         - A cluster could be ``ok`` although a server did not list its streams in
           time.
+        - A context with ``URL`` in capitals connected to 127.0.0.1.
         - A damaged ``latest-picture.json`` made the repair runbooks fail.
         - A full check with numba could crash under ``MemoryDenyWriteExecute``. It
           now falls back to plain Python there. Elsewhere it uses numba's own cache,
@@ -234,13 +235,25 @@ releases:
         - A restored work queue drains. It kept finished jobs for a mirror or a source
           that no longer existed.
         - A signal or a lost lock could fail to end a run.
+        - 'A space after a comma became part of an entry, so ``exclude: ''B, PAY''``
+          did not exclude ``PAY``.'
         - A stream could have an empty leader while another server had its messages,
           and ``backup`` was green. That is now the finding ``stream_copy_ahead``.
+        - A time of more than 64 bits in a damaged V2 archive could pass the check
+          of its entries, or end it with an unexpected error.
         - Check mode of a restore foresees that a server has no room for ``max_bytes``.
+        - Copies - ``%20`` in a ``file://`` address made a directory of that name.
+          It means a space now, unless that directory exists.
         - Copies - a bucket in a cluster with a slow route could not be read.
         - Copies - a new host, a prune or a new key could destroy the last good one.
+        - Copies - of two SSH keys in one entry of ``recipients``, only the first
+          could open the copies. ``jetstream_backup_rekey`` adds the second.
         - Copies - options win over the environment. Profiles, lock modes and Glacier
           work.
+        - Declarations - YAML changed names and texts such as ``true``, ``0`` or ``1.10``.
+          A lone ``-`` or an unquoted ``>`` made a wrong subject.
+        - Declarations - a directory's ``.json`` and ``.YML`` files were left out
+          without a word. They count now, and a warning names other files.
         - Desired state - a change of a consumer that loses messages needs ``allow_data_loss``.
           A rename loses none.
         - Desired state - a change of replicas waits for their data.
@@ -252,6 +265,10 @@ releases:
         - Messages whose ``Nats-TTL`` is ``never`` survive the restore of a V1 archive.
         - Modules failed if their only address refused connections for a moment. They
           now try for ``connect_timeout`` seconds.
+        - Names that YAML reads as a truth value or a fraction were changed silently,
+          as was an empty entry of ``subjects``. They are now refused.
+        - README - it says how to install from a checkout, a tarball and a git URL,
+          and its links are relative. The collection is not on Galaxy.
         - Reports lacked the warnings of modules that a runbook calls for each account.
         - Restores keep the messages that a consumer gave up, and the start of a consumer
           that began in the middle of its stream.
@@ -260,16 +277,33 @@ releases:
         - Sites - buckets no longer count as diverged, and deleted messages no longer
           come back.
         - Sites - mirrors lost open jobs of queues. Run ``site_setup`` once.
+        - Sites - on 2.12, a promotion warns that an interest stream keeps messages
+          that no consumer takes.
         - Sites - the fence stops consumers and schedules, sources keep their positions,
           and the status names streams without a mirror.
+        - Sites and ``lock=kv`` - in a cluster, the first write to a new bucket could
+          fail with ``Nothing answers``.
         - TLS could fail on nats-py < 2.10.
+        - The name of a stream with brackets, such as ``T[1]``, selected another stream.
+          An exact name now wins over a glob.
         - The playbook ``restore`` does not replace a stream that changes after its
           plan.
+        - The playbooks ignored ``natsops_hosts`` in the inventory, and ran on localhost.
         - The replicas of a restored mirror in memory could stay empty.
+        - The role ``state`` could give an account the declarations of other accounts,
+          if it had no file ``<account>.yml``.
         - With one of three servers down, the command that ``assess`` printed ended
           in a refusal.
+        - '``max_bytes: 500.000`` meant 500 bytes. It is now refused. A number as
+          a name in a role''s list made the runbook crash.'
+        - assess - before the first backup it says that there are no backups yet,
+          and not that a path is no directory.
+        - controller_content - ``controller_content_image`` and ``controller_content_project_url``
+          must be set. Their defaults named places that nobody owns.
         - evacuate - a second run could move streams onto a server that was called
           safe to stop, without a word.
+        - jetstream_notify - of addresses with semicolons between them, only the first
+          got the mail.
         - jetstream_peer_remove - an old ``last_picture`` hid a stream that had moved
           to the dead server since.
         - jetstream_salvage - consumers with several replicas came back with one.
@@ -277,6 +311,11 @@ releases:
           the link.
         - quorum_loss - empty servers with too few routes could form a cluster without
           the survivor, in a green run.
+        - reports - the headings of columns with numbers stand over their numbers.
+        - runbooks - a log names a wait once, and sentences have the right plural
+          and leave out counts of nothing.
+        - runbooks - a long line on the terminal keeps its remedy, commands that do
+          not fit are counted, and ``$G`` is explained.
       deprecated_features:
         - From 2.0.0 on, a large result has ``result_file`` and ``omitted`` only if
           the task names a file.
@@ -289,13 +328,24 @@ releases:
         - Before nats-server 2.15, a stream with sources and one replica can skip
           messages while it is evacuated.
       minor_changes:
+        - A file of declarations may have several documents.
         - A host without a disk backs up straight into a place. Restores fetch stream
           by stream.
         - A result of more than 1 MB is whole again, unless ``result_file`` names
           a path.
+        - A runbook names each variable with its prefix that it does not know. If
+          the name is a near miss, it refuses before it changes data.
+        - A warning names each entry of ``streams`` or ``exclude`` that matches nothing,
+          a number in ``until`` that looks like a date, and ``m`` for months.
         - Backups and restores can use the system account, to find stray copies. The
           role ``restore`` also takes a directory without sets.
         - Before nats-server 2.15, a stream in memory can be replaced again.
+        - Declarations, contexts, credentials, certificates and keys may be in UTF-16,
+          or indented. A refusal names the line, the cause and the remedy.
+        - Every option and variable in seconds also takes a duration such as ``26h``.
+          Durations take ``min`` and ``mo``, and words such as ``7 days``.
+        - Every option that takes a moment takes the same forms, among them ``2026-12-26
+          01:55:35 UTC`` as reports print it.
         - Every stored format has a version. A file of a newer version is refused,
           and left alone.
         - Reports say if a set needs a merge. Metrics count lost streams.
@@ -314,6 +364,9 @@ releases:
         - node_loss - restores what a server has lost that is back with an empty disk.
       release_summary: Runs the playbooks of 0.1.0 and 1.0.0, and opens all that they
         stored. ``docs/upgrading.md`` has what to check before you upgrade.
+      security_fixes:
+        - Export - a template in a description ran on the controller if a playbook
+          loaded the file as variables. It has the tag ``!unsafe`` now. Export again.
     fragments:
       - causes-and-calls.yml
       - compatibility.yml
@@ -321,6 +374,7 @@ releases:
       - declared-consumers.yml
       - eager-applications.yml
       - empty-servers.yml
+      - first_steps.yml
       - links-and-room.yml
       - missing-messages.yml
       - places.yml
@@ -328,8 +382,10 @@ releases:
       - reconnects.yml
       - report-warnings.yml
       - safety-backup.yml
+      - saved-files.yml
       - several-servers.yml
       - stray-copies.yml
+      - typed-values.yml
       - unlisted-streams.yml
       - whole-streams.yml
     objects:
@@ -340,4 +396,4 @@ releases:
         - description: Take servers out of a cluster for good.
           name: scale_down
           namespace: null
-    release_date: '2026-12-28'
+    release_date: '2026-12-29'
