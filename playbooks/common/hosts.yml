@@ -1,13 +1,6 @@
 ---
-# The hosts of every playbook. Ansible chooses them before it reads any host's variables, so those are searched here.
-listed_natsops_hosts: >-
-  {{ (['localhost'] + groups['all']) | map('extract', hostvars) | selectattr('natsops_hosts', 'defined')
-  | map(attribute='natsops_hosts') | unique | list if hostvars is defined else [] }}
-wanted_natsops_hosts: >-
-  {{ natsops_hosts if natsops_hosts is defined
-  else (listed_natsops_hosts + ['localhost']) | first if listed_natsops_hosts | length < 2
-  else undef(hint='The inventory has several values for natsops_hosts: ' ~ listed_natsops_hosts | join(', ') ~ '. Nothing was done. Set it
-  once, under all, or choose one with -e.') }}
+# The hosts of every playbook. Ansible chooses them without the inventory's variables, but localhost has those of all.
+wanted_natsops_hosts: "{{ natsops_hosts | default(hostvars['localhost'].natsops_hosts | default('localhost') if hostvars is defined else 'localhost') }}"
 # If natsops_hosts were misspelt, Ansible would do nothing and end green.
 found_natsops_hosts: >-
   {{ wanted_natsops_hosts

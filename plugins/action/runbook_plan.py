@@ -29,6 +29,7 @@ from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report 
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared.variables import ClusterVariables
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.unknown_variables import (
     cut_values,
+    misplaced_hosts,
     unknown_variables,
 )
 
@@ -50,7 +51,8 @@ class ActionModule(RunbookAction):
         files, wrong_hooks = ({}, wrong_hooks) if wrong_hooks else task_files(verb, hooks, self._loader.load_from_file)
         typed = [str(one) for one in context.CLIARGS.get("extra_vars") or ()]
         unknown = unknown_variables(verb, args["options"], task_vars, call_of(verb, task_vars).variables)
-        wrong = cut_values(verb, typed) or unknown.refusal or refusal(verb, given, args["options"]) or wrong_hooks
+        unheard = cut_values(verb, typed) or misplaced_hosts(task_vars) or unknown.refusal
+        wrong = unheard or refusal(verb, given, args["options"]) or wrong_hooks
         run, hosts = shared_run(task_vars), list(task_vars["groups"]["all"])
         own: ClusterVariables = {**self.own(task_vars), "hosts": hosts, "run": run}
         if wrong:

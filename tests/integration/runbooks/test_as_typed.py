@@ -108,7 +108,19 @@ def test_what_cannot_be_honoured_is_refused(server, tmp_path):
     cut = runbooks.run("restore", "-e", "restore_exclude=B, PAY")
     assert (cut.report["outcome"], "restore_exclude has a space" in cut.report["sentence"]) == ("refused", True)
     hosts = tmp_path / "hosts.ini"
-    hosts.write_text("a natsops_hosts=a\nb natsops_hosts=b\n", "utf-8")
-    several = runbooks.run("backup", "-i", str(hosts))
-    assert (several.code != 0, "several values for natsops_hosts" in several.output) == (True, True), several.output
-    assert not runbooks.repository.exists()
+    hosts.write_text("[keepers]\nkeeper\n[keepers:vars]\nnatsops_hosts=keepers\n", "utf-8")
+    misplaced = runbooks.run("backup", "-i", str(hosts))
+    assert "natsops_hosts only for keeper or its group" in misplaced.output, misplaced.output
+    assert (misplaced.code, runbooks.repository.exists()) == (2, False)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("hosts", "words"), [("localhost", ()), ("keeper", ("--limit", "keeper"))])
+def test_the_closed_vault_of_another_host_stops_nothing(server, tmp_path, hosts, words):
+    shared = "[all:vars]\nnatsops_hosts=keeper\n" if hosts == "keeper" else ""
+    (tmp_path / "hosts.ini").write_text(f"database\nkeeper ansible_connection=local\n{shared}", "utf-8")
+    (tmp_path / "host_vars").mkdir()
+    (tmp_path / "host_vars" / "database.yml").write_text("$ANSIBLE_VAULT;1.1;AES256\n3030\n", "utf-8")
+    ran = Runbooks(server, tmp_path).run("backup", "-i", "hosts.ini", *words)
+    assert ran.code == 0, ran.output
+    assert ran.output.rsplit("PLAY RECAP", 1)[1].split()[1] == hosts
