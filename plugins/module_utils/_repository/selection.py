@@ -39,7 +39,8 @@ def patterns(entries: t.Iterable[str], names: t.Collection[str]) -> tuple[str, .
     for entry in entries:
         parts = [part for part in _BETWEEN.split(entry) if part]
         whole = parts in ([entry], []) or any(_matches(name, entry) for name in names)
-        found += [entry] if whole else parts
+        # An error about an entry without any known name quotes all of it.
+        found += parts if not whole and any(part in names or is_glob(part) for part in parts) else [entry]
     return tuple(found)
 
 

@@ -156,6 +156,10 @@ def test_several_names_in_one_entry(names, between, data):
     assert selector.warnings() == ("exclude: no stream matches 'TMP_*'. Check the spelling.",)
 
 
+def test_an_entry_without_a_known_name_is_missing_as_a_whole():
+    assert Selector(["A"], ["my stream", "A B"]).missing == ("my stream", "B")
+
+
 def test_brackets_are_a_glob_if_no_stream_has_them():
     assert [one for one in ("T1", "T2", "T3") if one in Selector(["T1", "T2", "T3"], ["T[1,2]"])] == ["T1", "T2"]
 
