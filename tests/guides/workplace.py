@@ -25,7 +25,7 @@ INVENTORY = ("docs/setup.md", "ansible_playbook_python")
 SECRETS = ("docs/setup.md", "# secrets.yml")
 SERVERS = ("docs/setup.md", "plugin: natsops.jetstream.cluster")
 URL = re.compile(r"(?:tls|nats)://n(\d)\.example\.net(?::4222)?")
-DIRECTORY = re.compile(r"(?<![\w.~-])/(?:etc/nats|var/\w+|srv|mnt)\b")
+DIRECTORY = re.compile(r"(?<![\w.~-])/(?:etc/nats(?:ops)?|var/\w+|srv|mnt)\b")
 # Defaults of roles that the guides' inventory leaves alone. They would write to the machine's own directories.
 DEFAULTS = """
 jetstream_fetch_path: /var/lib/natsops/fetched

@@ -29,7 +29,8 @@ def export(commit, collections):
     root = collections / "ansible_collections" / checkout.NAMESPACE / checkout.NAME
     packed = subprocess.run(["git", "-C", checkout.ROOT, "archive", commit], stdout=subprocess.PIPE, check=True).stdout
     with tarfile.open(fileobj=io.BytesIO(packed)) as archive:
-        archive.extractall(root, filter="data")
+        archive.extraction_filter = getattr(tarfile, "data_filter", None)
+        archive.extractall(root)
     return yaml.safe_load((root / "galaxy.yml").read_text(encoding="utf-8"))["version"]
 
 

@@ -43,7 +43,9 @@ each_later_release = pytest.mark.parametrize("stored", LATER, indirect=True)
 def stored(request, tmp_path):
     place = tmp_path / request.param / "stored"
     with tarfile.open(HERE / request.param / "stored.tar.xz") as archive:
-        archive.extractall(place, filter="tar")
+        # Debian 12 has Python 3.11.2, which knows no filters yet.
+        archive.extraction_filter = getattr(tarfile, "tar_filter", None)
+        archive.extractall(place)
     return place
 
 

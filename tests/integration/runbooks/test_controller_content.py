@@ -42,7 +42,7 @@ def few() -> dict[str, Any]:
     }
 
 
-def apply(api: StandIn, home: Path, *words: str, own: dict[str, str] = OWN, code: int = 0, **more: Any) -> str:
+def apply(api: StandIn, home: Path, *words: str, own: dict[str, str] | None = None, code: int = 0, **more: Any) -> str:
     """Run the playbook as an administrator does; return what it printed."""
     account = {"account": "APP", "servers": "nats://n1:4222", "username": "u", "password": SECRET}
     inputs: dict[str, Any] = {
@@ -50,6 +50,7 @@ def apply(api: StandIn, home: Path, *words: str, own: dict[str, str] = OWN, code
         "system": {"servers": "nats://n1:4222", "username": "s", "password": SECRET},
         "repository": {"repository": "/srv/backups", "reports": "/srv/reports"},
     }
+    own = OWN if own is None else own
     extra = home / "content.json"
     extra.write_text(
         json.dumps({"controller_content_inputs": inputs, "ansible_python_interpreter": sys.executable, **own, **more})

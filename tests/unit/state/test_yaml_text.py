@@ -70,7 +70,7 @@ VALUES = st.recursive(
 @given(st.dictionaries(TEXTS, VALUES, max_size=4))
 def test_every_reader_reads_back_the_same(value: dict[str, Any]) -> None:
     text = written(value)
-    for base in {yaml.SafeLoader, getattr(yaml, "CSafeLoader", yaml.SafeLoader)}:
+    for base in (yaml.SafeLoader, getattr(yaml, "CSafeLoader", yaml.SafeLoader)):
         loader = type("Loader", (base,), {})
         loader.add_constructor("!unsafe", loader.construct_scalar)
         assert yaml.load(text, loader) == value
