@@ -52,26 +52,6 @@ def peer_id(server_name: str) -> str:
     return "".join(_DIGITS[byte % 62] for byte in digest[:8])
 
 
-def sent_by(server_id: str) -> t.Callable[[t.Any], bool]:
-    """Return whether an answer comes from that server.
-
-    Servers behind leaf nodes answer too, about the user of their link.
-
-    An answer without a server counts.
-    """
-
-    def accept(message: t.Any) -> bool:
-        try:
-            answer = parse_json(message.data)
-        except ValueError:
-            return True  # for whoever reads it
-        server = answer.get("server") if isinstance(answer, dict) else None
-        found = server.get("id") if isinstance(server, dict) else None
-        return not (found and server_id) or found == server_id
-
-    return accept
-
-
 def meta_group(raftz: Json) -> Json:
     """Return a server's RAFTZ about the meta group: `id`, `size`, `leader`, `peers` and others.
 

@@ -10,10 +10,8 @@ import contextlib
 import dataclasses
 import json
 import re
-import typing as t
 
 from .._base.waiting import retried
-from .answers import sent_by
 from .connection import Connection
 from .errors import (
     CONSUMER_NOT_FOUND,
@@ -46,6 +44,8 @@ _SETTINGS = re.compile(r"(STREAM\.(CREATE|UPDATE)|CONSUMER\.(CREATE|DURABLE\.CRE
 _TRANSFERS = ("STREAM.SNAPSHOT.", "STREAM.RESTORE.")
 # Seconds to wait for a new meta leader after the loss of a server.
 _ELECTION = 30.0
+# How often the server is asked whose user this is. With busy processors, a leaf node is faster in one of ten times.
+_USER_ASKS = 20
 _NOT_READY = (RequestTimeoutError, JetStreamUnavailableError, ApiError)
 
 
@@ -202,19 +202,27 @@ class JetStream:
         )
 
     async def user_info(self) -> Json:
-        """Return `user`, `account` and `permissions`. Empty if the server does not report them."""
+        """Return `user`, `account` and `permissions`. Empty if the server does not report them.
+
+        Servers behind leaf nodes answer too, about the user of their link. One of them can push out the answer of the
+        connected server, which then gets the question back over the link of the system account, and answers about that
+        link. So only an answer that is its own and also the first counts.
+        """
         subject = "$SYS.REQ.USER.INFO"
 
-        async def ask() -> t.Any:
-            ours = sent_by(str(self.connection.info.get("server_id") or ""))
-            return await self.connection.request(subject, timeout=2.0, again=0.25, accept=ours)
+        async def ask() -> Json:
+            for _time in range(_USER_ASKS):
+                message = await self.connection.request(subject, timeout=2.0)
+                answer = read_answer(message.data, "user info", subject, USER)
+                sender, own = (answer.get("server") or {}).get("id"), self.connection.info.get("server_id")
+                if not (sender and own) or sender == own:
+                    return answer.get("data") or {}
+            return {}
 
         try:
-            message = await self.connection.repeated(ask)
-            answer = read_answer(message.data, "user info", subject, USER)
+            data = await self.connection.repeated(ask)
         except NatsError:
             return {}
-        data: Json = answer.get("data") or {}
         self.permissions = data.get("permissions") or {}
         return data
 

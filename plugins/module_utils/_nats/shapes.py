@@ -94,7 +94,11 @@ MESSAGE = s.record(
 )
 SNAPSHOT = s.record({"config": _CONFIG, "state": _STATE})
 USER = s.record(
-    {}, {"data": s.record({}, {**_opt(s.text, "user account account_name user_name"), "permissions": s.mapping})}
+    {},
+    {
+        "server": s.record({}, {"id": s.text}),
+        "data": s.record({}, {**_opt(s.text, "user account account_name user_name"), "permissions": s.mapping}),
+    },
 )
 
 

@@ -50,7 +50,7 @@ def test_a_change_is_never_made_in_another_domain(stack: ExitStack, server_versi
 
 
 def test_whose_user_it_is_tells_the_own_server(stack: ExitStack, server_version: str) -> None:
-    """Each server behind the link answers that question too, some of them first, with the permissions of the link."""
+    """Each server answers that question about its links too. Many questions at once let those answers come first."""
     (port,) = free_ports(1)
     listen = {"leafnodes": {"listen": f"127.0.0.1:{port}"}}
     hub = stack.enter_context(Server(Options(version=server_version, domain="hub", extra=listen)))
@@ -61,7 +61,9 @@ def test_whose_user_it_is_tells_the_own_server(stack: ExitStack, server_version:
         connection = await connect(make_options(server.connection()))
         try:
             api = JetStream(connection)
-            told = [await api.user_info() for _time in range(40)]
+            told = [
+                one for _time in range(100) for one in await asyncio.gather(*(api.user_info() for _one in range(50)))
+            ]
         finally:
             await connection.close()
         assert {one["account"] for one in told} == {"APP"}

@@ -250,6 +250,14 @@ async def test_start_tells_why_there_is_no_jetstream(
     assert caught.value.error == word
 
 
+@pytest.mark.parametrize(("foreign", "account"), [(0, "APP"), (3, "APP"), (1000, None)])
+async def test_only_the_connected_server_tells_whose_user_it_is(foreign: int, account: str | None) -> None:
+    link = {"server": {"id": "FAR"}, "data": {"account": "LINK", "permissions": {"publish": {"deny": ["$JS.API.>"]}}}}
+    answers = iter([*[link] * foreign, {"server": {"id": "OWN"}, "data": {"account": "APP"}}])
+    js, _connection = client(lambda s, b: next(answers), info={"version": "2.15.2", "server_id": "OWN"})
+    assert ((await js.user_info()).get("account"), js.permissions) == (account, {})
+
+
 async def test_start_notes_the_level() -> None:
     js, _connection = client(lambda s, b: {"api": {"level": 5}}, info={"version": "2.15.2", "cluster": "C1"})
     await js.start()
