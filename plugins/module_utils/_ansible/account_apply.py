@@ -15,12 +15,11 @@ from .._declared.apply.model import ApplyError, ConsumerPlan, StreamPlan, lost_j
 from .._declared.apply.unit import Unit
 from .._declared.buckets import bucket_changes
 from .._declared.export import FoundStream, consumer_words, exported_stream
-from .._declared.live import live_account
 from .._declared.normal import difference
 from .._nats.model import Json
 from .._nats.session import Session
 from .account_diff import DECLARED, declared_account
-from .account_export import CHOSEN, chooser, live_selector
+from .account_export import CHOSEN, chooser, chosen_account
 from .argspec import PROGRESS, ArgumentSpec, named
 from .module import Context, Outcome
 from .shared.declared import DESIRED, rules_of
@@ -47,10 +46,8 @@ async def account_apply(context: Context) -> Outcome:
     declared = declared_account(params["path"], params["declared"])
     rules = rules_of({**params, "purge_unset": False})
     async with Session(context.connection) as session:
-        selector = await live_selector(session, params, declared.streams)
-        wanted = chooser(selector)
-        declared = declared.only(wanted)
-        live = await session.run(lambda js: live_account(js, wanted))
+        selector, live = await chosen_account(session, params, declared.streams)
+        declared = declared.only(chooser(selector))
         plan = await session.run(lambda js: plan_account(js, declared, live, rules, prune=params["prune"]))
         account = session.account_name or session.account
         _need_possible(plan)

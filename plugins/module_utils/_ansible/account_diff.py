@@ -17,7 +17,7 @@ from .._nats.model import Json
 from .._nats.session import Session
 from .._repository.errors import BackupError
 from .._repository.local.directory import normal_path
-from .account_export import CHOSEN, chooser, live_selector
+from .account_export import CHOSEN, chooser, chosen_account
 from .argspec import ArgumentSpec, named
 from .module import Context, Outcome
 
@@ -72,13 +72,10 @@ async def account_diff(context: Context) -> Outcome:
         result = differences(declared, found, line)
     else:
         from .._declared.limits import limits_for  # noqa: PLC0415  it loads slowly
-        from .._declared.live import live_account  # noqa: PLC0415  it loads slowly
 
         async with Session(context.connection) as session:
-            selector = await live_selector(session, params, declared.streams)
-            wanted = chooser(selector)
-            declared = declared.only(wanted)
-            found = (await session.run(lambda js: live_account(js, wanted))).found
+            selector, live = await chosen_account(session, params, declared.streams)
+            declared, found = declared.only(chooser(selector)), live.found
             line, where = session.js.line, f"account {session.account_name or session.account}"
             result = differences(declared, found, line)
             if doubts := {doubt for one in result for doubt in one.doubts}:

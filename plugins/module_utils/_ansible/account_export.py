@@ -12,7 +12,7 @@ import typing as t
 
 from .._base.directories import make_directories
 from .._base.files import read_text, replace_file
-from .._base.paths import LOCK_STREAM, PROBES, account_directory_name
+from .._base.paths import account_directory_name, is_transient
 from .._base.shapes import VERSION, too_new
 from .._base.text import count
 from .._declared.buckets import LISTS
@@ -26,6 +26,9 @@ from .._repository.selection import Selector
 from .._sites.records import BUCKET
 from .argspec import ArgumentSpec, named
 from .module import Context, Outcome
+
+if t.TYPE_CHECKING:
+    from .._declared.live import LiveAccount
 
 #: Which streams of an account count.
 CHOSEN: dict[str, t.Any] = {
@@ -41,37 +44,35 @@ ACCOUNT_EXPORT = ArgumentSpec(
 )
 #: The files have no secrets, and people and version control read them.
 _MODE = 0o644
-#: The buckets that this collection creates when it needs them: for locks, and about a second site. And trial
-#: streams: a killed run can leave one, which the next run removes.
-OWN = (LOCK_STREAM, f"KV_{BUCKET}", PROBES)
 #: The first line of every file that the export writes. In a directory, it replaces and removes only such files.
 HEADER = "# Written by natsops.jetstream.jetstream_account_export. Comments are not kept.\n"
 _VERSION = f"version: {VERSION}\n"
 
 
 def chooser(selector: Selector) -> t.Callable[[str], bool]:
-    """Whether a stream counts, by its name."""
-    return lambda name: name in selector and name not in OWN
+    """Whether a stream counts, by its name. Those that this collection creates when it needs them do not."""
+    return lambda name: name in selector and not is_transient(name) and name != f"KV_{BUCKET}"
 
 
-async def live_selector(session: Session, params: t.Mapping[str, t.Any], declared: t.Iterable[str] = ()) -> Selector:
-    """What streams and exclude choose among the live streams and the declared ones."""
-    everything = params["streams"] == ["*"] and not params["exclude"]
-    live = () if everything else (await session.run(lambda js: js.streams())).names
-    return Selector({*live, *declared}, params["streams"], params["exclude"])
+async def chosen_account(
+    session: Session, params: t.Mapping[str, t.Any], declared: t.Iterable[str] = ()
+) -> tuple[Selector, LiveAccount]:
+    """What streams and exclude choose among the live streams and the declared ones, and the live ones of those."""
+    from .._declared.live import live_account  # noqa: PLC0415  it loads slowly
+
+    found = await session.run(lambda js: js.streams())
+    selector = Selector({*found.names, *declared}, params["streams"], params["exclude"])
+    return selector, await session.run(lambda js: live_account(js, found, chooser(selector)))
 
 
 async def account_export(context: Context) -> Outcome:
     """The work of jetstream_account_export."""
-    from .._declared.live import live_account  # noqa: PLC0415  it loads slowly
-
     params = context.params
     named(params)
     path = _place(params["path"], params["layout"])
     async with Session(context.connection) as session:
-        selector = await live_selector(session, params)
-        live = (await session.run(lambda js: live_account(js, chooser(selector)))).streams
-        line = session.js.line
+        selector, chosen = await chosen_account(session, params)
+        live, line = chosen.streams, session.js.line
     Selector(live, selector.named).require_named()
     account = exported([one.lasting for one in live.values()], line)
     files = texts(account, path, params["layout"]) if path else {}

@@ -15,7 +15,7 @@ import typing as t
 from .._base.directories import directory as opened
 from .._base.directories import make_directories, remove_tree
 from .._base.notes import Note
-from .._base.paths import LOCK_STREAM, PROBES
+from .._base.paths import LOCK_STREAM, is_probe
 from .._base.progress import meter
 from .._base.threads import Worker
 from .._nats.errors import ConnectionLostError, NatsError
@@ -155,8 +155,8 @@ class AccountBackup:
         return [info for name, info in named.items() if self._selected(name)]
 
     def _selected(self, name: str) -> bool:
-        shard, own = self._options.shard, (*self._options.locks, PROBES)
-        return name in self._selector and name not in own and (shard is None or shard.has(name))
+        shard, own = self._options.shard, name in self._options.locks or is_probe(name)
+        return name in self._selector and not own and (shard is None or shard.has(name))
 
     def _refuse(self, listing: Listing[StreamInfo], directory: str = "") -> None:
         """Note names that cannot be directory names, or that the file system of `directory` cannot tell apart."""

@@ -23,8 +23,6 @@ from .text import shown
 #: The bucket with the locks of runs, and its stream. It has no backups, and nobody misses it after a loss.
 LOCK_BUCKET = "natsops-locks"
 LOCK_STREAM = f"KV_{LOCK_BUCKET}"
-#: Matches the trial streams and reservations of restores. They are empty, and end with their run or the next one.
-PROBES = f"natsops_probe_{'[0-9a-f]' * 16}"
 _LONGEST = 255  # bytes; every usual file system has this limit
 #: Names of files and links that this collection writes into the directory of an account or a stream.
 _OURS = re.compile(r"latest|(?:backup|manifest|checked|drill)\.json|stream\.(?:tar|arc)\.s2|\d{8}T\d{6}Z(?:\.json)?")
@@ -164,6 +162,11 @@ def tells_case(directory: str) -> bool:
             os.rmdir(place)
 
 
+def is_probe(stream: str) -> bool:
+    """Whether it is a trial stream or reservation of a restore. Those are empty, and end with their run or the next."""
+    return re.fullmatch(r"natsops_probe_[0-9a-f]{16}", stream) is not None
+
+
 def is_transient(stream: str) -> bool:
     """Whether a stream is one of this collection that needs no backup, and that nobody misses."""
-    return stream == LOCK_STREAM or re.fullmatch(PROBES, stream) is not None
+    return stream == LOCK_STREAM or is_probe(stream)

@@ -68,12 +68,11 @@ class LiveAccount:
         return {name: one.found for name, one in self.streams.items()}
 
 
-async def live_account(js: JetStream, wanted: t.Callable[[str], bool]) -> LiveAccount:
-    """All streams whose names are `wanted`, sorted by name.
+async def live_account(js: JetStream, found: Listing[StreamInfo], wanted: t.Callable[[str], bool]) -> LiveAccount:
+    """The streams of a listing whose names are `wanted`, sorted by name.
 
     Raises ApplyError `stream_unreachable` if one of them, or a consumer, does not answer: it would seem absent.
     """
-    found = await js.streams()
     _need_all(found, "stream", wanted)
     chosen = sorted((info for info in found.items if wanted(info.name)), key=lambda info: info.name)
     streams = {}

@@ -13,7 +13,7 @@ import typing as t
 from ansible_collections.natsops.jetstream.plugins.module_utils._base import text
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.files import decoded, why
-from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import LOCK_STREAM, PROBES, account_of
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import account_of, is_transient
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.shapes import not_json, too_new
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.selection import Selector
@@ -288,10 +288,10 @@ def _lost_since_backup(facts: Facts, backups: t.Sequence[SourceBackup], runs: t.
     }
     live = {(str(one["account"]), str(one["stream"])): one for one in cluster.get("streams") or ()}
     names = (str(one["stream"]) for one in pictured.get("streams") or ())
-    selector = Selector(names, facts.get("streams") or ["*"], [*(facts.get("exclude") or ()), LOCK_STREAM, PROBES])
+    selector = Selector(names, facts.get("streams") or ["*"], facts.get("exclude") or ())
     for one in pictured.get("streams") or () if backups else ():
         key = (str(one["account"]), str(one["stream"]))
-        if key[0] not in accounts or key[1] not in selector:
+        if key[0] not in accounts or key[1] not in selector or is_transient(key[1]):
             continue
         backup = stored.get(key)
         alive = live.get(key) if key not in replaced else None

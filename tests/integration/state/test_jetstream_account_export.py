@@ -141,3 +141,15 @@ def test_a_stream_that_does_not_answer_is_not_left_out(make_cluster: MakeCluster
     assert not (tmp_path / "app.yml").exists()
     rest = export(cluster, tmp_path / "app.yml", exclude=[lost], request_timeout=20.0)
     assert rest["summary"]["streams"] == 1, rest["msg"]
+
+
+def test_the_streams_of_the_collection_do_not_count(empty: Server, tmp_path: Path) -> None:
+    """A killed restore can leave a trial stream. One that only has a similar name is the user's."""
+    for name in ("natsops_probe_0123456789abcdef", "natsops_probe_mine"):
+        oracle.ask(empty, f"STREAM.CREATE.{name}", {"name": name})
+    declared = export(empty)["declared"]
+    assert [one["name"] for one in declared["streams"]] == ["natsops_probe_mine"]
+    pruned = run_here("jetstream_account_apply", {**empty.connection("app"), "declared": declared, "prune": True})
+    assert (pruned["changed"], pruned["not_declared"]) == (False, [])
+    saved = run_here("jetstream_account_backup", {**empty.connection("app"), "path": str(tmp_path), "lock": "kv"})
+    assert [one["stream"] for one in saved["streams"]] == ["natsops_probe_mine"]
