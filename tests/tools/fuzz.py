@@ -184,7 +184,7 @@ def look_at(root: Path, streams: list[Path]) -> None:
         with contextlib.suppress(NatsError):
             choose(sets, account, wanted, before)
     with contextlib.suppress(NatsError):
-        newest.manifests(newest.newest(account))
+        newest.manifests(newest.newest(account, ["*"]).path)
 
 
 def _read(backup: Backup) -> None:

@@ -13,7 +13,7 @@ from .._nats.session import Session
 from .._repository.local.directory import normal_path
 from .._repository.local.wrong_path import account_path
 from .._restore.recover.hold import Held, hold
-from .._restore.recover.newest import manifests, newest, selector_of
+from .._restore.recover.newest import manifests, newest
 from .argspec import ArgumentSpec, named
 from .module import Context, Outcome
 from .shared import sentences
@@ -25,8 +25,8 @@ HOLD = ArgumentSpec(dict(COMMON))
 async def account_hold(context: Context) -> Outcome:
     """The work of jetstream_account_hold."""
     directory = account_path(normal_path(context.params["path"]))
-    path = newest(directory)
-    selector = selector_of(directory, named(context.params))
+    backup = newest(directory, named(context.params))
+    path, selector = backup.path, backup.selector
     known, without = manifests(path, selector.streams)
     async with Session(context.connection) as session:
         record = open_record(session, directory, selector.streams)

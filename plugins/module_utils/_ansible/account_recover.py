@@ -16,7 +16,7 @@ from .._repository.errors import RestoreError
 from .._repository.local.directory import normal_path
 from .._repository.local.wrong_path import account_path
 from .._repository.results import failure_json
-from .._restore.recover.newest import before_losses, manifests, newest, selector_of
+from .._restore.recover.newest import manifests, newest
 from .._restore.recover.recovery import Recovered, Recovery
 from .argspec import ArgumentSpec, named, positive
 from .module import Context, Outcome
@@ -30,12 +30,12 @@ async def account_recover(context: Context) -> Outcome:
     """The work of jetstream_account_recover."""
     positive(context.params, "wait_timeout")
     directory = account_path(normal_path(context.params["path"]))
-    path = newest(directory)
-    selector = selector_of(directory, named(context.params))
+    backup = newest(directory, named(context.params))
+    path, selector = backup.path, backup.selector
     known, without = manifests(path, selector.streams)
     async with Session(context.connection) as session:
         record, placement = open_record(session, directory, selector.streams), placement_of(context.params)
-        older = before_losses(directory, selector.streams)
+        older = backup.before_losses()
         recovery = Recovery(session, path, known, record, placement, older=older, check=context.check_mode)
         streams, consumers = await recovery.run(context.params["wait_timeout"])
         account = session.account

@@ -7,6 +7,7 @@
 from __future__ import annotations
 
 import contextlib
+import dataclasses
 import os
 import typing as t
 
@@ -21,29 +22,36 @@ from ..._repository.manifest import Manifest, load_manifest
 from ..._repository.selection import Selector, selected
 
 
-def newest(path: str) -> str:
-    """The directory with the streams: the newest set if `path` has sets, else `path`. Raises PathError."""
+@dataclasses.dataclass(frozen=True)
+class Newest:
+    """`path`: the directory with the streams. `selector`: what the user chose among its backups and the older ones.
+
+    `older`: for the chosen streams that lost messages before the newest set, the directory of the set that has them.
+    """
+
+    path: str
+    selector: Selector
+    older: t.Mapping[str, str]
+
+    def before_losses(self) -> dict[str, tuple[str, Manifest]]:
+        """Each of `older` with the stream's manifest there."""
+        found = {}
+        for name, directory in self.older.items():
+            with contextlib.suppress(InvalidBackupError):
+                if manifest := load_manifest(os.path.join(directory, name)):
+                    found[name] = directory, manifest
+        return found
+
+
+def newest(path: str, streams: t.Sequence[str]) -> Newest:
+    """The newest set if `path` has sets, else `path`. Raises PathError."""
     if not os.path.isdir(path) or kind(path) in (STREAM, REPOSITORY, ABOVE):
         raise wrong_path_error(path, (STREAMS, SETS), "the backup of an account")
     whole = newest_set(sets_of(path))
-    return whole.path if whole else path
-
-
-def selector_of(path: str, streams: t.Sequence[str]) -> Selector:
-    """What `streams` chooses among the backups that `newest` and `before_losses` find in `path`."""
-    return Selector({*os.listdir(newest(path)), *unconfirmed(newest_set(sets_of(path)))}, streams)
-
-
-def before_losses(path: str, streams: tuple[str, ...]) -> dict[str, tuple[str, Manifest]]:
-    """For streams that lost messages before the newest set: the set that has them, and the stream's manifest there."""
-    found = {}
-    for name, lost in unconfirmed(newest_set(sets_of(path))).items():
-        directory = os.path.join(path, lost.set)
-        with contextlib.suppress(InvalidBackupError):
-            manifest = load_manifest(os.path.join(directory, name))
-            if manifest and selected(name, streams):
-                found[name] = directory, manifest
-    return found
+    directory, lost = whole.path if whole else path, unconfirmed(whole)
+    selector = Selector({*os.listdir(directory), *lost}, streams)
+    older = {name: os.path.join(path, one.set) for name, one in lost.items() if name in selector}
+    return Newest(directory, selector, older)
 
 
 def manifests(path: str, streams: tuple[str, ...] = ("*",)) -> tuple[dict[str, Manifest], list[str]]:
