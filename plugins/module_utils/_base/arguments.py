@@ -147,11 +147,12 @@ class _Reader:
         if not isinstance(value, (bool, float)):
             return value
         text = str(value).lower()
-        self.found.warnings.append(f"{_unquoted(value, label)} It is stored as {text}. Put it in quotes.")
+        self.found.warnings.append(f"{unquoted(value, label)} It is stored as {text}. Put it in quotes.")
         return text
 
 
-def _unquoted(value: bool | float, label: str) -> str:
+def unquoted(value: bool | float, label: str) -> str:
+    """A sentence about what is lost of a text that YAML has read as a truth value or a fraction."""
     if isinstance(value, bool):
         words = "true, yes or on" if value else "false, no or off"
         return f"{label}: YAML has read a truth value, so it is not known whether you wrote {words}."
@@ -160,7 +161,7 @@ def _unquoted(value: bool | float, label: str) -> str:
 
 def _name(value: t.Any, label: str) -> t.Any:
     if isinstance(value, (bool, float)):
-        raise InputError(f"{_unquoted(value, label)} Put the name in quotes.")
+        raise InputError(f"{unquoted(value, label)} Put the name in quotes.")
     return str(value).strip() if isinstance(value, (str, int, datetime.date)) else value
 
 

@@ -26,6 +26,7 @@ import difflib
 import re
 import typing as t
 
+from .._base.arguments import unquoted
 from .._base.choices import InputError
 from .._base.shapes import VERSION, too_new
 from .._base.text import and_more
@@ -318,11 +319,8 @@ def _number(value: t.Any, name: str) -> int:
 
 def _text(value: t.Any, name: str, *, fraction: bool = False) -> str:
     """`fraction`: a number such as 1.5 means the same in every spelling."""
-    if isinstance(value, bool):
-        words = "true, yes or on" if value else "false, no or off"
-        raise OptionsError(f"{name} is {str(value).lower()}, which YAML makes of {words}. Put the text in quotes.")
-    if isinstance(value, float) and not fraction:
-        raise OptionsError(f"{name} is the number {value}, and YAML has dropped zeros at its end. Put it in quotes.")
+    if isinstance(value, bool) or (isinstance(value, float) and not fraction):
+        raise OptionsError(f"{unquoted(value, name)} Put the text in quotes.")
     if value is None:
         raise OptionsError(f"{name} is empty. Remove it, or put the text in quotes.")
     if isinstance(value, (t.Mapping, list, tuple)):

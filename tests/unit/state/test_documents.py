@@ -166,8 +166,8 @@ def test_what_yaml_offers_still_works() -> None:
 @pytest.mark.parametrize(
     ("fields", "words"),
     [
-        ("consumers: [{name: no}]", "name is false, which YAML makes of false, no or off. Put the text in quotes"),
-        ("metadata: {version: 1.10}", "metadata.version is the number 1.1, .* in quotes"),
+        ("consumers: [{name: no}]", "whether you wrote false, no or off. Put the text in quotes"),
+        ("metadata: {version: 1.10}", "metadata.version: YAML has read the number 1.1, .* in quotes"),
         ("max_bytes: 500.000", "max_bytes: 500.0 has a point"),
         ("subjects:\n      -", r"subjects\[0\] is empty"),
         ("subjects:\n      - >\n", r"subjects\[0\] is empty. .* needs quotes"),
