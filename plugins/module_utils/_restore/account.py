@@ -257,17 +257,16 @@ def find_members(path: str, options: AccountRestoreOptions) -> Found:
     places = {**{name: os.path.join(path, name) for name in os.listdir(path)}, **held}
     places = {name: place for name, place in places.items() if not name.startswith(".") and os.path.isdir(place)}
     selector = Selector({*places, *known, *options.not_fetched}, options.streams, options.exclude)
-    options = dataclasses.replace(options, streams=selector.named)
     members, results = [], []
     for name, directory in sorted(places.items()):
         if name not in selector:
             continue
-        left_out = None if name in held else _unusable(options, name, directory, described)
+        left_out = None if name in held else _unusable(options, selector, name, directory, described)
         if left_out:
             results.append(left_out)
         else:
             members.append(Member(name, directory, _config_in(directory)))
-    results += _absent(path, options, selector, {m.name for m in members} | {r.stream for r in results}, described)
+    results += _absent(path, selector, {m.name for m in members} | {r.stream for r in results}, described)
     if not members and not results:
         raise no_backup_there(path, described)
     return Found(members, results, {**carried, **options.carried}, selector)
@@ -280,9 +279,7 @@ def _config_in(directory: str) -> Json:
     return read_backup_json(directory)[0].get("config") or {}
 
 
-def _absent(
-    path: str, options: AccountRestoreOptions, selector: Selector, found: set[str], described: SetFile | None
-) -> list[RestoreResult]:
+def _absent(path: str, selector: Selector, found: set[str], described: SetFile | None) -> list[RestoreResult]:
     """Results for selected streams without a directory. Raises OptionsError if the user named an unknown stream."""
     for name in selector.named:
         if name not in found and (not described or name not in described.streams):
@@ -302,16 +299,16 @@ def _absent(
             results.append(RestoreResult(name, "failed", directory, reason=failure.message, failure=failure))
         else:
             reason = f"it was not backed up: {member.reason or member.status}"
-            results.append(_left_out(options, name, directory, reason, SkipCause.NOT_BACKED_UP))
+            results.append(_left_out(selector, name, directory, reason, SkipCause.NOT_BACKED_UP))
     return results
 
 
 def _left_out(
-    options: AccountRestoreOptions, name: str, directory: str, reason: str, cause: SkipCause | None = None
+    selector: Selector, name: str, directory: str, reason: str, cause: SkipCause | None = None
 ) -> RestoreResult:
     """The result for a stream without a usable backup. It is a failure if the user named the stream."""
     text = f"stream {name}: {reason.rstrip('.')}."
-    if name in options.streams:
+    if name in selector.named:
         failure = RestoreError(text, error="nothing_restored")
         return RestoreResult(name, "failed", directory, reason=text, failure=failure)
     return RestoreResult(
@@ -320,13 +317,13 @@ def _left_out(
 
 
 def _unusable(
-    options: AccountRestoreOptions, name: str, directory: str, described: SetFile | None
+    options: AccountRestoreOptions, selector: Selector, name: str, directory: str, described: SetFile | None
 ) -> RestoreResult | None:
     """The result for a directory that is left out; None if its backup can be used."""
     if options.only_held:
-        return _left_out(options, name, directory, "no backup of it reaches back to that moment")
+        return _left_out(selector, name, directory, "no backup of it reaches back to that moment")
     if left_empty(directory, described):
-        return _left_out(options, name, directory, REASON)
+        return _left_out(selector, name, directory, REASON)
     if described is None or options.stale:
         return None
     member, cause = described.streams.get(name), None
@@ -338,4 +335,4 @@ def _unusable(
     else:
         return None
     reason = f"this backup is outdated: {why}. Set stale to restore it all the same"
-    return _left_out(options, name, directory, reason, cause)
+    return _left_out(selector, name, directory, reason, cause)
