@@ -11,6 +11,7 @@ import uuid
 
 from ansible import context
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.arguments import unit_of
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.play_hosts import misplaced_hosts
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import engine
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.action import (
     RunbookAction,
@@ -29,7 +30,6 @@ from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report 
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared.variables import ClusterVariables
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.unknown_variables import (
     cut_values,
-    misplaced_hosts,
     unknown_variables,
 )
 

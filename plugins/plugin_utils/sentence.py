@@ -15,6 +15,7 @@ from ansible.utils.display import Display
 from ansible.utils.vars import merge_hash
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.times import ASYNC
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.aside import keep_warnings, set_aside
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.play_hosts import misplaced_hosts
 
 _OWN_ROLES = "natsops.jetstream."
 #: Modules without the option result_file. A runbook asks all others for their whole result.
@@ -51,6 +52,8 @@ class SentenceAction(PackingAction):
         if wrap_async:
             self._task.environment = [*(self._task.environment or ()), {ASYNC: "1"}]
         runbook = str(task_vars.get("ansible_role_name") or "").startswith(_OWN_ROLES)
+        if not runbook and (refusal := misplaced_hosts(task_vars)):  # A runbook says so in its report.
+            return {**result, "failed": True, "error": "invalid_options", "msg": refusal}
         own = runbook and self._in_role(task_vars)
         args = dict(self._task.args)
         if own and self._task.action.rpartition(".")[2] not in ALWAYS_WHOLE:

@@ -6,13 +6,11 @@
 
 from __future__ import annotations
 
-import contextlib
 import dataclasses
 import difflib
 import re
 import typing as t
 
-from ansible.errors import AnsibleError
 from ansible.parsing.splitter import split_args
 
 from .engine import VERBS
@@ -124,20 +122,6 @@ def _without_prefix(verb: str, name: str, options: t.Collection[str], typed: t.C
         return ""
     meant = (f"{verb}_{name.removeprefix(f'{other}_')}" for other in VERBS)
     return next((one for one in meant if one in options and one not in typed), "")
-
-
-def misplaced_hosts(variables: t.Mapping[str, t.Any]) -> str:
-    """A refusal if one of our playbooks runs on localhost, although a host or group has natsops_hosts. Else empty."""
-    if "found_natsops_hosts" not in variables or "natsops_hosts" in variables:
-        return ""
-    for host in variables["groups"]["all"]:
-        with contextlib.suppress(AnsibleError):  # The variables of other hosts may be in a vault that is closed.
-            if "natsops_hosts" in variables["hostvars"][host]:
-                return (
-                    f"The inventory sets natsops_hosts only for {host} or its group, where a playbook cannot see it."
-                    " Move it to the vars of all, or give it with -e. Nothing was touched."
-                )
-    return ""
 
 
 def cut_values(verb: str, arguments: t.Iterable[str]) -> str:

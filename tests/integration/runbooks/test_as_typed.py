@@ -115,6 +115,17 @@ def test_what_cannot_be_honoured_is_refused(server, tmp_path):
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize("playbook", ["report", "account_backup", "account_restore"])
+def test_playbooks_without_a_role_refuse_the_hosts_of_a_group(server, tmp_path, playbook):
+    hosts, path = tmp_path / "hosts.ini", tmp_path / "saved"
+    hosts.write_text("[keepers]\nkeeper\n[keepers:vars]\nnatsops_hosts=keepers\n", "utf-8")
+    given = json.dumps({"natsops_path": str(path), "natsops_connection": server.connection("app")})
+    ran = Runbooks(server, tmp_path).run(playbook, "-i", str(hosts), "-e", given)
+    assert "natsops_hosts only for keeper or its group" in ran.output, ran.output
+    assert (ran.code, path.exists()) == (2, False)
+
+
+@pytest.mark.slow
 @pytest.mark.parametrize(("hosts", "words"), [("localhost", ()), ("keeper", ("--limit", "keeper"))])
 def test_the_closed_vault_of_another_host_stops_nothing(server, tmp_path, hosts, words):
     shared = "[all:vars]\nnatsops_hosts=keeper\n" if hosts == "keeper" else ""
