@@ -9,6 +9,7 @@ from __future__ import annotations
 import dataclasses
 import typing as t
 
+from .._base.text import count
 from .model import Json, StreamInfo
 from .release_lines import Line
 
@@ -123,7 +124,7 @@ class Allowance:
         if self._tiers and not self.limits:
             known = ", ".join(sorted(self._tiers))
             return Refusal(
-                f"the account has limits for {known}, and none for {self.replicas} replicas",
+                f"the account has limits for {known}, and none for {count(self.replicas, 'replica')}",
                 "Set replicas to a number that has limits",
                 "insufficient_resources",
                 10120,

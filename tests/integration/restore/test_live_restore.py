@@ -49,7 +49,7 @@ def note_of(result: rounds.Result, stream: str) -> str:
     found = [
         line
         for line in rounds.warnings(result)
-        if line.startswith(f"stream {stream}: ") and "messages arrived after" in line
+        if line.startswith(f"stream {stream}: ") and " arrived after the backup" in line
     ]
     assert len(found) == 1, rounds.warnings(result)
     return found[0]
@@ -69,7 +69,7 @@ def restored_while_published(
         check = rounds.restore_stream(endpoint, path, check=True, **options)
     assert [again["status"], check["status"]] == ["unchanged", "unchanged"], (again, check)
     assert not again["changed"]
-    assert "messages arrived after" in note_of(again, stream)
+    assert " arrived after the backup" in note_of(again, stream)
     assert oracle.compare(before, part(endpoint, stream, last)) == []
     live = {message.seq for message in oracle.dump(endpoint, stream)}
     assert {seq for seq in publisher.acknowledged if seq > last} <= live

@@ -160,8 +160,8 @@ def plan_stream_removal(
     """
     group, gone = stream.group, frozenset([target.peer])
     arithmetic = (
-        f"{stream.label}: {len(group.voters)} replicas ({picture.names(group.peers)}), {group.live} on live members,"
-        f" {group.needed} {is_or_are(group.needed)} needed."
+        f"{stream.label}: {count(len(group.voters), 'replica')} ({picture.names(group.peers)}), {group.live} on live"
+        f" members, {group.needed} {is_or_are(group.needed)} needed."
     )
     if target.peer not in group.peers:
         return Plan(target, False, arithmetic=arithmetic)

@@ -20,6 +20,7 @@ import typing as t
 
 from ..._base.notes import Note
 from ..._base.progress import meter
+from ..._base.text import count
 from ..._nats.api import JetStream
 from ..._nats.errors import (
     ApiError,
@@ -163,7 +164,8 @@ async def continue_after_restore(
                 warnings.append(Note("origin_went_back", text))
             continue
         kind = "source" if follower.keys else "origin"
-        counts = f"{before.get('messages', 0)} messages before the restore, {origin.state.get('messages', 0)} after it"
+        held = count(before.get("messages", 0), "message")
+        counts = f"{held} before the restore, {origin.state.get('messages', 0):,} after it"
         ahead = (
             f"stream {follower.info.name}: it had copied its {kind} {origin.name} up to sequence {follower.last}, and"
             f" the restored {origin.name} ends at {last} ({counts}). Messages {last + 1} to {follower.last} no longer"

@@ -315,7 +315,7 @@ def check_interest(config: Json, backup: Backup) -> None:
     if config.get("retention") == "interest" and messages and not backup.consumers:
         raise RestoreError(
             f"stream {config['name']} has interest retention, but the backup {backup.path} has no consumers. The server"
-            f" would drop all {messages} messages. To keep them, set retention to limits in config.",
+            f" would drop all its messages ({messages:,}). To keep them, set retention to limits in config.",
             error="consumers_missing",
         )
 

@@ -12,6 +12,7 @@ import re
 import typing as t
 
 from ..._base.notes import Note
+from ..._base.text import count
 from ..._base.times import ZERO, parse_ns
 from ..._base.waiting import Deadline
 from ..._nats.api import JetStream
@@ -123,13 +124,14 @@ def differed(backup: Backup, info: StreamInfo) -> bool:
 
 def notes_on_arrivals(backup: Backup, info: StreamInfo, when: str) -> list[Note]:
     """A note on messages that arrived after the backup's last one. Mirrors get none: they only copy."""
-    count = new_messages(backup.state, info.state, backup.up_to)
-    if not count or info.config.get("mirror"):
+    new = new_messages(backup.state, info.state, backup.up_to)
+    if not new or info.config.get("mirror"):
         return []
     own = adds_itself(info.config)
     origin = f" (from publishers or {', '.join(own)})" if own else ""
-    behind = f"{count} messages arrived after the backup's last sequence {Figures.of(backup.state).last}"
-    return [Note("new_messages", f"stream {info.name}: {behind} {when}{origin}. They are kept.")]
+    behind = f"{count(new, 'message')} arrived after the backup's last sequence {Figures.of(backup.state).last}"
+    kept = "It is kept" if new == 1 else "They are kept"
+    return [Note("new_messages", f"stream {info.name}: {behind} {when}{origin}. {kept}.")]
 
 
 # ------------------------------------------------------------

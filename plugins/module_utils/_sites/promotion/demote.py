@@ -19,6 +19,7 @@ from ..._base import files
 from ..._base import shapes as s
 from ..._base.files import SIDE_FILE, read_bytes
 from ..._base.shapes import stamped
+from ..._base.text import count
 from ..._nats.account_limits import wants_max_bytes
 from ..._nats.api import JetStream
 from ..._nats.errors import PermissionDeniedError, TooLargeError
@@ -255,9 +256,9 @@ def require_mirrors(demoted: t.Iterable[Demoted]) -> None:
     if bad:
         one = bad[0]
         raise SiteError(
-            f"The old stream {one.member.origin_name} has {one.diverged.count} messages that this site does not have,"
-            f" behind sequence {one.common_seq}. Nothing was deleted. Run jetstream_site_rejoin, which saves and lists"
-            " them.",
+            f"The old stream {one.member.origin_name} has {count(one.diverged.count, 'message')} that this site does"
+            f" not have, behind sequence {one.common_seq}. Nothing was deleted. Run jetstream_site_rejoin, which saves"
+            " and lists such messages.",
             error="sites_diverged",
         )
 
