@@ -49,7 +49,12 @@ def one_key_each(texts: t.Sequence[str]) -> list[str]:
     found = []
     for text in texts:
         lines = [line.strip() for line in text.replace("\ufeff", "").splitlines()]
-        keys = [key for line in lines if line and not line.startswith("#") for key in _NEXT_KEY.split(line)]
+        lines = [line for line in lines if line and not line.startswith("#")]
+        if any(_NEXT_KEY.search(f" {line.partition('#')[2]}") for line in lines):
+            raise _invalid(
+                "recipients has a key behind a # in the line of another key. Give it its own entry, or remove it"
+            )
+        keys = [key for line in lines for key in _NEXT_KEY.split(line)]
         if not keys:
             raise _invalid("recipients has an entry that is empty, or only a comment. Give a public key, or remove it")
         found += [key.partition("#")[0].strip().lower() if key.lower().startswith("age1") else key for key in keys]

@@ -174,3 +174,12 @@ def test_each_recipient_in_one_text_counts(kinds: tuple[str, str], between: str)
 def test_an_empty_recipient_does_not_switch_encryption_off(text: str) -> None:
     with pytest.raises(StoreError, match="empty, or only a comment"):
         age.one_key_each([text])
+
+
+@pytest.mark.parametrize("kind", ["age", "ed25519"])
+def test_a_key_in_a_comment_is_not_taken_for_a_recipient(kind: str) -> None:
+    """Or it is the next line, which YAML has folded. Nobody can tell."""
+    new, old = pair(kind)[1], pair(kind)[1]
+    with pytest.raises(StoreError, match="a key behind a #"):
+        age.one_key_each([f"{new} # was {old}"])
+    assert age.one_key_each([f"{new}\n# was {old}"]) == [new]
