@@ -88,6 +88,7 @@ def test_a_dead_server_is_replaced(make_cluster: Any, apps: list[kit.App]) -> No
     removed = kit.run("peer_remove", cluster, peer="n3", accounts=kit.accounts(cluster), require_spare=True)
     assert removed["changed"] is True, removed
     assert kit.server_of(cluster, "A") == ["n1", "n2", "n4"]
+    ended(cluster, "server_unhealthy")  # A server that has just got a copy can report it. The advice is to look again.
     assert remedies(cluster) == {}
     assert app.lost("A") == []
 
