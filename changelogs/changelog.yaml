@@ -241,6 +241,8 @@ releases:
           and ``backup`` was green. That is now the finding ``stream_copy_ahead``.
         - A time of more than 64 bits in a damaged V2 archive could pass the check
           of its entries, or end it with an unexpected error.
+        - Behind a leafnode, the account and the permissions of its link are no longer
+          taken for those of the user now and then.
         - Check mode of a restore foresees that a server has no room for ``max_bytes``.
         - Copies - ``%20`` in a ``file://`` address made a directory of that name.
           It means a space now, unless that directory exists.
