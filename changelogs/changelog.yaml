@@ -311,6 +311,8 @@ releases:
         - jetstream_salvage - consumers with several replicas came back with one.
         - jetstream_site_switch - it can write to the bucket of the other site through
           the link.
+        - node_loss - it ended green although a second server had died during the
+          run, and had stopped a stream.
         - quorum_loss - empty servers with too few routes could form a cluster without
           the survivor, in a green run.
         - reports - the headings of columns with numbers stand over their numbers.

@@ -616,7 +616,17 @@ def conclude(facts: Facts) -> Draft:
         )
     else:
         report.update({"outcome": "done", **_done(facts, server, action, report)})
+        if stopped := _stopped_meanwhile(facts):
+            report.update({"outcome": "failed", "sentence": " ".join([f"{report['sentence']} But", *stopped])})
+            report["next"] = [*report.get("next", []), commands.run("assess", {})]
     return comparison.add_to_report(facts, report, again)
+
+
+def _stopped_meanwhile(facts: Facts) -> list[str]:
+    """Sentences about streams that had a quorum before the run, and have none now: another server has died."""
+    before, after = (ran(one).get("streams") or () for one in (facts.get("cluster"), facts.get("after")))
+    worked = {(one["account"], one["stream"]) for one in before if one.get("has_quorum")}
+    return cluster.stopped_streams({"streams": [one for one in after if (one["account"], one["stream"]) in worked]})
 
 
 def _nothing(facts: Facts, server: str) -> str:

@@ -107,6 +107,19 @@ def test_node_loss(scene: Scene) -> None:
     scene.whole()
 
 
+def test_node_loss_is_red_if_a_second_death_stops_a_stream(scene: Scene) -> None:
+    first, second, _third = kit.server_of(scene.cluster, "A")
+    kit.not_leader(scene.cluster, first, second)
+    scene.cluster.node(first).kill()
+    own = {"node_loss_server": first, "node_loss_disk": "lost", "node_loss_confirm_dead": first}
+    with hook.before(scene.runbooks, "Remove the server", scene.cluster.node(second).kill):
+        ran = scene.runbooks.run("node_loss", **own)
+    assert first not in kit.members(scene.cluster), ran.output
+    assert (ran.code, "APP > A is stopped now" in ran.report["sentence"]) == (2, True), ran.output
+    scene.cluster.node(second).start(wait=False)
+    scene.whole()
+
+
 @pytest.mark.parametrize("verb", ["restore", "cluster_loss"])
 def test_restoring(scene: Scene, verb: str) -> None:
     own = {"cluster_loss_confirm": "C1"}

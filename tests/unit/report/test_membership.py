@@ -484,6 +484,18 @@ def test_a_removal_says_what_is_whole_afterwards(after: dict[str, Any], sentence
     assert steps(report)[0] == "fence n2 | not stopped | no route"
 
 
+@pytest.mark.parametrize(("dead_before", "outcome"), [("n2", "failed"), ("n2 n3", "done")])
+def test_a_stream_that_stops_during_a_removal_fails_the_run(dead_before: str, outcome: str) -> None:
+    """The plan has named a stream that was stopped before: its other dead server needs a run of its own."""
+    before = holding(cluster(("n2",), size=5), kept("A", dead=dead_before))
+    after = holding(cluster(("n3",), size=5), kept("A", "n1 n3 n4", dead="n3 n4"))
+    host = without_n2(cluster_info=[before, after])
+    report = play("node_loss", host, {"removed": REMOVED}, **GONE)
+    assert report["outcome"] == outcome
+    assert ("APP > A is stopped now" in report["sentence"]) == (outcome == "failed")
+    assert any("natsops.jetstream.assess" in one for one in report["next"]) == (outcome == "failed")
+
+
 def test_a_removal_is_planned_until_it_is_confirmed() -> None:
     asked = play("node_loss", without_n2(), **{**GONE, "confirm_dead": ""})
     assert "Make sure that n2 is off and stays off." in asked["sentence"]
