@@ -18,6 +18,7 @@ from .._base.text import count
 from .._declared.buckets import LISTS
 from .._declared.export import exported, written
 from .._declared.files import FILE
+from .._nats.api import JetStream
 from .._nats.errors import OptionsError
 from .._nats.model import Json
 from .._nats.session import Session
@@ -55,14 +56,17 @@ def chooser(selector: Selector) -> t.Callable[[str], bool]:
 
 
 async def chosen_account(
-    session: Session, params: t.Mapping[str, t.Any], declared: t.Iterable[str] = ()
+    session: Session, params: t.Mapping[str, t.Any], declared: t.Collection[str] = ()
 ) -> tuple[Selector, LiveAccount]:
     """What streams and exclude choose among the live streams and the declared ones, and the live ones of those."""
     from .._declared.live import live_account  # noqa: PLC0415  it loads slowly
 
-    found = await session.run(lambda js: js.streams())
-    selector = Selector({*found.names, *declared}, params["streams"], params["exclude"])
-    return selector, await session.run(lambda js: live_account(js, found, chooser(selector)))
+    async def read(js: JetStream) -> tuple[Selector, LiveAccount]:
+        found = await js.streams()
+        selector = Selector({*found.names, *declared}, params["streams"], params["exclude"])
+        return selector, await live_account(js, found, chooser(selector))
+
+    return await session.run(read)
 
 
 async def account_export(context: Context) -> Outcome:
