@@ -82,7 +82,10 @@ def test_defaults_are_left_out() -> None:
         ("streams: [{name: A, max_msgs: many}]", "stream A: max_msgs is 'many'. It must be a whole number."),
         ("streams: [{name: A, storage: flie}]", "It must be one of: file, memory. Did you mean file?"),
         ("streams: [{name: A, allow_direct: maybe}]", "allow_direct is 'maybe'. It must be true or false."),
-        ("streams: [{name: A, metadata: {on call: yes}}]", "metadata.on call: YAML has read a truth value"),
+        (
+            "streams: [{name: A, metadata: {on call: yes}}]",
+            "metadata.on call: YAML has read a truth value, so it is not known whether you wrote true, yes",
+        ),
         ("streams: [{name: A, mirror: {nmae: B}}]", "mirror has no field 'nmae'. It has: name,"),
         ("streams: [{name: A, state: absent}]", "stream A: state is an option of tasks."),
         ("streams: [{name: A}, {name: A}]", "stream A is declared twice."),

@@ -166,7 +166,10 @@ def test_what_yaml_offers_still_works() -> None:
 @pytest.mark.parametrize(
     ("fields", "words"),
     [
-        ("consumers: [{name: no}]", "whether you wrote false, no or off. Put the text in quotes"),
+        (
+            "consumers: [{name: no}]",
+            "name: YAML has read a truth value, .* whether you wrote false, no or off. Put the text in quotes",
+        ),
         ("metadata: {version: 1.10}", "metadata.version: YAML has read the number 1.1, .* in quotes"),
         ("max_bytes: 500.000", "max_bytes: 500.0 has a point"),
         ("subjects:\n      -", r"subjects\[0\] is empty"),
