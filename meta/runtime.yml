@@ -14,6 +14,7 @@ action_groups:
     - jetstream_consumer
     - jetstream_info
     - jetstream_kv_bucket
+    - jetstream_kv_restore
     - jetstream_leader_stepdown
     - jetstream_meta_rescue
     - jetstream_object_bucket
@@ -52,6 +53,7 @@ plugin_routing:
     jetstream_consumer: {action_plugin: natsops.jetstream.progress}
     jetstream_info: {action_plugin: natsops.jetstream.sentence}
     jetstream_kv_bucket: {action_plugin: natsops.jetstream.progress}
+    jetstream_kv_restore: {action_plugin: natsops.jetstream.progress}
     jetstream_leader_stepdown: {action_plugin: natsops.jetstream.progress}
     jetstream_meta_rescue: {action_plugin: natsops.jetstream.progress}
     jetstream_notify: {action_plugin: natsops.jetstream.sentence}

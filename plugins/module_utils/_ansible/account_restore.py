@@ -75,7 +75,7 @@ async def account_restore(context: Context) -> Outcome:
 
 async def _restore_account(context: Context, options: AccountRestoreOptions, directory: str) -> Outcome:
     params = context.params
-    path, chosen, moment = _chosen(directory, params)
+    path, chosen, moment = chosen_set(directory, params)
     if moment is not None:
         options = dataclasses.replace(
             options, held=moment.held, until_ns=moment.time_ns, only_held=moment.chosen is None, carried=moment.carried
@@ -123,7 +123,7 @@ async def _refuse_critical_warnings(session: Session, path: str, options: Accoun
         raise failures[0] if failures else CriticalWarningError(f"{reason} Nothing was changed.")
 
 
-def _chosen(path: str, params: t.Mapping[str, t.Any]) -> tuple[str, BackupSet | None, AsOf | None]:
+def chosen_set(path: str, params: t.Mapping[str, t.Any]) -> tuple[str, BackupSet | None, AsOf | None]:
     """The directory to restore, the set that it is, and the backups for a moment, where the options say so."""
     wanted, before = params["set"], params["before"]
     check_account(path, sets=bool(wanted or before))

@@ -36,7 +36,7 @@ _NAMES = (
     *("cluster", "domain", "origin_domain", "deliver_group", "deliver_subject", "filter_subject", "src", "dest"),
 )
 _FREE_TEXTS = ("description", "reason", "title")
-_SUBJECTS = ("subjects", "exclude_subjects", "filter_subjects")
+_SUBJECTS = ("subjects", "exclude_subjects", "filter_subjects", "keys")
 #: The entries of these lists are written `ACCOUNT > STREAM`.
 _LABELS = ("given_up", "replace_confirm")
 

@@ -19,7 +19,10 @@ from .errors import ApiError, ConnectionLostError, NatsError, NoRespondersError,
 from .model import Json, StoredMessage
 from .shapes import read_answer
 
-_WRONG_REVISION = 10071
+#: The header with the revision that a write replaces, 0 for a new key.
+EXPECTED = "Nats-Expected-Last-Subject-Sequence"
+#: The key has another revision. In a cluster: another write of it is not stored yet.
+WRONG_REVISION, IN_FLIGHT = 10071, 10164
 # Some accounts require a size limit for every stream, or have no room for three replicas.
 _WANTS_MAX_BYTES = 10113
 _NO_TIER = 10120
@@ -40,11 +43,10 @@ class Bucket:
     """One bucket, over one connection. `size`: its limit in bytes, for accounts that require one."""
 
     def __init__(self, js: JetStream, name: str, *, description: str, size: int) -> None:
-        if not re.fullmatch(r"[A-Za-z0-9_-]+", name):
-            raise OptionsError(f"{name!r} cannot be the name of a bucket: only letters, digits, '_' and '-' can.")
+        check_bucket_name(name)
         self.js = js
         self.stream = stream_of(name)
-        self.prefix = f"$KV.{name}"
+        self.prefix = prefix_of(name)
         self._description = description
         self._size = size
 
@@ -87,7 +89,7 @@ class Bucket:
         `revision` is the expected present revision, 0 if the key is new. Raises StaleError if it differs. After
         another error, the value may or may not be stored.
         """
-        headers = {"Nats-Expected-Last-Subject-Sequence": str(revision)}
+        headers = {EXPECTED: str(revision)}
         if value is None:
             headers["KV-Operation"] = "DEL"
         subject = f"{self.prefix}.{key}"
@@ -114,7 +116,7 @@ class Bucket:
         try:
             return int(read_answer(message.data, f"key {key}", subject, _STORED)["seq"])
         except ApiError as exc:
-            if exc.err_code == _WRONG_REVISION:
+            if exc.err_code == WRONG_REVISION:
                 raise StaleError(exc.message) from exc
             raise
 
@@ -127,3 +129,23 @@ def deleted(message: StoredMessage) -> bool:
 def stream_of(bucket: str) -> str:
     """Return the name of the stream that holds a bucket."""
     return f"KV_{bucket}"
+
+
+def prefix_of(bucket: str) -> str:
+    """Return the subject below which a bucket stores its keys."""
+    return f"$KV.{bucket}"
+
+
+def write_subject(js: JetStream, bucket: str) -> str:
+    """Return the subject below which this connection writes the keys of a bucket, as the clients of NATS do.
+
+    Without the prefix of the API, a write to another domain or account would go to this one's bucket of that name.
+    """
+    elsewhere = js.imported or (js.linked and js.prefix != "$JS.API")
+    return f"{js.prefix}.{prefix_of(bucket)}" if elsewhere else prefix_of(bucket)
+
+
+def check_bucket_name(name: str) -> None:
+    """Raise OptionsError unless `name` can be a bucket's name."""
+    if not re.fullmatch(r"[A-Za-z0-9_-]+", name):
+        raise OptionsError(f"{name!r} cannot be the name of a bucket: only letters, digits, '_' and '-' can.")

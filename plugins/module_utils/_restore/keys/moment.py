@@ -1,0 +1,203 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Reads what the keys were at a moment: from the backup before it, and from what a later backup or the bucket holds.
+
+A backup can end before the moment. A revision from the time between is still the key's value at the moment, wherever
+it is found. Without it, the key would get an older value, or be pruned although it existed.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import typing as t
+
+from ..._backup.tail.readers import PushReader
+from ..._base.times import ZERO, format_ns, parse_ns
+from ..._nats.api import JetStream
+from ..._nats.model import Json, StreamInfo
+from ..._repository.checks.backup import Backup
+from ..._repository.errors import InvalidBackupError, RestoreError
+from ..._repository.local.chain import chained, lies_between, open_backup
+from ..._repository.local.open_data import lasting_path, open_data
+from ..._snapshot.errors import FormatError
+from ..._snapshot.reader import Snapshot, open_snapshot
+from ..._snapshot.removal import Rules
+from ..._snapshot.v2.reader import Message
+from .revisions import Revisions
+
+Stop = t.Callable[[], bool]
+# Seconds without a message after which reading the bucket fails.
+_STALL = 30.0
+# Bytes of messages that may wait for the spool, and what each costs beside its own.
+_MOST_WAITING, _COST = 8 << 20, 250
+
+
+class _Gap:
+    """Sees the messages of a stream in order, and finds whether all are there from a backup's end to the moment."""
+
+    def __init__(self, last_seq: int, last_ns: int, moment_ns: int) -> None:
+        self._end, self._last_ns, self._moment_ns = last_seq, last_ns, moment_ns
+        self._reached = last_seq
+        self._broken = False
+        self.passed = False
+
+    def see(self, message: Message) -> None:
+        if message.sequence <= self._end:
+            self._broken |= message.time_ns > self._last_ns  # another stream, with sequences of its own
+        elif not self.passed:
+            self._broken |= message.sequence != self._reached + 1
+            self._reached, self.passed = message.sequence, message.time_ns > self._moment_ns
+
+    def whole(self, last_seq: int) -> bool:
+        """Whether no write is missing, in a stream that ends at this sequence."""
+        return not self._broken and (self.passed or self._reached == last_seq)
+
+
+class Moment:
+    """Fills `revisions`. `time_ns`: the moment, or None for the end of the backup. Read the backup first.
+
+    `exact`: every write up to the moment is known. `covered`: the backup reaches the moment.
+    """
+
+    def __init__(self, revisions: Revisions, time_ns: int | None) -> None:
+        self._revisions, self.time_ns = revisions, time_ns
+        self.exact = self.covered = True
+        self._since = ""
+        self._last_seq = self._last_ns = 0
+
+    def summary(self) -> Json:
+        """For results. `from`: up to when the backup shows the bucket."""
+        return {
+            "from": self._since,
+            "to": format_ns(self.time_ns) if self.time_ns else self._since,
+            "exact": self.exact,
+        }
+
+    def read_backup(self, backup: Backup, stop: Stop) -> None:
+        """Read the backup from before the moment, or the one that reaches it. Raises BackupError."""
+        with _opened(backup) as data:
+            if backup.manifest and chained(backup):
+                self._read_chain(backup, data, stop)
+                return
+            snapshot = _knowing(open_snapshot(data, stop, backup.known_bytes), backup)
+            self._since = backup.manifest.started_at if backup.manifest else format_ns(backup.newest)
+            self._last_seq, self._last_ns = backup.up_to, backup.newest
+            self._take_all(snapshot.messages(True, stop), Rules.of(backup.config))
+            self.exact = self.covered = self.time_ns is None
+
+    def _read_chain(self, backup: Backup, data: str, stop: Stop) -> None:
+        snapshot = open_backup(backup, data, self.time_ns, stop)
+        messages, rules = _knowing(snapshot, backup).messages(True, stop), Rules.of(snapshot.config or backup.config)
+        self._since = lies_between(snapshot, t.cast("t.Any", backup.manifest))["from"]
+        self._last_seq = int(snapshot.state["last_seq"])
+        self._last_ns = parse_ns(str(snapshot.state.get("last_ts") or ZERO))
+        if snapshot.exact or self.time_ns is None:
+            self._take_all(messages, rules)
+            self.exact = self.covered = self.time_ns is None or snapshot.ends_ns >= self.time_ns
+            return
+        gap = _Gap(snapshot.before.last_seq if snapshot.before else snapshot.after, self._last_ns, self.time_ns)
+        for message in messages:
+            gap.see(message)
+            if message.time_ns <= self.time_ns:
+                self._revisions.then(message, rules, 0)
+        self.exact = gap.whole(self._last_seq)
+
+    def _take_all(self, messages: t.Iterable[Message], rules: Rules) -> None:
+        for message in messages:
+            self._revisions.then(message, rules, 0)
+            self._last_seq, self._last_ns = max(self._last_seq, message.sequence), max(self._last_ns, message.time_ns)
+
+    def _witness(self, message: Message, rules: Rules, gap: _Gap) -> None:
+        gap.see(message)
+        if not self.covered and self._last_ns < message.time_ns <= (self.time_ns or 0):
+            self._revisions.then(message, rules, message.time_ns)
+
+    def read_later(self, backup: Backup, stop: Stop) -> None:
+        """Read the first backup after the moment, without its increments. Raises BackupError."""
+        gap, rules = _Gap(self._last_seq, self._last_ns, self.time_ns or 0), Rules.of(backup.config)
+        with _opened(backup) as data:
+            for message in _knowing(open_snapshot(data, stop, backup.known_bytes), backup).messages(True, stop):
+                self._witness(message, rules, gap)
+        # A set can carry a backup that is older than the moment. Its end then proves nothing.
+        after = backup.manifest is not None and parse_ns(backup.manifest.started_at) >= (self.time_ns or 0)
+        self.exact |= gap.whole(backup.up_to) and (gap.passed or after)
+
+    async def read_bucket(self, js: JetStream, info: StreamInfo, *, keep: bool) -> None:
+        """Read the live bucket, also across a lost connection. `keep`: also its values. Raises NatsError."""
+        gap, rules = _Gap(self._last_seq, self._last_ns, self.time_ns or 0), Rules.of(info.config)
+
+        def take(message: Message) -> None:
+            self._revisions.now(message, keep=keep)
+            self._witness(message, rules, gap)
+
+        taker = _Taker(take)
+
+        async def read() -> int:
+            await js.resume()
+            reader = PushReader(js, info, taker, _STALL)
+            try:
+                # A key that is written meanwhile moves behind the end, and would seem to be missing.
+                for _round in range(2):
+                    last = (await js.stream_info(info.name)).last_seq
+                    await reader.reach(last)
+            finally:
+                await asyncio.shield(reader.close())
+            return max(last, taker.position)
+
+        last = await js.connection.repeated(read)
+        if not self.covered:
+            self.exact |= gap.whole(last) and parse_ns(info.created) <= max(self._last_ns, parse_ns(self._since))
+
+
+class _Taker:
+    """Takes the messages of a PushReader. They are passed on outside of the connection, where errors may be raised."""
+
+    def __init__(self, sink: t.Callable[[Message], None]) -> None:
+        self.position = 0
+        self._sink = sink
+        self._waiting: list[Message] = []
+        self._bytes = 0
+
+    @property
+    def full(self) -> bool:
+        return self._bytes > _MOST_WAITING
+
+    def start(self) -> int:
+        return self.position + 1
+
+    def take(self, message: Message) -> None:
+        self.position = message.sequence
+        self._bytes += message.payload_size + len(message.header) + _COST
+        self._waiting.append(message)
+
+    def absent(self, sequence: int) -> None:
+        self.position = max(self.position, sequence)
+
+    async def release(self) -> None:
+        waiting, self._waiting, self._bytes = self._waiting, [], 0
+        for message in waiting:
+            self._sink(message)
+
+
+@contextlib.contextmanager
+def _opened(backup: Backup) -> t.Iterator[str]:
+    try:
+        with open_data(backup) as descriptor:
+            yield lasting_path(descriptor, backup.data)
+    except FormatError as exc:
+        raise InvalidBackupError(
+            f"The backup {backup.path} is damaged: {exc.error} ({exc.place}): {exc.message}. Use another backup."
+        ) from exc
+
+
+def _knowing(snapshot: Snapshot, backup: Backup) -> Snapshot:
+    if not snapshot.knows_deleted:
+        raise RestoreError(
+            f"The backup {backup.path} has no index, so it is unknown which of its keys were removed. Use another"
+            " backup, or restore the whole stream.",
+            error="index_unreadable",
+        )
+    return snapshot

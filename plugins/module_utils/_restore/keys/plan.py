@@ -1,0 +1,122 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Decides what becomes of each key, and refuses buckets that ordinary writes cannot restore. Pure functions."""
+
+from __future__ import annotations
+
+import dataclasses
+import enum
+import typing as t
+
+from ..._base.notes import Critical
+from ..._base.text import size
+from ..._nats.kv import prefix_of, stream_of
+from ..._nats.model import NO_ROOM, Json, StreamInfo, is_queue
+from ..._nats.subjects import covers, overlaps
+from ..._repository.errors import RestoreError
+from ..._snapshot.removal import Rules
+from .revisions import Key
+
+
+@dataclasses.dataclass(frozen=True)
+class KeyOptions:
+    """`keys`: with wildcards. `moment_ns`: None for the end of the backup. Empty paths mean the default ones."""
+
+    bucket: str
+    keys: tuple[str, ...]
+    moment_ns: int | None = None
+    prune: bool = False
+    show_values: bool = False
+    safety_backup: bool = True
+    safety_path: str = ""
+    temp_path: str = ""
+    critical: Critical = dataclasses.field(default_factory=Critical)
+
+
+class Status(str, enum.Enum):
+    """What becomes of a key."""
+
+    RESTORED = "restored"
+    DELETED = "deleted"
+    UNCHANGED = "unchanged"
+    #: It did not exist at the moment, and stays.
+    KEPT = "kept"
+    #: Somebody has changed it since the run began.
+    CONFLICT = "conflict"
+    FAILED = "failed"
+
+
+WRITES = (Status.RESTORED, Status.DELETED)
+
+
+def decide(key: Key, began: int, *, prune: bool) -> Status:
+    """What to do with a key. `began`: the last sequence of the bucket when the run began."""
+    wanted, has = (one.digest if one else b"" for one in (key.then, key.now))
+    if wanted == has:
+        return Status.UNCHANGED
+    if not wanted and not prune:
+        return Status.KEPT
+    if key.now and key.now.sequence > began:
+        return Status.CONFLICT
+    return Status.RESTORED if wanted else Status.DELETED
+
+
+def check_bucket(info: StreamInfo | None, options: KeyOptions) -> StreamInfo:
+    """Return the bucket's stream if it stores writes to these keys, under their names. Raises RestoreError."""
+    bucket = options.bucket
+    if info is None:
+        raise RestoreError(
+            f"There is no bucket {bucket} in this account. Correct bucket: it is the name without KV_. If it was"
+            f" deleted, restore the stream {stream_of(bucket)} with jetstream_stream_restore.",
+            error="stream_not_found",
+        )
+    refusal = _refusal(info.config, [f"{prefix_of(bucket)}.{one}" for one in options.keys])
+    if refusal:
+        raise RestoreError(f"bucket {bucket}: no key can be restored, because {refusal}", error="bucket_not_writable")
+    return info
+
+
+def _refusal(config: Json, wanted: t.Sequence[str]) -> str:
+    if config.get("sealed"):
+        return "its stream is sealed, and takes no writes. Replace it with jetstream_stream_restore."
+    if config.get("mirror"):
+        return f"it is a mirror of {config['mirror']['name']}. Restore the keys there. The mirror then copies them."
+    if is_queue(config) or config.get("no_ack") or config.get("allow_msg_counter"):
+        return (
+            "its stream is no key-value bucket: it is a queue, holds counters, or acknowledges nothing. Use"
+            " jetstream_stream_restore."
+        )
+    listens = all(any(covers(own, one) for own in config.get("subjects") or ()) for one in wanted)
+    if not listens or config.get("max_msg_size") == NO_ROOM:
+        return (
+            "its stream takes no writes to these keys. A restore or a failover may hold it, or it only copies from its"
+            " sources. Finish that run, or restore the keys where they are written."
+        )
+    transform = config.get("subject_transform") or {}
+    source = transform.get("src") or ">"
+    if transform.get("dest") not in (None, "", source) and any(overlaps(source, one) for one in wanted):
+        return (
+            f"its subject transform would store {source} as {transform['dest']}, and so change other keys. Remove the"
+            " transform for this run, or use jetstream_stream_restore."
+        )
+    return ""
+
+
+def check_room(info: StreamInfo, bucket: str, messages: int, more_bytes: int) -> None:
+    """Refuse writes for which a full bucket would drop other keys. Usual buckets refuse such writes themselves."""
+    rules = Rules.of(info.config)
+    if not rules.drops_old:
+        return
+    if 0 < rules.max_bytes < info.bytes + more_bytes:
+        need = f"max_bytes to {size(info.bytes + more_bytes)}"
+    elif 0 < rules.max_msgs < (total := int(info.state.get("messages") or 0) + messages):
+        need = f"max_msgs to {total:,}"
+    else:
+        return
+    raise RestoreError(
+        f"bucket {bucket} has no room for these keys, and would drop its oldest ones for them. Nothing was changed."
+        f" Raise its {need} or more, or choose fewer keys.",
+        error="bucket_full",
+    )

@@ -1,0 +1,264 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Puts keys of a bucket back to their values at a moment: look, read, plan, save the bucket, write."""
+
+from __future__ import annotations
+
+import asyncio
+import dataclasses
+import time
+import typing as t
+
+from ..._backup.full import BackupOptions
+from ..._backup.preflight import lacks_snapshots
+from ..._backup.stream import backup_stream
+from ..._base.notes import Note
+from ..._base.progress import meter
+from ..._base.text import and_more, count, listing
+from ..._base.times import format_ns, parse_ns
+from ..._nats.errors import NatsError, OptionsError
+from ..._nats.kv import stream_of
+from ..._nats.model import Json, StreamInfo
+from ..._nats.session import Session
+from ..._repository.errors import BackupError, CriticalWarningError, RestoreError
+from ..._repository.local import safety
+from ..._snapshot.errors import FormatError
+from ..._snapshot.removal import Rules
+from .moment import Moment
+from .plan import WRITES, KeyOptions, Status, check_bucket, check_room, decide
+from .report import Report
+from .revisions import Key, Revisions
+from .spool import Spool
+from .value import Value
+from .write import DELETION, Writer, Written, require_same
+
+# So many writes, or their bytes, are on their way at once.
+_WINDOW, _WINDOW_BYTES = 256, 4 << 20
+# What a write takes of a bucket's size beside its key, its value and its own headers, at most.
+_OVERHEAD = 140
+_HEADROOM = 16 << 20
+# Keys after which the event loop gets a turn, for signals and the server's pings.
+_TURN = 5000
+_NAMED = 5
+
+
+@dataclasses.dataclass
+class _Some:
+    """Counts keys, and keeps the first names."""
+
+    number: int = 0
+    names: list[str] = dataclasses.field(default_factory=list)
+
+    def add(self, name: str) -> None:
+        self.number += 1
+        self.names += [name][: _NAMED - len(self.names)]
+
+    def __str__(self) -> str:
+        return f"{', '.join(self.names)}{and_more(self.number - len(self.names))}"
+
+
+@dataclasses.dataclass
+class _Plan:
+    """`replaces`: values that the bucket has now, and gives up. `messages`, `bytes`: how much it grows."""
+
+    keys: int = 0
+    writes: int = 0
+    replaces: int = 0
+    messages: int = 0
+    bytes: int = 0
+    renewed: _Some = dataclasses.field(default_factory=_Some)
+    lose_ttl: _Some = dataclasses.field(default_factory=_Some)
+
+
+async def look(session: Session, options: KeyOptions) -> StreamInfo:
+    """Return the bucket's stream. A key that is written from now on is not overwritten. Raises NatsError."""
+    info = check_bucket(await session.js.find_stream(stream_of(options.bucket)), options)
+    if (options.moment_ns or 0) > _clock(info):
+        raise OptionsError(
+            f"before: {format_ns(options.moment_ns or 0)} has not come yet. The server's time is"
+            f" {format_ns(_clock(info))}. Check the time zone. For the values of the newest backup, use set: latest."
+        )
+    return info
+
+
+def _clock(info: StreamInfo) -> int:
+    return parse_ns(info.answered_at) if info.answered_at else time.time_ns()
+
+
+class KeyRestore:
+    """One run. `info`: as from `look`. Let `moment` read the backup, then call `read_bucket` and `finish`.
+
+    `report`, `notes`, `safety_backup` and `changed` are also true after an error.
+    """
+
+    def __init__(self, session: Session, options: KeyOptions, info: StreamInfo, spool: Spool) -> None:
+        self._session, self._options, self._info = session, options, info
+        self._rules = Rules.of(info.config)
+        self._revisions = Revisions(spool, options.bucket, options.keys, self._rules)
+        self._writer = Writer(session.js, options.bucket, info)
+        self.moment = Moment(self._revisions, options.moment_ns)
+        self.report = Report(self._revisions, show_values=options.show_values)
+        self.notes: list[str] = []
+        self.safety_backup: Json = {}
+
+    @property
+    def changed(self) -> bool:
+        """Whether a write was stored, or may have been."""
+        return self._writer.changed
+
+    async def read_bucket(self) -> None:
+        """Read the live keys. Raises NatsError."""
+        with meter.waiting(f"Reading the bucket {self._options.bucket}"):
+            await self.moment.read_bucket(self._session.js, self._info, keep=self._options.show_values)
+
+    async def finish(self, backup: str, *, check: bool) -> None:
+        """Write the keys, or with `check` only report them. `backup`: its path. Raises NatsError."""
+        js, options = self._session.js, self._options
+        plan = await self._plan()
+        self._require_keys(plan)
+        self.notes += self._notes(plan)
+        info = check_bucket(await require_same(js, options.bucket, self._info), options)
+        if plan.writes:
+            check_room(info, options.bucket, plan.messages, plan.bytes)
+        if reason := options.critical.reason(self.notes):
+            raise CriticalWarningError(f"{reason} Nothing was changed.")
+        if plan.replaces and options.safety_backup:
+            await self._save(info, backup, check=check)
+        try:
+            await self._write_all(plan, check=check)
+        finally:
+            self.notes += self._conflicts()
+        if self.changed:
+            await require_same(js, options.bucket, self._info)
+
+    async def _decided(self) -> t.AsyncIterator[tuple[Key, Status]]:
+        for number, key in enumerate(self._revisions.keys(self._options.moment_ns), 1):
+            yield key, decide(key, self._info.last_seq, prune=self._options.prune)
+            if not number % _TURN:
+                await asyncio.sleep(0)
+
+    async def _plan(self) -> _Plan:
+        plan, now_ns = _Plan(), _clock(self._info)
+        async for key, status in self._decided():
+            plan.keys += 1
+            if status not in WRITES:
+                continue
+            plan.writes += 1
+            plan.replaces += bool(key.now and key.now.digest)
+            wanted = key.then if status is Status.RESTORED else None
+            stored = len(self._info.name) + len(key.name.encode(errors="replace")) + _OVERHEAD
+            stored += wanted.size + wanted.headers[1] if wanted else 0
+            gives_way = key.now if self._rules.max_msgs_per_subject == 1 else None
+            plan.messages += gives_way is None
+            plan.bytes += max(0, stored - (gives_way.stored if gives_way else 0))
+            if wanted and 0 < wanted.ends_ns <= now_ns:
+                plan.renewed.add(key.name)
+            if wanted and wanted.loses_ttl:
+                plan.lose_ttl.add(key.name)
+        return plan
+
+    def _require_keys(self, plan: _Plan) -> None:
+        if not plan.keys and ">" not in self._options.keys:
+            raise RestoreError(
+                f"bucket {self._options.bucket}: {self._unmatched()} Nothing was changed.", error="nothing_selected"
+            )
+
+    def _unmatched(self) -> str:
+        idle = listing(repr(one) for one in self._options.keys if one in self._revisions.unmatched)
+        return (
+            f"no key at that moment or now matches {idle}. Check the spelling. The wildcards are * for a whole token"
+            " between dots, and > for the rest."
+        )
+
+    def _notes(self, plan: _Plan) -> t.Iterator[Note]:
+        about = f"bucket {self._options.bucket}:"
+        if self._revisions.unmatched:
+            yield Note("key_unmatched", f"{about} {self._unmatched()}")
+        if not self.moment.exact:
+            lies = self.moment.summary()
+            yield Note(
+                "moment_between",
+                f"{about} some writes after its backup of {lies['from']} are in no backup and no longer in the bucket."
+                f" If they came before {lies['to']}, their keys get an older value, or count as missing then.",
+            )
+        if plan.renewed.number:
+            yield Note(
+                "lifetime_renewed",
+                f"{about} these keys would have expired by now, and their lifetime begins again: {plan.renewed}.",
+            )
+        if plan.lose_ttl.number:
+            yield Note(
+                "configuration_changed",
+                f"{about} it no longer allows a time to live for single keys, so these lose theirs: {plan.lose_ttl}.",
+            )
+        if plan.writes and self._info.config.get("sources"):
+            origins = listing(one["name"] for one in self._info.config["sources"])
+            yield Note(
+                "origin_differs",
+                f"{about} it also copies keys from {origins}. They keep their values there, and their next write there"
+                " replaces the restored value.",
+            )
+
+    def _conflicts(self) -> list[Note]:
+        some = _Some(self.report.counts[Status.CONFLICT], self.report.names(Status.CONFLICT)[:_NAMED])
+        text = (
+            f"bucket {self._options.bucket}: {count(some.number, 'key')} changed during this run, and stayed as"
+            f" somebody wrote them: {some}. Another run would overwrite them."
+        )
+        return [Note("key_changed", text)] if some.number else []
+
+    async def _save(self, info: StreamInfo, backup: str, *, check: bool) -> None:
+        """Back the bucket up after it was read: a value that is younger than this backup is never overwritten."""
+        root = self._options.safety_path or safety.default_root()
+        directory = safety.SafetyDirectory(root, self._session.account, info.name)
+        try:
+            safety.check_root(root, backup)
+            safety.check_room(directory, info.bytes * (2 if lacks_snapshots(self._session.js, info) else 1) + _HEADROOM)
+            path = directory.directory
+            if not check:
+                directory.prepare()
+                path = directory.new()
+                await backup_stream(self._session, info.name, path, BackupOptions(reads_memory=True), check=False)
+        except (NatsError, FormatError, OSError) as exc:
+            raise BackupError(
+                f"bucket {self._options.bucket}: no key was restored, because its safety backup failed:"
+                f" {getattr(exc, 'message', exc)} Correct that, then run again. With safety_backup: false, the present"
+                " values are overwritten without a backup.",
+                error=getattr(exc, "error", "backup_failed"),
+                err_code=getattr(exc, "err_code", None),
+            ) from exc
+        self.safety_backup = {"path": path}
+
+    async def _write_all(self, plan: _Plan, *, check: bool) -> None:
+        window: list[tuple[Key, Value]] = []
+        size = sent = 0
+        async for key, status in self._decided():
+            if status not in WRITES:
+                reason = "somebody wrote it meanwhile" if status is Status.CONFLICT else ""
+                self.report.add(key, Written(status, reason=reason))
+                continue
+            value = self._revisions.value(key.then) if key.then and status is Status.RESTORED else DELETION
+            obstacle = self._writer.obstacle(key, value)
+            if obstacle or check:
+                self.report.add(key, Written(Status.FAILED if obstacle else status, reason=obstacle))
+                continue
+            window.append((key, value))
+            size += len(value.data)
+            if len(window) >= _WINDOW or size >= _WINDOW_BYTES:
+                meter.wait(f"Writing keys of {self._options.bucket}: {sent:,} of {plan.writes:,}")
+                await self._write(window)
+                window, size, sent = [], 0, sent + len(window)
+        await self._write(window)
+        meter.wait("")
+
+    async def _write(self, window: t.Sequence[tuple[Key, Value]]) -> None:
+        """Every write comes to its end before an error is raised, so that the report has those that were stored."""
+        ends = await asyncio.gather(*(self._writer.write(*one) for one in window), return_exceptions=True)
+        for (key, _value), end in zip(window, ends):
+            if isinstance(end, Written):
+                self.report.add(key, end)
+        for end in ends:
+            if isinstance(end, BaseException):
+                raise end
