@@ -16,9 +16,11 @@ description:
     each change, and other keys are not touched. Applications can go on.
   - A key that somebody changes during the run is not overwritten. The warning C(key_changed) names it.
   - A restored key gets a new revision. It keeps the headers of its application and its time to live, which begins again.
-    Other headers that begin with C(Nats-) are left out.
+    Other headers that begin with C(Nats-) are left out. A revision that is younger than the backup returns with the
+    header C(Natsops-Written-At), so that a second run still knows it.
   - If a key cannot be written, the others go on, and the module fails at the end. If a run fails or is killed, run it again.
   - It reads full backups and increments, also those of the C(nats) command line.
+  - Through an API that is imported from another account, it needs O(safety_backup=false), and reads the bucket slowly.
   - It refuses a bucket that is missing, sealed or a mirror, or whose subject transform would change other keys.
 options:
   path:

@@ -6,9 +6,11 @@
 from __future__ import annotations
 
 import asyncio
+import base64
 import contextlib
 import datetime
 import json
+import re
 from collections.abc import Awaitable, Callable, Iterator
 from pathlib import Path
 from typing import Any
@@ -111,15 +113,15 @@ class Bucket:
         self.write({key: b""}, {"KV-Operation": "PURGE", "Nats-Rollup": "sub"})
 
     def raw(self) -> dict[str, bytes]:
-        """The keys and their values, as a watcher of nats-py gets them."""
+        """The keys and their values, from the leader. A watcher of nats-py can end too early in a cluster."""
 
         async def work(client: Any) -> dict[str, bytes]:
-            bucket = await client.jetstream().key_value(self.name)
-            watcher, found = await bucket.watchall(), {}
-            while entry := await watcher.updates(20):
-                if not entry.operation:
-                    found[entry.key] = entry.value or b""
-            await watcher.stop()
+            reader, found = oracle.connection_reader(self.server, client), {}
+            state = (await reader.ask(f"STREAM.INFO.{self.stream}", {"subjects_filter": ">"}))["state"]
+            for subject in state.get("subjects") or ():
+                last = (await reader.ask(f"STREAM.MSG.GET.{self.stream}", {"last_by_subj": subject}))["message"]
+                if not re.search(b"KV-Operation|Nats-Marker-Reason", base64.b64decode(last.get("hdrs", ""))):
+                    found[subject.split(".", 2)[2]] = base64.b64decode(last.get("data", ""))
             return found
 
         return dict(self.app(work))
@@ -143,7 +145,7 @@ class Bucket:
         return works("jetstream_stream_backup", {**self.server.connection(), **own, **options})
 
     def back_up_set(self, **options: Any) -> Result:
-        """Add a set of the account to `home / "APP"`."""
+        """Add a set of the account to `home / "sets" / "APP"`."""
         own = {"path": str(self.home / "sets" / "APP"), "sets": True}
         return works("jetstream_account_backup", {**self.server.connection(), **own, **options})
 
@@ -168,7 +170,7 @@ class Bucket:
 
     def refused(self, error: str, *words: str, **options: Any) -> None:
         """A restore fails in both modes, and changes nothing."""
-        before = oracle.stream_info(self.server, self.stream)["state"]["last_seq"]
+        before = self.last_seq
         for check in (True, False):
             fails(MODULE, self.arguments(**options), error, *words, check=check)
         assert self.last_seq == before

@@ -156,7 +156,7 @@ def _sentence(bucket: str, restore: KeyRestore, context: Context) -> str:
     if report.counts[Status.UNCHANGED]:
         parts.append(f"Already as at that moment: {count(report.counts[Status.UNCHANGED], 'key')}.")
     if report.counts[Status.KEPT]:
-        parts.append(f"Newer than that moment, and only deleted with prune: {some(Status.KEPT)}.")
+        parts.append(f"Not there at that moment, and only deleted with prune: {some(Status.KEPT)}.")
     if report.counts[Status.CONFLICT]:
         parts.append(f"Changed meanwhile, and left alone: {some(Status.CONFLICT)}.")
     if restore.safety_backup and not check:

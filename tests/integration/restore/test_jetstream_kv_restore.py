@@ -270,6 +270,27 @@ def test_writes_after_the_last_backup_count_if_the_bucket_has_them(make):
     assert (result["moment"]["exact"], result["warning_kinds"]) == (True, [])
 
 
+def test_a_second_run_knows_the_revisions_that_the_first_pushed_out_of_the_history(make):
+    bucket = make("cfg", 2)
+    bucket.put(a="0", c="0")
+    bucket.back_up()
+    bucket.put(a="1", young="1")
+    bucket.delete("c")
+    moment, then = now(), bucket.values()
+    bucket.put(a="bad", c="bad", young="bad")
+    bucket.restore(before=moment, prune=True)
+    assert bucket.values() == then
+
+
+def test_a_bucket_that_takes_no_more_consumers(make):
+    bucket = make(max_consumers=1)
+    bucket.put(a="good", b="good")
+    bucket.back_up()
+    bucket.put(a="bad")
+    rounds.create_consumers(bucket.server, bucket.stream, ["watcher"])
+    assert statuses(bucket.restore()) == {"a": "restored"}
+
+
 @pytest.mark.parametrize("at_place", [False, True], ids=["directory", "place"])
 def test_sets_and_a_moment_in_the_history_of_the_next_one(make, tmp_path, at_place):
     bucket = make("cfg", 5)

@@ -58,13 +58,21 @@ async def read_backup(context: Context, options: KeyOptions, read: Read) -> Outc
 
         return await restore_from(context, wanted, in_account)
     path = normal_path(context.params["path"])
-    own = held_backup(path)
-    if not looks_like_backup(own):
+    own = _stream_backup(path)
+    if not own:
         return await in_account(context, wanted, account_path(path))
     if context.params["set"]:
         raise OptionsError(f"path {path} is the backup of one stream, and has no sets. Leave set out.")
     await _read(own, options, read, by_set=False)
     return Outcome(False, {"path": own})
+
+
+def _stream_backup(path: str) -> str:
+    """The directory of one stream's backup; empty if the path is something else."""
+    if os.path.isdir(path) and not looks_like_backup(path):
+        return ""
+    held = held_backup(path)
+    return held if looks_like_backup(held) else ""
 
 
 def _member(path: str, wanted: AccountRestoreOptions, bucket: str) -> tuple[str, tuple[Note, ...]]:

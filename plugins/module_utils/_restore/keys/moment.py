@@ -10,11 +10,9 @@ it is found. Without it, the key would get an older value, or be pruned although
 
 from __future__ import annotations
 
-import asyncio
 import contextlib
 import typing as t
 
-from ..._backup.tail.readers import PushReader
 from ..._base.times import ZERO, format_ns, parse_ns
 from ..._nats.api import JetStream
 from ..._nats.model import Json, StreamInfo
@@ -26,13 +24,11 @@ from ..._snapshot.errors import FormatError
 from ..._snapshot.reader import Snapshot, open_snapshot
 from ..._snapshot.removal import Rules
 from ..._snapshot.v2.reader import Message
+from .live import read_messages
 from .revisions import Revisions
+from .value import first_written
 
 Stop = t.Callable[[], bool]
-# Seconds without a message after which reading the bucket fails.
-_STALL = 30.0
-# Bytes of messages that may wait for the spool, and what each costs beside its own.
-_MOST_WAITING, _COST = 8 << 20, 250
 
 
 class _Gap:
@@ -102,18 +98,21 @@ class Moment:
         for message in messages:
             gap.see(message)
             if message.time_ns <= self.time_ns:
-                self._revisions.then(message, rules, 0)
+                self._revisions.then(message, rules)
         self.exact = gap.whole(self._last_seq)
 
     def _take_all(self, messages: t.Iterable[Message], rules: Rules) -> None:
         for message in messages:
-            self._revisions.then(message, rules, 0)
+            self._revisions.then(message, rules)
             self._last_seq, self._last_ns = max(self._last_seq, message.sequence), max(self._last_ns, message.time_ns)
 
     def _witness(self, message: Message, rules: Rules, gap: _Gap) -> None:
         gap.see(message)
-        if not self.covered and self._last_ns < message.time_ns <= (self.time_ns or 0):
-            self._revisions.then(message, rules, message.time_ns)
+        if self.covered or self.time_ns is None:
+            return
+        time_ns = message.time_ns if message.time_ns <= self.time_ns else first_written(message.header)
+        if self._last_ns < time_ns <= self.time_ns:
+            self._revisions.then(message._replace(time_ns=time_ns), rules, after_backup=True)
 
     def read_later(self, backup: Backup, stop: Stop) -> None:
         """Read the first backup after the moment, without its increments. Raises BackupError."""
@@ -133,53 +132,9 @@ class Moment:
             self._revisions.now(message, keep=keep)
             self._witness(message, rules, gap)
 
-        taker = _Taker(take)
-
-        async def read() -> int:
-            await js.resume()
-            reader = PushReader(js, info, taker, _STALL)
-            try:
-                # A key that is written meanwhile moves behind the end, and would seem to be missing.
-                for _round in range(2):
-                    last = (await js.stream_info(info.name)).last_seq
-                    await reader.reach(last)
-            finally:
-                await asyncio.shield(reader.close())
-            return max(last, taker.position)
-
-        last = await js.connection.repeated(read)
+        last = await read_messages(js, info, take)
         if not self.covered:
             self.exact |= gap.whole(last) and parse_ns(info.created) <= max(self._last_ns, parse_ns(self._since))
-
-
-class _Taker:
-    """Takes the messages of a PushReader. They are passed on outside of the connection, where errors may be raised."""
-
-    def __init__(self, sink: t.Callable[[Message], None]) -> None:
-        self.position = 0
-        self._sink = sink
-        self._waiting: list[Message] = []
-        self._bytes = 0
-
-    @property
-    def full(self) -> bool:
-        return self._bytes > _MOST_WAITING
-
-    def start(self) -> int:
-        return self.position + 1
-
-    def take(self, message: Message) -> None:
-        self.position = message.sequence
-        self._bytes += message.payload_size + len(message.header) + _COST
-        self._waiting.append(message)
-
-    def absent(self, sequence: int) -> None:
-        self.position = max(self.position, sequence)
-
-    async def release(self) -> None:
-        waiting, self._waiting, self._bytes = self._waiting, [], 0
-        for message in waiting:
-            self._sink(message)
 
 
 @contextlib.contextmanager

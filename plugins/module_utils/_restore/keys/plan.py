@@ -58,7 +58,7 @@ def decide(key: Key, began: int, *, prune: bool) -> Status:
         return Status.UNCHANGED
     if not wanted and not prune:
         return Status.KEPT
-    if key.now and key.now.sequence > began:
+    if key.revision > began:
         return Status.CONFLICT
     return Status.RESTORED if wanted else Status.DELETED
 

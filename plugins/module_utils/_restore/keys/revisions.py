@@ -24,11 +24,13 @@ _NOWHERE = (0, 0)
 class Revision(t.NamedTuple):
     """One message of a key.
 
+    - `after_backup`: its time if it is younger than the backup, else 0. That sorts it behind those of the backup.
     - `digest`: of its value; empty for a marker. `size`: of its value. `stored`: what it takes of the bucket's size.
     - `ends_ns`: when its age or its time to live runs out; 0 for never. `loses_ttl`: the bucket no longer allows that.
     - `headers`, `data`: where they are in the spool, if they were kept.
     """
 
+    after_backup: int
     sequence: int
     time_ns: int
     digest: bytes
@@ -47,6 +49,16 @@ class Key(t.NamedTuple):
     then: Revision | None
     now: Revision | None
 
+    @property
+    def revision(self) -> int:
+        """The revision that a write expects."""
+        return self.now.sequence if self.now else 0
+
+
+def has_wildcard(key: str) -> bool:
+    """Whether a token of a key is a wildcard."""
+    return not {"*", ">"}.isdisjoint(key.split("."))
+
 
 class Revisions:
     """The revisions of the keys that match `patterns`. `rules`: of the live bucket. `unmatched`: idle patterns."""
@@ -54,13 +66,13 @@ class Revisions:
     def __init__(self, spool: Spool, bucket: str, patterns: t.Sequence[str], rules: Rules) -> None:
         self._spool, self._prefix, self._rules = spool, f"{prefix_of(bucket)}.", rules
         self._all = ">" in patterns
-        self._wild = [one for one in patterns if one != ">" and {"*", ">"} & set(one.split("."))]
+        self._wild = [one for one in patterns if one != ">" and has_wildcard(one)]
         self._plain = set(patterns) - {">", *self._wild}
         self.unmatched = set(patterns) - {">"}
 
-    def then(self, message: Message, rules: Rules, order: int) -> None:
-        """Add a revision from up to the moment. `rules`: of the stream that held it. `order`: rises with its time."""
-        self._add(message, _THEN, order, rules, keep=True)
+    def then(self, message: Message, rules: Rules, *, after_backup: bool = False) -> None:
+        """Add a revision from up to the moment. `rules`: of the stream that held it."""
+        self._add(message, _THEN, message.time_ns if after_backup else 0, rules, keep=True)
 
     def now(self, message: Message, *, keep: bool) -> None:
         """Add a revision of the live bucket. `keep`: also its value."""
@@ -77,7 +89,7 @@ class Revisions:
             if keep:
                 headers, data = self._spool.keep(value.block), self._spool.keep(value.data)
         own = time_to_live(message.header) if rules.ttl else 0
-        life = 0 if own == NEVER else min(filter(None, (own, rules.max_age)), default=0)
+        life = 0 if own == NEVER or not digest else min(filter(None, (own, rules.max_age)), default=0)
         ends = life and message.time_ns + life
         sizes = message.payload_size, self._rules.size(message)
         loses_ttl = bool(own) and not self._rules.ttl
@@ -97,7 +109,7 @@ class Revisions:
         for name, records in itertools.groupby(self._spool.records(), operator.itemgetter(0)):
             then = expired = now = None
             for record in records:
-                one = Revision._make(record[3:])
+                one = Revision._make(record[2:])
                 if record[1] == _NOW:
                     now = one
                 elif moment_ns is not None and 0 < one.ends_ns <= moment_ns:

@@ -31,13 +31,12 @@ from .plan import WRITES, KeyOptions, Status, check_bucket, check_room, decide
 from .report import Report
 from .revisions import Key, Revisions
 from .spool import Spool
-from .value import Value
-from .write import DELETION, Writer, Written, require_same
+from .write import MEANWHILE, Write, Writer, Written, require_same
 
 # So many writes, or their bytes, are on their way at once.
 _WINDOW, _WINDOW_BYTES = 256, 4 << 20
 # What a write takes of a bucket's size beside its key, its value and its own headers, at most.
-_OVERHEAD = 140
+_OVERHEAD = 190
 _HEADROOM = 16 << 20
 # Keys after which the event loop gets a turn, for signals and the server's pings.
 _TURN = 5000
@@ -232,20 +231,19 @@ class KeyRestore:
         self.safety_backup = {"path": path}
 
     async def _write_all(self, plan: _Plan, *, check: bool) -> None:
-        window: list[tuple[Key, Value]] = []
+        window: list[Write] = []
         size = sent = 0
         async for key, status in self._decided():
             if status not in WRITES:
-                reason = "somebody wrote it meanwhile" if status is Status.CONFLICT else ""
-                self.report.add(key, Written(status, reason=reason))
+                self.report.add(key, Written(status, reason=MEANWHILE if status is Status.CONFLICT else ""))
                 continue
-            value = self._revisions.value(key.then) if key.then and status is Status.RESTORED else DELETION
-            obstacle = self._writer.obstacle(key, value)
+            write = Write(key, self._revisions.value(key.then) if key.then and status is Status.RESTORED else None)
+            obstacle = self._writer.obstacle(write)
             if obstacle or check:
                 self.report.add(key, Written(Status.FAILED if obstacle else status, reason=obstacle))
                 continue
-            window.append((key, value))
-            size += len(value.data)
+            window.append(write)
+            size += len(write.value.data) if write.value else 0
             if len(window) >= _WINDOW or size >= _WINDOW_BYTES:
                 meter.wait(f"Writing keys of {self._options.bucket}: {sent:,} of {plan.writes:,}")
                 await self._write(window)
@@ -253,9 +251,9 @@ class KeyRestore:
         await self._write(window)
         meter.wait("")
 
-    async def _write(self, window: t.Sequence[tuple[Key, Value]]) -> None:
+    async def _write(self, window: t.Sequence[Write]) -> None:
         """Every write comes to its end before an error is raised, so that the report has those that were stored."""
-        ends = await asyncio.gather(*(self._writer.write(*one) for one in window), return_exceptions=True)
+        ends = await asyncio.gather(*map(self._writer.write, window), return_exceptions=True)
         for (key, _value), end in zip(window, ends):
             if isinstance(end, Written):
                 self.report.add(key, end)

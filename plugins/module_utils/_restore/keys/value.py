@@ -10,12 +10,15 @@ import hashlib
 import re
 import typing as t
 
+from ..._base.times import ZERO, format_ns, parse_ns
 from ..._snapshot.removal import header
 
 TTL = b"Nats-TTL"
+# When a restored value was first written. See Value.dated.
+_WRITTEN = "Natsops-Written-At"
 # Headers with this prefix were orders to the server. Sent again, they would drop the write as a duplicate, expect an
 # old revision, or remove other revisions.
-_RESERVED = b"nats-"
+_RESERVED = (b"nats-", _WRITTEN.lower().encode())
 _NAME = re.compile(rb"[!#$%&'*+\-.^_`|~0-9A-Za-z]+")
 
 
@@ -35,6 +38,14 @@ class Value(t.NamedTuple):
         return cls(
             tuple(one for one in pairs if not one[0].lower().startswith(_RESERVED) or (ttl and one[0] == TTL)), data
         )
+
+    def dated(self, time_ns: int) -> Value:
+        """The value with the time of its first write.
+
+        Writing a value again can push its old revision out of the key's history. If no backup has that revision, a
+        second run would take an older one for the value at the moment.
+        """
+        return Value((*self.headers, (_WRITTEN.encode(), format_ns(time_ns).encode())), self.data)
 
     @property
     def block(self) -> bytes:
@@ -64,6 +75,14 @@ def is_marker(block: bytes) -> bool:
     return bool(block) and (
         header(block, "KV-Operation") in ("DEL", "PURGE") or bool(header(block, "Nats-Marker-Reason"))
     )
+
+
+def first_written(block: bytes) -> int:
+    """The time that `Value.dated` gave a message; else 0."""
+    try:
+        return parse_ns(header(block, _WRITTEN) or ZERO) if block else 0
+    except ValueError:
+        return 0
 
 
 def is_text(data: bytes) -> bool:

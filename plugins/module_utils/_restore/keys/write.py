@@ -19,16 +19,18 @@ from ..._nats.shapes import read_answer
 from ..._repository.errors import RestoreError
 from ..._snapshot.removal import Rules
 from .plan import Status
-from .revisions import Key
+from .revisions import Key, has_wildcard
 from .value import Value, is_marker
 
-#: What deletes a key, and keeps its history.
-DELETION = Value(((b"KV-Operation", b"DEL"),), b"")
+# What deletes a key, and keeps its history.
+_DELETION = Value(((b"KV-Operation", b"DEL"),), b"")
+MEANWHILE = "somebody wrote it meanwhile"
 _STORED = record({"seq": count})
 # Seconds for which a write is sent again: a bucket without a leader elects one sooner.
 _PATIENCE = 30.0
-_PAUSE = 0.1
-_NO_LEADER = 10008
+_PAUSE = 0.25
+# Refusals that pass: the cluster has no leader, or the bucket has too many writes in its queue.
+_BUSY = (10008, 10167)
 
 
 class Written(t.NamedTuple):
@@ -50,9 +52,18 @@ class _Headers(dict[str, str]):
         return self._pairs
 
 
-def expecting(value: Value, revision: int) -> Value:
-    """The value as it is sent: the server stores it only if the key is at this revision."""
-    return Value((*value.headers, (EXPECTED.encode(), b"%d" % revision)), value.data)
+class Write(t.NamedTuple):
+    """`value`: what the key gets; None deletes it."""
+
+    key: Key
+    value: Value | None
+
+    def sent(self, revision: int) -> Value:
+        """The message. The server stores it only if the key is at this revision."""
+        value, then = self.value or _DELETION, self.key.then
+        if then and then.after_backup:
+            value = value.dated(then.time_ns)
+        return Value((*value.headers, (EXPECTED.encode(), b"%d" % revision)), value.data)
 
 
 class Writer:
@@ -64,47 +75,52 @@ class Writer:
         self._prefix = write_subject(js, bucket)
         self.changed = False
 
-    def obstacle(self, key: Key, value: Value) -> str:
-        """Why this value cannot be written; empty if it can."""
-        if not value.sendable or not key.name.isprintable() or " " in key.name:
-            return "its name or its headers have characters that nats-py cannot send"
-        need = len(expecting(value, key.now.sequence if key.now else 0).block) + len(value.data)
+    def obstacle(self, write: Write) -> str:
+        """Why this cannot be written; empty if it can."""
+        name, value = write.key.name, write.sent(write.key.revision)
+        if not value.sendable or not name.isprintable() or " " in name or has_wildcard(name):
+            return "its name or its headers have characters that clients cannot send"
+        need = len(value.block) + len(value.data)
         limits = (
             (int(self._info.config.get("max_msg_size") or 0), "the bucket's max_value_size"),
             (self._js.connection.max_payload, "the server's max_payload"),
         )
-        for most, name in limits:
+        for most, limit in limits:
             if 0 < most < need:
-                return f"with its headers it has {need:,} bytes, and {name} is {most:,}. Raise that"
+                return f"with its headers it has {need:,} bytes, and {limit} is {most:,}"
         return ""
 
-    async def write(self, key: Key, value: Value) -> Written:
-        """Store the value, or DELETION. The expected revision keeps the server from storing it twice.
+    async def write(self, write: Write) -> Written:
+        """Store a value or a deletion. The expected revision keeps the server from storing it twice.
 
         Raises NatsError if the bucket cannot be reached, or the user may not write.
         """
-        done = Status.DELETED if value is DELETION else Status.RESTORED
-        expected = key.now.sequence if key.now else 0
-        deadline, unanswered = Deadline(_PATIENCE), False
+        key, deadline = write.key, Deadline(_PATIENCE)
+        done = Status.RESTORED if write.value else Status.DELETED
+        expected, unanswered = key.revision, False
         while True:
             try:
-                return Written(done, await self._send(key.name, expecting(value, expected)))
-            except (ConnectionLostError, RequestTimeoutError, NoRespondersError) as exc:
-                if not isinstance(exc, NoRespondersError):
+                answer = await self._send(key.name, write.sent(expected))
+                if isinstance(answer, int):
+                    return Written(done, answer)
+                revision, digest = await self._newest(key.name)
+            except (ConnectionLostError, RequestTimeoutError, NoRespondersError, ApiError) as exc:
+                if isinstance(exc, (ConnectionLostError, RequestTimeoutError)):
                     unanswered = self.changed = True
                 if self._js.connection.gone:
                     raise
-                await self._require_same()
-            except ApiError as exc:
-                if exc.err_code not in (WRONG_REVISION, IN_FLIGHT, _NO_LEADER):
-                    return Written(Status.FAILED, reason=f"the server refused it: {exc.description} ({exc.err_code})")
-                revision, digest = await self._newest(key.name)
-                if digest == (b"" if value is DELETION else value.digest):
+                with contextlib.suppress(ConnectionLostError, RequestTimeoutError, ApiError):
+                    await require_same(self._js, self._bucket, self._info)
+            else:
+                if digest == (write.value.digest if write.value else b""):
                     return Written(done if unanswered else Status.UNCHANGED, revision)
                 if revision and revision != expected:
-                    return Written(Status.CONFLICT, revision, "somebody wrote it meanwhile")
+                    return Written(Status.CONFLICT, revision, MEANWHILE)
                 if not revision and key.now and key.now.digest:
                     return Written(Status.CONFLICT, reason="it expired or was purged meanwhile")
+                if answer.err_code not in (WRONG_REVISION, IN_FLIGHT, *_BUSY):
+                    reason = f"the server refused it: {answer.description} ({answer.err_code})"
+                    return Written(Status.FAILED, reason=reason)
                 expected = revision  # a marker that has gone changes nothing for its key
             if not await deadline.pause(_PAUSE):
                 raise RequestTimeoutError(
@@ -112,11 +128,15 @@ class Writer:
                     f" a leader, and that {self._prefix}.> reaches it. Then run again."
                 )
 
-    async def _send(self, name: str, value: Value) -> int:
+    async def _send(self, name: str, value: Value) -> int | ApiError:
+        """The new revision, or the refusal."""
         await self._js.resume()
         subject = f"{self._prefix}.{name}"
         answer = await self._js.connection.request(subject, value.data, headers=_Headers(value), accept=_from_server)
-        revision = int(read_answer(answer.data, f"key {name}", subject, _STORED)["seq"])
+        try:
+            revision = int(read_answer(answer.data, f"key {name}", subject, _STORED)["seq"])
+        except ApiError as exc:
+            return exc
         self.changed = True
         return revision
 
@@ -126,10 +146,6 @@ class Writer:
         if found is None or is_marker(found.headers):
             return found.sequence if found else 0, b""
         return found.sequence, Value.of(found.headers, found.data, ttl=self._ttl).digest
-
-    async def _require_same(self) -> None:
-        with contextlib.suppress(ConnectionLostError, RequestTimeoutError, ApiError):
-            await require_same(self._js, self._bucket, self._info)
 
 
 def _from_server(message: t.Any) -> bool:

@@ -1,0 +1,92 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Reads all messages of the live bucket. That leaves no trace."""
+
+from __future__ import annotations
+
+import asyncio
+import typing as t
+
+from ..._backup.tail.readers import PushReader
+from ..._base.times import parse_ns
+from ..._nats.api import JetStream
+from ..._nats.errors import ApiError
+from ..._nats.model import StreamInfo
+from ..._snapshot.v2.reader import Message
+
+# Seconds without a message after which reading the bucket fails.
+_STALL = 30.0
+# Bytes of messages that may wait for the spool, and what each costs beside its own.
+_MOST_WAITING, _COST = 8 << 20, 250
+
+
+async def read_messages(js: JetStream, info: StreamInfo, sink: t.Callable[[Message], None]) -> int:
+    """Give each message to `sink` once, also across a lost connection. Returns the last sequence. Raises NatsError."""
+    taker = _Taker(sink)
+
+    async def reach_end() -> None:
+        await js.resume()
+        now = await js.stream_info(info.name)
+        # A consumer's messages do not cross an import of the API.
+        if js.imported or not await _pushed(js, now, taker):
+            await _one_by_one(js, now, taker)
+        taker.absent(now.last_seq)
+
+    # Twice: a key that is written meanwhile moves behind the end, and would seem to be missing.
+    for _round in range(2):
+        await js.connection.repeated(reach_end)
+    return taker.position
+
+
+async def _pushed(js: JetStream, info: StreamInfo, taker: _Taker) -> bool:
+    """Read with a consumer. Returns false if the bucket takes no more consumers."""
+    if taker.position < info.last_seq:
+        await js.link.room(info, taker.start())
+    reader = PushReader(js, info, taker, _STALL)
+    try:
+        await reader.reach(info.last_seq)
+    except ApiError as exc:
+        if exc.error != "maximum_consumers_limit":
+            raise
+        return False
+    finally:
+        await asyncio.shield(reader.close())
+    return True
+
+
+async def _one_by_one(js: JetStream, info: StreamInfo, taker: _Taker) -> None:
+    while taker.position < info.last_seq and (one := await js.message(info.name, taker.start(), next_of=">")):
+        taker.take(Message(one.sequence, parse_ns(one.time), one.subject, one.headers, len(one.data), one.data))
+        await taker.release()
+
+
+class _Taker:
+    """Takes the messages of a PushReader. They are passed on outside of the connection, where errors may be raised."""
+
+    def __init__(self, sink: t.Callable[[Message], None]) -> None:
+        self.position = 0
+        self._sink = sink
+        self._waiting: list[Message] = []
+        self._bytes = 0
+
+    @property
+    def full(self) -> bool:
+        return self._bytes > _MOST_WAITING
+
+    def start(self) -> int:
+        return self.position + 1
+
+    def take(self, message: Message) -> None:
+        self.position = message.sequence
+        self._bytes += message.payload_size + len(message.header) + _COST
+        self._waiting.append(message)
+
+    def absent(self, sequence: int) -> None:
+        self.position = max(self.position, sequence)
+
+    async def release(self) -> None:
+        waiting, self._waiting, self._bytes = self._waiting, [], 0
+        for message in waiting:
+            self._sink(message)
