@@ -15,6 +15,8 @@ description:
   - Follows the streams of an account. In each interval it backs up what is new, as
     M(natsops.jetstream.jetstream_account_backup) does with O(natsops.jetstream.jetstream_account_backup#module:mode=incremental)
     and O(natsops.jetstream.jetstream_account_backup#module:sets=true). So a loss costs seconds, not a night.
+  - Each interval keeps the order of O(natsops.jetstream.jetstream_account_backup#module:consistent), so a restore loses no
+    work between streams.
   - Every module and runbook that reads sets finds the newest increment in the newest set.
   - A new set replaces the one before it, if it has all of its moments. The archive removes the older one after some
     intervals. It never removes a set that another run made, that is pinned, or that somebody reads.
@@ -125,6 +127,11 @@ set:
   description: Name of the newest set.
   type: str
   returned: success and failure of the last interval, not in check mode
+consistent:
+  description: Whether the streams of that set are proven to fit together. If not, a warning says why.
+  type: bool
+  returned: success and failure of the last interval, not in check mode
+  version_added: 1.1.0
 intervals:
   description: Number of intervals that succeeded.
   type: int

@@ -19,8 +19,7 @@ description:
   - If one stream fails, the others go on. The module fails at the end, with a result for every stream.
   - The file C(<path>.json) beside the directory lists the streams of the account. If a stream was deleted since, a
     warning names it, and M(natsops.jetstream.jetstream_account_restore) does not restore it.
-  - Each stream is backed up at its own moment, so there is no single point in time for the account. The result has
-    the start and end of each backup.
+  - Each stream is backed up at its own moment. If workers carry messages from one stream to another, set O(consistent).
 options:
   mode:
     description:
@@ -71,6 +70,18 @@ options:
         is carried over from the set before. A deleted stream is not.
     type: bool
     default: false
+  consistent:
+    description:
+      - Whether the backups of the streams have to fit together. If the restored account then counts a message as
+        acknowledged, it also has whatever was stored before that acknowledgement. Work may come again, and none is lost.
+      - Publishers are not paused. Consumers are saved as they were when the run began.
+      - It holds within one account, for the streams of the backup. It cannot be proven if two work queues or interest
+        streams both get and lose messages all the time. Then the run warns with C(not_consistent), and RV(consistent) is
+        false. The page docs/backup.md has all cases.
+      - It does not work with several O(shard_hosts).
+    type: bool
+    default: false
+    version_added: 1.1.0
   allow_empty:
     description:
       - With O(sets), whether to create a set without streams although the newest set has some.
@@ -251,6 +262,13 @@ set:
   description: Name of the set that holds the result. Empty in check mode if the run would create a new set.
   type: str
   returned: with O(sets)
+consistent:
+  description:
+    - Whether the backups are proven to fit together, see O(consistent). If nothing has changed, an earlier run may have
+      proven it.
+  type: bool
+  returned: success and failure of single streams, but not in check mode
+  version_added: 1.1.0
 newest_set:
   description: What the file of the set in RV(set) says after this run.
   type: dict
@@ -258,6 +276,7 @@ newest_set:
   contains:
     set: {description: Name of the set., type: str}
     complete: {description: Whether every stream in it was backed up., type: bool}
+    consistent: {description: The same as RV(consistent)., type: bool, version_added: 1.1.0}
     finished_at: {description: When the set was finished. RFC 3339., type: str}
     checked: {description: When a run last found it current. RFC 3339., type: str}
 with_increments:

@@ -152,6 +152,12 @@ sets:
     complete:
       description: Whether the set is finished and has a current backup of every stream that the run was to back up.
       type: bool
+    consistent:
+      description:
+        - Whether a run has proven that its streams fit together, see
+          O(natsops.jetstream.jetstream_account_backup#module:consistent). It is missing in the list of a place.
+      type: bool
+      version_added: 1.1.0
     newest:
       description: Whether it is the newest finished set of its account.
       type: bool

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import dataclasses
 import os
 import select
 import signal
@@ -132,6 +133,7 @@ async def _predict(context: Context, path: str, options: AccountOptions) -> Outc
 async def _follow(context: Context, path: str, options: AccountOptions) -> Follow:
     """Follow the account until the time is up, or until a signal."""
     params, stop = context.params, asyncio.Event()
+    options = dataclasses.replace(options, consistent=True)
     follow = Follow(context.connection, path, options, params["interval"], params["duration"], stop)
     with _signals(stop):
         beside = [asyncio.ensure_future(_watch(stop)), asyncio.ensure_future(_measure(follow, path, params["metrics"]))]
@@ -199,6 +201,7 @@ def _outcome(follow: Follow, path: str, took: float) -> Outcome:
         "account": done.account,
         "account_name": done.account_name or done.account,
         "set": done.set,
+        "consistent": done.consistent,
         "intervals": done.intervals,
         "increments": done.increments,
         "failed_intervals": done.failed,
@@ -215,7 +218,8 @@ def _outcome(follow: Follow, path: str, took: float) -> Outcome:
     if done.failed:
         sentence += f" {count(done.failed, 'interval')} failed in between."
     changed = bool(done.increments)
-    return Outcome(changed, values, warnings=tuple(done.notes.values()), failure=_failure(done), sentence=sentence)
+    warnings = (*done.notes.values(), *done.doubts)
+    return Outcome(changed, values, warnings=warnings, failure=_failure(done), sentence=sentence)
 
 
 def _failure(done: Followed) -> BackupError | None:

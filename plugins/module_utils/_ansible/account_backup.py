@@ -37,6 +37,7 @@ ACCOUNT_BACKUP = ArgumentSpec(
         "on_error": {"type": "str", "choices": ["continue", "stop"], "default": "continue"},
         "prune": {"type": "bool", "default": False},
         "sets": {"type": "bool", "default": False},
+        "consistent": {"type": "bool", "default": False},
         "allow_empty": {"type": "bool", "default": False},
         "given_up": {"type": "list", "elements": "str", "default": []},
         **COPIES,
@@ -61,7 +62,12 @@ async def account_backup(context: Context) -> Outcome:
         prune=params["prune"],
         stream=backup_options(params),
         shard=shard_of(params["shard_host"], params["shard_hosts"]),
+        consistent=params["consistent"],
     )
+    if options.consistent and options.shard and len(options.shard.hosts) > 1:
+        raise OptionsError(
+            "consistent needs one run for all streams, and shard_hosts gives each host a part. Leave one of them out."
+        )
     if params["sets"] and params["prune"]:
         raise OptionsError(
             "prune works only without sets: a new set has no deleted streams. To remove old sets, use"
@@ -102,12 +108,15 @@ async def _back_up(context: Context, path: str, make: t.Callable[[Session], Acco
         "streams": [result_json(result) for result in results],
         **counts(results),
     }
+    if not context.check_mode:
+        values["consistent"] = run.consistent
     if isinstance(run, SetBackup):
         values["set"] = run.set
         if run.about is not None:
             values["newest_set"] = {
                 "set": run.set,
                 "complete": run.about.complete,
+                "consistent": run.about.consistent,
                 "finished_at": run.about.finished_at,
                 "checked": run.about.checked or run.about.finished_at,
             }

@@ -19,7 +19,7 @@ from .._base.paths import LOCK_STREAM, is_probe
 from .._base.progress import meter
 from .._base.threads import Worker
 from .._nats.errors import ConnectionLostError, NatsError
-from .._nats.model import Listing, StreamInfo
+from .._nats.model import Listing, StreamInfo, is_queue
 from .._nats.session import Session
 from .._repository.errors import BackupError, InvalidBackupError, NewerBackupError, PathError
 from .._repository.local import set_file as setfile
@@ -40,10 +40,11 @@ from .._repository.local.stream_directory import (
     refused_names,
     unreachable_streams,
 )
-from .._repository.manifest import Manifest
+from .._repository.manifest import Manifest, load_manifest
 from .._repository.results import StreamResult, failed
 from .._repository.selection import Selector, Shard
 from .full import BackupOptions
+from .order import Count, Order, Positions, left_behind, other_accounts
 from .preflight import check_memory, release_line_notes
 from .stream import check_sizes, glances, predict_backup, transfer_if_changed
 
@@ -52,7 +53,10 @@ _STOPPED = "an earlier stream failed and on_error is stop"
 
 @dataclasses.dataclass(frozen=True)
 class AccountOptions:
-    """Which streams to back up, and how many at once. `locks`: streams that the run itself creates."""
+    """Which streams to back up, and how many at once. `locks`: streams that the run itself creates.
+
+    `consistent`: take them in the order of `order.py`.
+    """
 
     streams: tuple[str, ...] = ("*",)
     exclude: tuple[str, ...] = ()
@@ -62,6 +66,7 @@ class AccountOptions:
     stream: BackupOptions = dataclasses.field(default_factory=BackupOptions)
     shard: Shard | None = None
     locks: tuple[str, ...] = ()
+    consistent: bool = False
 
 
 class AccountBackup:
@@ -82,7 +87,14 @@ class AccountBackup:
         self._deleted: set[str] = set()
         self._glanced: dict[str, Manifest | None] = {}
         self._glances = True
+        self._order: Order | None = None
+        #: Why the streams of this run may not fit together.
+        self._doubts: list[Note] = []
+        #: The file of the directory, while it says that the backups are consistent.
+        self._promise: SetFile | None = None
         self.changed = False
+        #: After the run: whether the backups are proven to be consistent, by this run or by the one that took them.
+        self.consistent = False
 
     async def run(self) -> tuple[list[StreamResult], list[str]]:
         """Back up every selected stream. Returns their results, sorted by name, and warnings about the account.
@@ -99,16 +111,31 @@ class AccountBackup:
         listing, notes = await self._look()
         if self._check:
             results = await self._predict_all(listing)
-            return results, [*notes, *self._note_deleted(listing)]
+            return results, [*notes, *self._note_deleted(listing), *self._doubts]
         with Staging(self._path) as staging, Worker() as writer, Worker() as publisher:
             prepare_account_directory(self._path)
             self._refuse(listing, staging.stage)
+            with contextlib.suppress(InvalidBackupError):
+                about = load_head(self._path)
+                self._promise = setfile.load(self._path) if about and about.consistent else None
             committer = Committer(staging, publisher)
-            results = await self._back_up_all(listing, staging, committer, writer)
+            # Until all new backups are there, the earlier ones stay: they may fit together, and a mixture does not.
+            at_once = None if self._options.consistent else committer
+            results, listing = await self._back_up_all(listing, staging, at_once, writer)
+            if at_once is None:
+                results = await asyncio.gather(*(self._commit(one, staging, committer) for one in results))
+                self._doubts = self._judge(results, listing)
+            self.consistent = self._promise is not None or self._proven
             with os_errors(self._path):
-                warnings = [*notes, *self._note_deleted(listing)]
-                setfile.update(self._path, self._session.account, results, self._existing(listing))
+                warnings = [*notes, *self._note_deleted(listing), *(() if self.consistent else self._doubts)]
+                account, existing = self._session.account, self._existing(listing)
+                setfile.update(self._path, account, results, existing, consistent=self.consistent)
         return results, warnings
+
+    @property
+    def _proven(self) -> bool:
+        """Whether this run has proven that its backups are consistent."""
+        return self._options.consistent and not self._doubts
 
     def _require_account(self, about: SetFile | None) -> None:
         """Raise PathError if the directory has backups of another account."""
@@ -127,7 +154,16 @@ class AccountBackup:
         self._refuse(listing)
         self._selector.require_named()
         notes = release_line_notes(self._session.js, self._chosen(listing), self._options.stream.critical)
-        return listing, (*self._selector.warnings(), *notes)
+        elsewhere = other_accounts(self._chosen(listing)) if self._options.consistent else ()
+        return listing, (*self._selector.warnings(), *notes, *elsewhere)
+
+    async def _list_again(self, staging: Staging) -> Listing[StreamInfo]:
+        """The streams of the account between two rounds."""
+        listing = await self._session.run(lambda js: js.streams())
+        if listing.names - self._selector.names:
+            self._refuse(listing)
+            self._refuse(listing, staging.stage)
+        return listing
 
     async def _predict_all(self, listing: Listing[StreamInfo]) -> list[StreamResult]:
         """What a backup of the chosen streams would do."""
@@ -137,18 +173,95 @@ class AccountBackup:
             # Comparing a large backup with its digest takes time, too.
             with meter.stream(info.name, info.bytes):
                 results.append(await self._predict(info))
-        return self._with_failures(results, listing)
+        results = self._with_failures(results, listing)
+        self._doubts = self._judge(results, listing)
+        return results
 
     async def _back_up_all(
         self, listing: Listing[StreamInfo], staging: Staging, committer: Committer | None, writer: Worker
-    ) -> list[StreamResult]:
-        """Back up the chosen streams. Without `committer`, the new backups stay in the workplace."""
+    ) -> tuple[list[StreamResult], Listing[StreamInfo]]:
+        """Back up the chosen streams. Without `committer`, the new backups stay in the workplace.
+
+        Returns the results, and the newest list of the streams.
+        """
         chosen, slots = self._chosen(listing), asyncio.Semaphore(self._options.parallel)
         meter.plan([info.bytes for info in chosen])
         if self._glances:
             self._glanced = await glances({info.name: self._place(info.name) for info in chosen}, self._options.stream)
-        done = await asyncio.gather(*(self._back_up(info, slots, staging, committer, writer) for info in chosen))
-        return self._with_failures(done, listing)
+
+        async def take(infos: t.Sequence[StreamInfo]) -> list[StreamResult]:
+            return await asyncio.gather(*(self._back_up(info, slots, staging, committer, writer) for info in infos))
+
+        if not self._options.consistent:
+            return self._with_failures(await take(chosen), listing), listing
+        done, listing = await self._in_order(listing, staging, take)
+        results = self._with_failures(done, listing)
+        self._doubts = self._judge(results, listing)
+        return results, listing
+
+    async def _in_order(
+        self,
+        listing: Listing[StreamInfo],
+        staging: Staging,
+        take: t.Callable[[t.Sequence[StreamInfo]], t.Awaitable[list[StreamResult]]],
+    ) -> tuple[list[StreamResult], Listing[StreamInfo]]:
+        """Read the positions, then take the streams in rounds. Returns their results, and the newest list."""
+        chosen, done = self._chosen(listing), dict[str, StreamResult]()
+        order = self._order = Order(self._session, chosen, listing.names)
+        asked = [info for info in chosen if self._asks_positions(info)]
+        await order.read_positions(asked)
+        stale = bool(asked)
+        while True:
+            if stale and not self._stop:
+                listing = await self._list_again(staging)
+                chosen = self._chosen(listing)
+                order.rounds.listed(chosen, listing.names)
+            infos = order.rounds.next(chosen, again=not self._stop)
+            # A result without a transfer says nothing about the backup that an earlier round left in the workplace.
+            results = [
+                (info, result)
+                for info, result in zip(infos, await take(infos))
+                if info.name not in done or result.changed or result.status == "failed"
+            ]
+            done.update((info.name, result) for info, result in results)
+            await order.note(chosen, results)
+            stale = order.rounds.needs_list(chosen)
+            if not (infos and stale):
+                break
+        gone = {name: self._deleted_meanwhile(name, done[name].path) for name in done.keys() - listing.names}
+        return list({**done, **gone}.values()), listing
+
+    def _asks_positions(self, info: StreamInfo) -> bool:
+        """Whether a consistent run has to read the consumers of a stream."""
+        return bool(info.state.get("consumer_count")) and (self._options.stream.consumers or is_queue(info.config))
+
+    def _positions(self, info: StreamInfo) -> Positions | None:
+        return self._order.positions(info) if self._order else None
+
+    def _judge(self, results: t.Sequence[StreamResult], listing: Listing[StreamInfo]) -> list[Note]:
+        """Why the backups may not be consistent. In check mode, only what is known in advance."""
+        if not self._options.consistent:
+            return []
+        infos = {info.name: info for info in listing.items}
+        if not any(info.state.get("consumer_count") or is_queue(info.config) for info in infos.values()) and not any(
+            result.status == "failed" or (result.manifest and result.manifest.consumers) for result in results
+        ):
+            return []  # nothing counts as acknowledged
+        good = {result.stream for result in results if result.status not in ("failed", "skipped")}
+        behind = []
+        for name in self._existing(listing) - (good.intersection(self._order.rounds.taken) if self._order else good):
+            earlier, info = self._earlier(name), infos.get(name)
+            has = Count.of(earlier.created, earlier.state) if earlier else Count("", 0, 0, 0)
+            if (earlier or self._selected(name)) and (info is None or Count.of(info.created, info.state).has_more(has)):
+                behind.append(name)
+        return [*left_behind(behind), *(self._order.doubts() if self._order else ())]
+
+    def _earlier(self, name: str) -> Manifest | None:
+        """The manifest of the backup that a stream keeps if this run takes none."""
+        try:
+            return None if name in self._refused else load_manifest(self._place(name))
+        except (InvalidBackupError, PathError):
+            return None
 
     def _chosen(self, listing: Listing[StreamInfo]) -> list[StreamInfo]:
         named = {info.name: info for info in listing.items if info.name not in self._refused}
@@ -167,21 +280,23 @@ class AccountBackup:
 
     def _with_failures(self, done: list[StreamResult], listing: Listing[StreamInfo]) -> list[StreamResult]:
         """The results, sorted by name, with those of streams that do not answer or whose names were refused."""
-        silent = [
-            failed(name, self._place(name), failure)
+        silent = {
+            name: failed(name, self._place(name), failure)
             for name, failure in unreachable_streams(listing).items()
             if name not in self._refused and self._selected(name)
-        ]
-        return sorted([*done, *silent, *self._refused.values()], key=lambda result: result.stream)
+        }
+        results = {**silent, **self._refused, **{result.stream: result for result in done}}
+        return [results[name] for name in sorted(results)]
 
     def _place(self, name: str) -> str:
         """The directory of a stream's earlier backup."""
         return directory_of(self._path, name)
 
     def _options_for(self, info: StreamInfo) -> BackupOptions:
-        if info.config.get("retention", "limits") == "limits":
-            return self._options.stream
-        return dataclasses.replace(self._options.stream, consumers=True)
+        options, positions = self._options.stream, self._positions(info)
+        if info.config.get("retention", "limits") == "limits" and positions is None:
+            return options
+        return dataclasses.replace(options, consumers=options.consumers or is_queue(info.config), positions=positions)
 
     async def _predict(self, info: StreamInfo) -> StreamResult:
         path = self._place(info.name)
@@ -219,13 +334,10 @@ class AccountBackup:
                         result = await transfer_if_changed(self._session, info, path, options, staging, writer, known)
                 except NatsError as exc:
                     return await self._failure(info.name, path, exc)
-        if result.changed and committer is not None:
-            try:
-                # Outside of the slot: the next stream is transferred while this one is synced to the disk.
-                await committer.commit(os.path.join(staging.stage, info.name), path)
-            except NatsError as exc:
-                return await self._failure(info.name, path, exc)
-        if options.consumers and not self._options.stream.consumers:
+        if committer is not None:
+            # Outside of the slot: the next stream is transferred while this one is synced to the disk.
+            result = await self._commit(result, staging, committer)
+        if result.manifest and options.consumers and not self._options.stream.consumers:
             retention = info.config.get("retention")
             note = Note(
                 "consumers_included", f"stream {info.name} has {retention} retention: its consumers were backed up too."
@@ -233,13 +345,31 @@ class AccountBackup:
             return dataclasses.replace(result, warnings=(*result.warnings, note))
         return result
 
+    async def _commit(self, result: StreamResult, staging: Staging, committer: Committer) -> StreamResult:
+        """Move a new backup from the workplace to its directory."""
+        if not result.changed:
+            return result
+        try:
+            if self._promise is not None:
+                # A run that is killed from here on leaves backups of two runs.
+                with os_errors(self._path):
+                    setfile.store(self._path, dataclasses.replace(self._promise, consistent=False))
+                self._promise = None
+            await committer.commit(os.path.join(staging.stage, result.stream), result.path)
+        except NatsError as exc:
+            return await self._failure(result.stream, result.path, exc)
+        return result
+
+    def _deleted_meanwhile(self, name: str, path: str) -> StreamResult:
+        self._deleted.add(name)
+        return StreamResult(name, "skipped", path, reason="it was deleted during the backup")
+
     async def _failure(self, name: str, path: str, failure: NatsError) -> StreamResult:
         """The result of a failed backup. If somebody deleted the stream meanwhile, it is not a failure."""
         if not isinstance(failure, ConnectionLostError):
             with contextlib.suppress(NatsError):
                 if await self._session.run(lambda js: js.find_stream(name)) is None:
-                    self._deleted.add(name)
-                    return StreamResult(name, "skipped", path, reason="it was deleted during the backup")
+                    return self._deleted_meanwhile(name, path)
         self._stop |= self._options.on_error == "stop" or isinstance(failure, ConnectionLostError)
         return failed(name, path, failure)
 

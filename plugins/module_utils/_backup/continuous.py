@@ -16,14 +16,14 @@ import zlib
 
 from .._base.directories import remove_path
 from .._base.locks import is_held
-from .._base.notes import Note
+from .._base.notes import Note, kinds
 from .._base.progress import meter
 from .._base.text import and_more, count, duration, listing
 from .._base.threads import Worker
 from .._base.times import now
 from .._base.waiting import within
 from .._nats.errors import NatsError
-from .._nats.model import Json, Listing, StreamInfo
+from .._nats.model import ConsumerInfo, Json, Listing, StreamInfo
 from .._nats.options import Options, split_servers
 from .._nats.session import Session
 from .._repository.checks.compare import MARKER, went_back
@@ -40,6 +40,7 @@ from .._repository.manifest import Manifest, load_manifest
 from .._repository.results import StreamResult
 from .._snapshot.states import is_recreated, of_backup
 from .account import AccountOptions
+from .order import Positions
 from .sets import SetBackup
 
 # How many failed intervals and how many warnings the result lists.
@@ -65,6 +66,7 @@ class Followed:
     """What became of a run. Times are seconds, and those of `lags` from one moment in the archive to the next.
 
     `failures`: of whole intervals, with `at` (RFC 3339), `error` and `msg`. `failure`: of the last one.
+    `consistent`: whether the newest set is; `doubts`: why not.
     """
 
     account: str = ""
@@ -79,6 +81,8 @@ class Followed:
     lags: list[float] = dataclasses.field(default_factory=list)
     results: list[StreamResult] = dataclasses.field(default_factory=list)
     notes: dict[str, str] = dataclasses.field(default_factory=dict)
+    consistent: bool = False
+    doubts: list[str] = dataclasses.field(default_factory=list)
 
 
 class Follow:
@@ -163,8 +167,10 @@ class Follow:
         done.bytes += sum(result.bytes for result in results)
         done.failure = None
         done.results = results
+        # The next interval makes up for what this one lacks.
+        done.consistent, done.doubts = one.consistent, [note for note in notes if "not_consistent" in kinds([note])]
         for note in (*notes, *(note for result in results for note in result.warnings)):
-            if len(done.notes) < _LISTED:
+            if len(done.notes) < _LISTED and note not in done.doubts:
                 done.notes.setdefault(str(note), note)
         if self._listed:
             done.lags.append(self.behind)
@@ -250,6 +256,7 @@ class Interval(SetBackup):
         self._kept: dict[str, str] = {}
         self._results: dict[str, StreamResult] = {}
         self._postponed: set[str] = set()
+        self._rests: dict[str, float] = {}
         if not self._same:
             known.forget()
 
@@ -267,6 +274,7 @@ class Interval(SetBackup):
 
     def _remember(self, result: StreamResult) -> None:
         track = self._known.track(result.stream)
+        track.rests = self._rests.get(result.stream, track.rests)
         if result.status not in ("transferred", "unchanged") or result.manifest is None:
             track.trouble = result.reason
             return
@@ -288,12 +296,31 @@ class Interval(SetBackup):
         if self._known.newest is None:
             found = newest(sets_of(self._path))
             self._known.newest = found
+        # The result of an archive warns only of what has happened, and this is always so.
+        return self._without_kept(listing), tuple(note for note in notes if "origin_elsewhere" not in kinds([note]))
+
+    async def _list_again(self, staging: Staging) -> Listing[StreamInfo]:
+        return self._without_kept(await super()._list_again(staging))
+
+    def _without_kept(self, listing: Listing[StreamInfo]) -> Listing[StreamInfo]:
         self._kept = self._missing(listing)
         if self._kept:
             items = tuple(info for info in listing.items if info.name not in self._kept)
             missing = tuple(dict.fromkeys((*listing.missing, *self._kept)))
             listing = dataclasses.replace(listing, items=items, missing=missing)
-        return listing, notes
+        return listing
+
+    def _asks_positions(self, info: StreamInfo) -> bool:
+        track = self._known.track(info.name)
+        return super()._asks_positions(info) and not track.is_idle(info, self.listed) and not track.waits(self.listed)
+
+    def _positions(self, info: StreamInfo) -> Positions | None:
+        if self._order is None or self._order.has_read(info.name):
+            return super()._positions(info)
+        # It was idle when the positions were read. Those of its last backup are older still.
+        manifest = self._known.track(info.name).manifest
+        records = manifest.consumers if manifest and info.state.get("consumer_count") else ()
+        return self._order.positions(info, tuple(ConsumerInfo.parse(one.dump()) for one in records))
 
     def _missing(self, listing: Listing[StreamInfo]) -> dict[str, str]:
         """The streams that are gone or went back, and that new sets keep for now, with the reason.
@@ -340,9 +367,9 @@ class Interval(SetBackup):
         writer: Worker,
     ) -> StreamResult:
         track, begun = self._known.track(info.name), time.monotonic()
-        if track.is_idle(info, begun):
+        if track.is_idle(info, self.listed):
             return StreamResult(info.name, "unchanged", self._place(info.name), track.manifest)
-        if track.manifest is not None and begun < track.rests:
+        if track.waits(self.listed):
             track.behind = track.ahead(info.state)
             self._postponed.add(info.name)
             reason = "it waits for its next full backup"
@@ -352,8 +379,10 @@ class Interval(SetBackup):
         if result.status == "unchanged":
             track.seen = (info.created, info.config, info.state)
         track.looked = first_look(info.name) if first else begun
+        if self._order and not self._order.has_read(info.name):
+            track.looked = begun - CONSUMERS_EVERY
         if result.changed and result.new_messages is None and not first:
-            track.rests = time.monotonic() + result.bytes / _RATE
+            self._rests[info.name] = time.monotonic() + result.bytes / _RATE
         elif result.status == "failed" and track.manifest:
             track.behind = track.ahead(info.state)
         return result
@@ -476,6 +505,10 @@ class Track:
         if self.manifest is None or self.seen != (info.created, info.config, info.state):
             return False
         return not info.state.get("consumer_count") or now - self.looked < CONSUMERS_EVERY
+
+    def waits(self, now: float) -> bool:
+        """Whether its next backup is put off."""
+        return self.manifest is not None and now < self.rests
 
     def ahead(self, state: Json) -> int:
         """How many sequences a state of the stream is ahead of its newest backup; 0 without one."""

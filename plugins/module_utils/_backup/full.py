@@ -19,10 +19,11 @@ from .._base.times import now
 from .._nats.api import JetStream
 from .._nats.errors import CONSUMER_NOT_FOUND, ApiError, TooLargeError
 from .._nats.hops import is_far
-from .._nats.model import Json, StreamInfo
+from .._nats.model import ConsumerInfo, Json, StreamInfo
 from .._nats.release_lines import ServerText
 from .._repository.checks import suspect
 from .._repository.checks.backup import problems_json
+from .._repository.checks.compare import keeps_position
 from .._repository.checks.files import consistency_problems
 from .._repository.checks.suspect import Suspicion
 from .._repository.errors import SnapshotError, VerificationError
@@ -34,6 +35,7 @@ from .._snapshot.check.quick import settle_end
 from .._snapshot.ranges import Ranges
 from .._snapshot.report import SnapshotReport
 from .._snapshot.v2.reader import read_entries
+from .positions import hold_positions
 from .preflight import Source, read_sources, server_of
 from .receive import Received, Receiver, Transfer
 
@@ -59,7 +61,7 @@ class BackupOptions:
     `replaces`: the new backup takes the place of the earlier one. `mode`: `full`, `incremental` or `auto`.
     `chain_max`: after so many increments, they are merged into a full backup; 0 for never. `chain_bytes`: also
     when they have more bytes than this. `reads_memory`: read the messages of a stream in memory if the server makes no
-    snapshot of it.
+    snapshot of it. `positions`: consumers that were read earlier. The backup gets these in place of the present ones.
     """
 
     consumers: bool = True
@@ -74,6 +76,7 @@ class BackupOptions:
     chain_max: int = 0
     chain_bytes: int = 0
     reads_memory: bool = False
+    positions: tuple[ConsumerInfo, ...] | None = None
 
 
 async def transfer(js: JetStream, source: Source, options: BackupOptions, stage: str, worker: Worker) -> StreamResult:
@@ -154,6 +157,9 @@ def _checked(source: Source, options: BackupOptions, data: str, snapshot: Receiv
     content: Json = {"config": options.config or snapshot.config, "state": snapshot.state}
     known = int(snapshot.state.get("bytes") or 0)
     written = snapshot.writer.finish()
+    if source.held and (written.valid or options.verify == "none") and written.format is not None:
+        written = hold_positions(data, written, source, known)
+        content["state"] = _with_consumers(source, snapshot.state, written)
     report = (
         check_file(data, "full", known=known) if options.verify == "full" else settle_end(data, written, known=known)
     )
@@ -168,6 +174,20 @@ def _checked(source: Source, options: BackupOptions, data: str, snapshot: Receiv
             values={"problems": problems_json(problems)},
         )
     return report
+
+
+def _with_consumers(source: Source, state: Json, report: SnapshotReport) -> Json:
+    """The state of a snapshot. With held positions, it does not count the consumers that came later."""
+    if not source.held:
+        return state
+    return {**state, "consumer_count": len({one.name for one in (*report.consumers, *_recorded(source, report))})}
+
+
+def _recorded(source: Source, report: SnapshotReport) -> list[ConsumerInfo]:
+    """The consumers for the manifest. Held ones that keep no position may be long gone, and nobody misses them."""
+    archived = {consumer.name for consumer in report.consumers}
+    consumers = source.consumers or ()
+    return [one for one in consumers if not source.held or one.name in archived or keeps_position(one.config)]
 
 
 def _exact(report: SnapshotReport, state: Json, after: Json) -> bool:
@@ -194,12 +214,13 @@ def _write_manifest(
     name = source.info.name
     data = os.path.join(stage, _DATA)
     config = options.config or snapshot.config
-    backup_json = readable({"config": config, "state": snapshot.state})
+    state = _with_consumers(source, snapshot.state, report)
+    backup_json = readable({"config": config, "state": state})
     write_new(os.path.join(stage, BACKUP_JSON), backup_json)
     target = DATA_V2 if report.format == "V2" else DATA_V1
     os.rename(data, os.path.join(stage, target))
     archived = {consumer.name for consumer in report.consumers}
-    records = tuple(ConsumerRecord.of(info, in_archive=info.name in archived) for info in source.consumers or ())
+    records = tuple(ConsumerRecord.of(info, in_archive=info.name in archived) for info in _recorded(source, report))
     left_out = [record.name for record in records if not record.in_archive]
     if left_out:
         warnings.append(
@@ -219,7 +240,7 @@ def _write_manifest(
             FileDigest(target, report.size, report.sha256),
         ),
         config=config,
-        state=snapshot.state,
+        state=state,
         exact=_exact(report, snapshot.state, judgement.after),
         created=source.info.created,
         consumers=records,

@@ -84,17 +84,20 @@ async def take_increment(
             source.info,
             known,
             lambda messages: worker.call(lambda: writer.messages(messages)),
-            consumers=source.consumers is not None,
+            consumers=source.consumers is not None and not source.held,
             limits=limits or Limits(),
         )
-        consumers = head.consumers.items if head.consumers else ()
+        consumers, state = head.consumers.items if head.consumers else (), head.info.state
+        if source.held:
+            consumers = source.consumers or ()
+            state = {**state, "consumer_count": len(consumers)}
         records = await with_given_up(js, head.info, [_record(c, head.info.config) for c in consumers], stage, worker)
         moment = Moment(
             time_ns=_later(head, last),
             after=int(manifest.state["last_seq"]),
             messages=writer.count,
             config=config or head.info.config,
-            state=head.info.state,
+            state=state,
             consumers=tuple(one.dump() for one in records),
             gone=head.gone,
             sources=tuple(vars(one) for one in sources),
@@ -102,7 +105,7 @@ async def take_increment(
         about = dataclasses.replace(
             manifest,
             config=config or head.info.config,
-            state=head.info.state,
+            state=state,
             exact=True,
             consumers=records,
             server=server_of(js),
@@ -203,6 +206,55 @@ def _empty_backup(js: JetStream, source: Source, directory: str) -> Backup:
     )
     write_new(os.path.join(directory, MANIFEST), manifest.dump())
     return inspect(directory, "none")
+
+
+# ------------------------------------------------------------
+# Brings the snapshot of a busy queue to one moment.
+#
+# A snapshot ends at the last sequence of its start, and lacks the jobs that were finished while it ran. The jobs that
+# these have made in the same queue are then in no backup.
+
+
+async def at_one_moment(
+    js: JetStream, source: Source, result: StreamResult, stage: str, worker: Worker
+) -> StreamResult:
+    """The full backup in `stage`, merged with an increment if its queue both got and lost messages meanwhile."""
+    manifest = t.cast("Manifest", result.manifest)
+    if manifest.format == "V2" and manifest.exact:
+        return result
+    info = await js.stream_info(source.info.name)
+    new = info.last_seq - int(manifest.state["last_seq"])
+    if not new or int(info.state["messages"]) - int(manifest.state["messages"]) == new:
+        return result
+    directory = os.path.join(stage, "snapshot")
+    names = [MANIFEST, *(file.name for file in manifest.files)]
+
+    def put_aside() -> Backup:
+        os.mkdir(directory, 0o700)
+        _move(names, stage, directory)
+        return inspect(directory, "none")
+
+    before = await worker.call(put_aside)
+    added = await take_increment(js, dataclasses.replace(source, info=info), before, stage, worker)
+    if isinstance(added, str):
+        await worker.call(lambda: _move(names, directory, stage))
+    await worker.call(lambda: remove_path(directory))
+    if isinstance(added, str):
+        return dataclasses.replace(result, torn=str(added))
+    merged = await in_thread(lambda stop: _merged(stage, manifest.verified, stop))
+    return dataclasses.replace(result, manifest=merged, bytes=result.bytes + added.bytes)
+
+
+def _move(names: t.Iterable[str], source: str, target: str) -> None:
+    for name in names:
+        os.rename(os.path.join(source, name), os.path.join(target, name))
+
+
+def _merged(stage: str, level: str, stop: t.Callable[[], bool]) -> Manifest:
+    """Merge a backup in place, and check it as its snapshot was checked. Raises InvalidBackupError."""
+    manifest = merge_in_place(stage, stop)
+    inspect(stage, level, stop).require_valid()
+    return manifest
 
 
 # ------------------------------------------------------------

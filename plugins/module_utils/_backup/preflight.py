@@ -16,7 +16,7 @@ from collections.abc import Iterable
 from .._base.notes import Critical, Note
 from .._nats.api import JetStream
 from .._nats.errors import ConnectionLostError, NatsError
-from .._nats.model import ConsumerInfo, Json, StreamInfo
+from .._nats.model import ConsumerInfo, Json, StreamInfo, is_queue
 from .._repository.checks.compare import recovery_unfinished
 from .._repository.errors import BackupError, CriticalWarningError, SnapshotError
 from .._repository.manifest import SourceRecord, source_records
@@ -33,12 +33,16 @@ _SILENT: weakref.WeakKeyDictionary[JetStream, set[str]] = weakref.WeakKeyDiction
 
 @dataclasses.dataclass(frozen=True)
 class Source:
-    """A stream to back up, as the server shows it. `consumers` is `None` if they are not backed up."""
+    """A stream to back up, as the server shows it. `consumers` is `None` if they are not backed up.
+
+    `held`: the backup gets exactly these consumers and positions, however far they have come when it is taken.
+    """
 
     info: StreamInfo
     consumers: tuple[ConsumerInfo, ...] | None
     account: str
     notes: tuple[Note, ...] = ()
+    held: bool = False
 
 
 async def read_sources(js: JetStream, info: StreamInfo) -> tuple[SourceRecord, ...]:
@@ -51,8 +55,13 @@ async def read_sources(js: JetStream, info: StreamInfo) -> tuple[SourceRecord, .
     return source_records(await js.stream_info(info.name), with_identity=js.line.source_identity)
 
 
-async def read_stream(js: JetStream, info: StreamInfo, account: str, *, consumers: bool) -> Source:
-    """Ask for the consumers of a stream. Raises BackupError if the stream cannot be backed up in this way."""
+async def read_stream(
+    js: JetStream, info: StreamInfo, account: str, *, consumers: bool, positions: tuple[ConsumerInfo, ...] | None = None
+) -> Source:
+    """Ask for the consumers of a stream. Raises BackupError if the stream cannot be backed up in this way.
+
+    `positions`: the consumers as they were earlier. The backup gets these.
+    """
     _check_held(info)
     await check_empty_leader(js, info)
     retention = info.config.get("retention", "limits")
@@ -64,6 +73,8 @@ async def read_stream(js: JetStream, info: StreamInfo, account: str, *, consumer
                 error="consumers_required",
             )
         return Source(info, None, account)
+    if positions is not None:
+        return Source(info, await _held(js, info, positions), account, held=True)
     if not info.state.get("consumer_count"):
         return Source(info, (), account)
     listing = await js.consumers(info.name)
@@ -75,6 +86,20 @@ async def read_stream(js: JetStream, info: StreamInfo, account: str, *, consumer
         for name in (*listing.missing, *listing.offline)
     ]
     return Source(info, listing.items, account, tuple(notes))
+
+
+async def _held(js: JetStream, info: StreamInfo, positions: tuple[ConsumerInfo, ...]) -> tuple[ConsumerInfo, ...]:
+    """The earlier consumers. A queue also needs its new ones to keep its messages: they have acknowledged nothing."""
+    if not is_queue(info.config) or len(positions) == int(info.state.get("consumer_count") or 0):
+        return positions
+    listing, earlier = await js.consumers(info.name), {one.name: one for one in positions}
+    start = {"consumer_seq": 0, "stream_seq": 0}
+    answered = (
+        earlier.get(one.name)
+        or dataclasses.replace(one, delivered=start, ack_floor=start, num_ack_pending=0, num_redelivered=0)
+        for one in listing.items
+    )
+    return (*answered, *(earlier[name] for name in (*listing.missing, *listing.offline) if name in earlier))
 
 
 def server_of(js: JetStream) -> Json:

@@ -76,6 +76,7 @@ class PlaceBackup(SetBackup):
         self._source: Source | None = None
         self._manifests: dict[str, Manifest] = {}
         self._files: dict[str, tuple[FileDigest, ...]] = {}
+        self._kept: dict[str, tuple[FileDigest, ...]] = {}
         #: A newer set that could not be opened although it may be whole, and why.
         self._closed: tuple[str, StoreError] | None = None
         self._sent: dict[str, Manifest] = {}
@@ -169,6 +170,7 @@ class PlaceBackup(SetBackup):
                     self._manifests[stream] = manifest
             if stream in self._manifests and all(self._holdings.has(file, about.recipients) for file in files):
                 self._files[stream] = files
+        self._kept = dict(self._files)
         if not self._options.stream.force:
             self._glanced = {name: self._manifests[name] for name in self._files if not self._manifests[name].suspect}
         return found
@@ -218,6 +220,9 @@ class PlaceBackup(SetBackup):
         """No directory has the earlier backup."""
         return directory_of(os.path.join(self._path, LATEST), name)
 
+    def _earlier(self, name: str) -> Manifest | None:
+        return self._manifests.get(name)
+
     async def _back_up(
         self,
         info: StreamInfo,
@@ -228,6 +233,10 @@ class PlaceBackup(SetBackup):
     ) -> StreamResult:
         async with self._in_flight:
             result = await super()._back_up(info, slots, staging, committer, writer)
+            if result.status == "failed" and self._sent.pop(info.name, None):
+                # An earlier round has sent it. The set carries over the backup of the set before.
+                del self._files[info.name]
+                self._files.update({name: files for name, files in self._kept.items() if name == info.name})
             if result.changed and result.manifest:
                 try:
                     await in_thread(lambda _stop: self._send(directory_of(staging.stage, info.name)))

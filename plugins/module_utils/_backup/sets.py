@@ -30,6 +30,7 @@ from .._repository.manifest import load_manifest
 from .._repository.results import StreamResult
 from .._snapshot.states import time_ns
 from .account import AccountBackup, AccountOptions
+from .order import left_behind
 from .stream import AS_BEFORE
 
 
@@ -83,7 +84,7 @@ class SetBackup(AccountBackup):
             warnings = [*self._note_deleted(listing, results), *move_latest_aside(self._path, check=True)]
             self._note_change(results)
             self.set = "" if self.changed or not self._previous else self._previous.name
-            return results, [*notes, *warnings]
+            return results, [*notes, *warnings, *self._doubts]
         with Staging(self._path, brief=self._brief) as staging, Worker() as writer:
             with os_errors(self._path):
                 make_directories(self._path)
@@ -92,7 +93,7 @@ class SetBackup(AccountBackup):
             self._previous = self._find_previous()
             self._choose_mode()
             name = set_name(datetime.datetime.now(datetime.timezone.utc), self._taken())
-            results = await self._back_up_all(listing, staging, None, writer)
+            results, listing = await self._back_up_all(listing, staging, None, writer)
             await self._note_recovered(listing)
             warnings = self._note_deleted(listing, results)
             self._note_change(results)
@@ -107,7 +108,8 @@ class SetBackup(AccountBackup):
                 self.set = self._previous.name
             final = os.path.join(self._path, self.set)
             results = [dataclasses.replace(r, path=os.path.join(final, r.stream) if r.path else "") for r in results]
-        return results, [*notes, *warnings]
+        self.consistent = self.about is not None and self.about.consistent
+        return results, [*notes, *warnings, *(() if self.consistent else self._doubts)]
 
     def _taken(self) -> set[str]:
         """The names that a new set cannot have."""
@@ -207,7 +209,10 @@ class SetBackup(AccountBackup):
         for result in results:
             if result.status == "unchanged" and result.stream in members:
                 members[result.stream] = dataclasses.replace(member_of(result), current_at=moment)
-        self.about = dataclasses.replace(previous.about, streams=members, checked=moment, vanished=self._vanished)
+        consistent = previous.about.consistent or self._proven
+        self.about = dataclasses.replace(
+            previous.about, streams=members, checked=moment, vanished=self._vanished, consistent=consistent
+        )
         await self._checked(previous, self.about)
 
     async def _checked(self, previous: BackupSet, about: SetFile) -> None:
@@ -239,6 +244,7 @@ class SetBackup(AccountBackup):
                 continue
             wrong = self._carry(stream, stage)
             if wrong:
+                self._doubts += left_behind([stream]) if self._proven else []
                 warnings.append(
                     Note(
                         "repository_damaged",
@@ -272,9 +278,10 @@ class SetBackup(AccountBackup):
     def _describe(self, _name: str, members: dict[str, Member], moment: str) -> SetFile:
         """The file of a new set."""
         session = self._session
-        return SetFile(
+        about = SetFile(
             session.account, now(), is_complete(members), members, moment, session.account_name, self._vanished
         )
+        return dataclasses.replace(about, consistent=self._proven)
 
 
 # ------------------------------------------------------------

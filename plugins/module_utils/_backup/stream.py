@@ -18,7 +18,7 @@ from .._base.progress import meter
 from .._base.threads import Worker, in_thread
 from .._nats.api import JetStream
 from .._nats.errors import OptionsError
-from .._nats.model import StreamInfo
+from .._nats.model import StreamInfo, is_queue
 from .._nats.release_lines import ServerText
 from .._nats.session import Session
 from .._nats.subjects import check_stream_name
@@ -128,9 +128,13 @@ async def _decide(
 
     Returns the stream, its earlier backup, and the result if that is current, otherwise why a new one is needed.
     """
+
+    async def read(js: JetStream) -> Source:
+        return await read_stream(js, info, session.account, consumers=options.consumers, positions=options.positions)
+
     source: Source | None = None
     if known is not None:
-        source = await session.run(lambda js: read_stream(js, info, session.account, consumers=options.consumers))
+        source = await session.run(read)
         if unchanged_since(known, info, source.consumers):
             return source, None, StreamResult(info.name, "unchanged", path, known, warnings=source.notes)
     # In a thread of its own: in the writer's, a large backup would hold up the chunks of other streams.
@@ -143,7 +147,7 @@ async def _decide(
     if options.replaces:
         refuse_newer_backup(previous)
     if source is None:
-        source = await session.run(lambda js: read_stream(js, info, session.account, consumers=options.consumers))
+        source = await session.run(read)
     why = why_transfer(previous, source, force=options.force)
     if previous is not None and previous.manifest is not None and why:
         source = _compared(source, previous.manifest, path, options)
@@ -279,7 +283,12 @@ async def _transfer(
         from .increment import from_messages  # noqa: PLC0415  as in _increment
 
         return await from_messages(js, source, options.config, stage, writer)
-    return await transfer(js, source, options, stage, writer)
+    result = await transfer(js, source, options, stage, writer)
+    if source.held and is_queue(source.info.config):
+        from .increment import at_one_moment  # noqa: PLC0415  as in _increment
+
+        return await at_one_moment(js, source, result, stage, writer)
+    return result
 
 
 # ------------------------------------------------------------

@@ -123,6 +123,7 @@ SET: s.Shape = s.record(
         "account_name": s.text,
         "vanished": s.mapped(_VANISHED),
         "replaces": _SET_NAME,
+        "consistent": s.flag,
         "backups": s.count,
         "streams_crc32": s.count,
     },

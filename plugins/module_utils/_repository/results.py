@@ -24,6 +24,7 @@ class StreamResult:
     `status`: `transferred`, `unchanged`, `skipped`, `failed`, and in check mode `would_transfer`.
     `new_messages`: the number of messages in an increment; `None` if the whole stream was transferred.
     `full_reason`: why an earlier backup got no increment, although the mode allows one.
+    `torn`: why the backup of a queue with held positions is not of one moment; empty if it is.
     """
 
     stream: str
@@ -36,6 +37,7 @@ class StreamResult:
     failure: Exception | None = None
     new_messages: int | None = None
     full_reason: str = ""
+    torn: str = ""
 
     @property
     def changed(self) -> bool:

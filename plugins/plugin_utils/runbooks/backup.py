@@ -37,7 +37,7 @@ if t.TYPE_CHECKING:
 
 
 #: What the details take from the result of an account, unless it is empty.
-_OF_SET = ("vanished", "with_increments")
+_OF_SET = ("vanished", "with_increments", "consistent")
 _COUNTS = ("last", "hourly", "daily", "weekly", "monthly", "yearly")
 # The next run may well succeed after these errors.
 _PASSING = (None, "store_unreachable", "store_failed", "locked", "lock_lost", "interrupted")
@@ -90,6 +90,7 @@ class Part(t.TypedDict, total=False):
 
 class Variables(BaseVariables, total=False):
     mode: str
+    consistent: bool
     keep: Keep
     keep_by_account: dict[str, Keep]
     copies: list[CopyPlace]
@@ -112,6 +113,7 @@ class Decision(BaseDecision, total=False):
 
 class Facts(BaseFacts, total=False):
     mode: str
+    consistent: bool
     keep: Keep
     keep_by_account: dict[str, Keep]
     emptied: list[str]
@@ -145,7 +147,7 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
     names = account_names(ask, own, "backup_accounts")
     facts.update({"accounts": names, "mode": own["mode"], "repository": own["repository"], "run": own["run"]})
     facts.update({"keep": own["keep"], "keep_by_account": own["keep_by_account"]})
-    facts.update({"emptied": own["emptied"], "given_up": own["given_up"]})
+    facts.update({"emptied": own["emptied"], "given_up": own["given_up"], "consistent": own["consistent"]})
     facts.update({"shard_hosts": own["shard_hosts"], "shard_host": own["shard_host"]})
     # The entries also have the logins.
     facts["places"] = [str(one["dest"]) for one in own["copies"]]
@@ -217,6 +219,11 @@ def decide(facts: Facts) -> Decision:
     hosts = facts.get("shard_hosts") or ()
     if hosts and facts["shard_host"] not in hosts:
         raise InputError(f"backup_shard_hosts lacks this host, {facts['shard_host']}. It has {', '.join(hosts)}.")
+    if len(set(hosts)) > 1 and facts.get("consistent"):
+        raise InputError(
+            "backup_consistent needs one run for all streams, and backup_shard_hosts gives each host a part. Leave one"
+            " of them out."
+        )
     if hosts and "others" in facts:
         raise InputError("backup_shard_hosts needs a directory as backup_repository, and the place in backup_copies.")
     if hosts and not facts.get("places"):
@@ -401,6 +408,8 @@ def conclude(facts: Facts) -> Draft:
     seen = [one for each in (facts.get("seen") or {}).get("results") or () for one in each.get("sets") or ()]
     newest = [one for one in seen if one.get("newest")]
     evidence += map(_newest, newest)
+    if facts.get("consistent") and len(facts.get("runs") or ()) > 1:
+        evidence.append("Each account is backed up by itself. Work that goes from one to another can be lost.")
     report["details"] = {**_of_sets(newest, facts.get("runs") or ()), "copy_and_prune": _copies_and_prunes(facts)}
     if facts.get("runs"):
         accounts = [run["account"] for run in facts["runs"]]
@@ -486,7 +495,7 @@ def _stream(account: str, one: BackedUpStream) -> Json:
 
 
 def _newest(one: BackupSet) -> str:
-    whole = "complete" if one["complete"] else "not complete"
+    whole = ("complete" if one["complete"] else "not complete") + (" and consistent" if one.get("consistent") else "")
     finished, checked = moment(one["finished_at"]), moment(one["checked"])
     return f"{one['account']}: the newest set {one['set']} is {whole}, finished {finished}, last checked {checked}."
 

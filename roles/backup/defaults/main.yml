@@ -8,6 +8,7 @@ backup_exclude: []
 backup_verify: quick
 backup_parallel: 4
 backup_mode: as_before
+backup_consistent: false
 backup_chain_max: "100"
 backup_keep: {}
 backup_keep_by_account: {}

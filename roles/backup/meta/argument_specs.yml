@@ -67,6 +67,12 @@ argument_specs:
         type: str
         choices: [as_before, full, incremental, auto]
         default: as_before
+      backup_consistent:
+        description:
+          - Whether the streams of an account have to fit together, so that a restore loses no work between them. See
+            O(natsops.jetstream.jetstream_account_backup#module:consistent).
+        type: bool
+        default: false
       backup_chain_max:
         description:
           - The maximum number of increments behind a full backup. Then the run merges them from its own files, so that

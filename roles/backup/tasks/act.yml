@@ -8,6 +8,7 @@
     verify: "{{ backup_verify }}"
     parallel: "{{ backup_parallel }}"
     mode: "{{ backup_mode }}"
+    consistent: "{{ backup_consistent }}"
     chain_max: "{{ backup_chain_max }}"
     allow_empty: "{{ __backup_account in __common_plan.decision.emptied }}"
     given_up: "{{ __common_plan.decision.given_up[__backup_account] | default([]) }}"

@@ -107,6 +107,7 @@ controller_templates:
     extra_vars:
       backup_streams: !unsafe "{{ backup_streams_text | default('') | natsops.jetstream.survey_list(['*']) }}"
       backup_exclude: !unsafe "{{ backup_exclude_text | default('') | natsops.jetstream.survey_list }}"
+      backup_consistent: !unsafe "{{ backup_consistent_text | bool }}"
       backup_chain_max: !unsafe "{{ backup_chain_max_text | default('') | natsops.jetstream.survey_text }}"
       backup_shard_hosts: !unsafe "{{ backup_shard_hosts_text | default('') | natsops.jetstream.survey_list }}"
       backup_emptied: !unsafe "{{ backup_emptied_text | default('') | natsops.jetstream.survey_list }}"
@@ -166,6 +167,15 @@ controller_templates:
             - incremental
             - auto
           default: as_before
+        - question_name: Consistent
+          question_description: Whether the streams of an account have to fit together, so that a restore loses no work between them. See natsops.jetstream.jetstream_account_backup#module:consistent.
+          variable: backup_consistent_text
+          required: false
+          type: multiplechoice
+          choices:
+            - 'true'
+            - 'false'
+          default: 'false'
         - question_name: Chain max
           question_description: The maximum number of increments behind a full backup. Then the run merges them from its own files, so that it never has
             to transfer a stream completely again. It also merges them if they are larger than the backup. Or their maximum size, with a unit, such as 2GiB.

@@ -119,6 +119,7 @@ def _set_json(account: str, one: BackupSet, first: bool, now: datetime.datetime)
         return {**answer, "trouble": one.trouble or "its file is missing"}
     about = one.about
     answer.update(
+        consistent=about.consistent,
         finished_at=about.finished_at,
         account_id=about.account,
         account_name=about.account_name or about.account,

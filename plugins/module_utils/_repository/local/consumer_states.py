@@ -151,6 +151,26 @@ def with_given_up(records: t.Iterable[ConsumerRecord], messages: t.Iterable[Stor
     return tuple(one.result() for one in everyone)
 
 
+def as_recorded(snapshot: Snapshot, records: t.Sequence[ConsumerRecord], *, queue: bool) -> list[Consumer]:
+    """Consumers of an archive, put back to earlier records of them. They deliver again what was not certainly done."""
+    archived = {one.name: one.state for one in snapshot.consumers}
+    everyone = []
+    for record in records:
+        state = {**archived[record.name], **_standing(record.position)}
+        consumer = standing_at(Consumer(record.name, record.config, state), record.position["stream_seq"])
+        everyone.append(_Candidate(consumer, record, whole=False, merged=False))
+    _find_starts(snapshot, [one for one in everyone if one.start_unknown], None)
+    consumers = [_begun(one.result()) for one in everyone]
+    return [keeping_given_up(one, marks=True) for one in consumers] if queue else consumers
+
+
+def _begun(consumer: Consumer) -> Consumer:
+    """Servers take a state of zeros for none. They would choose the start again, which can be the stream's end."""
+    if consumer.state["delivered"]["stream_seq"] or consumer.config.get("deliver_policy", "all") == "all":
+        return consumer
+    return dataclasses.replace(consumer, state=_standing({"consumer_seq": 1, "stream_seq": 0}))
+
+
 def whole_snapshot(snapshot: Snapshot, backup: Backup, stop: Stop = None) -> Snapshot:
     """The archive with `completed` consumers, to write another one from it."""
     consumers = completed(snapshot, backup, stop)[0]

@@ -74,6 +74,8 @@ class SetFile:
     went back.
 
     `replaces`: only in sets of an archive that follows the account. The oldest set whose moments are all in this one.
+
+    `consistent`: a run has proven that the backups have all that was stored before any acknowledgement that they count.
     """
 
     account: str
@@ -84,6 +86,7 @@ class SetFile:
     account_name: str = ""
     vanished: t.Mapping[str, Vanished] = dataclasses.field(default_factory=dict)
     replaces: str = ""
+    consistent: bool = False
 
     def stands_for(self, older: str, own: str) -> bool:
         """Whether this set, whose name is `own`, has all moments of an older one. A backup's set stands for none."""
@@ -125,7 +128,8 @@ def parse(content: bytes, file_path: str) -> SetFile:
         }
         _require_places({**members, **{name: Member("current") for name in vanished}})
         more = (body.get("checked") or "", body.get("account_name") or "", vanished, body.get("replaces") or "")
-        return SetFile(body["account"], body["finished_at"], body["complete"], members, *more)
+        consistent = bool(body.get("consistent"))
+        return SetFile(body["account"], body["finished_at"], body["complete"], members, *more, consistent)
     except ValueError as exc:
         raise InvalidBackupError(
             f"{file_path} is damaged: {exc}. Use another backup. Or restore its streams one by one, or remove this"
@@ -145,7 +149,9 @@ def _require_places(members: t.Mapping[str, Member]) -> None:
             raise ValueError(f"it lists the stream {shown(name)!r}, whose name {wrong}")
 
 
-def update(path: str, account: str, results: t.Sequence[StreamResult], existing: t.Collection[str]) -> None:
+def update(
+    path: str, account: str, results: t.Sequence[StreamResult], existing: t.Collection[str], *, consistent: bool = False
+) -> None:
     """Update the file after a run over some or all streams. Writes nothing if nothing has changed.
 
     Streams that this run did not back up keep their entry. Streams that are not in `existing` lose it.
@@ -157,9 +163,10 @@ def update(path: str, account: str, results: t.Sequence[StreamResult], existing:
     members = {name: member for name, member in before.streams.items() if name in existing} if before else {}
     members.update({result.stream: member_of(result) for result in results if result.stream in existing})
     complete = is_complete(members)
-    if before and dict(before.streams) == members and before.account == account and before.complete == complete:
+    content = (account, complete, members, consistent)
+    if before and (before.account, before.complete, dict(before.streams), before.consistent) == content:
         return
-    store(path, SetFile(account, now(), complete, members))
+    store(path, SetFile(account, now(), complete, members, consistent=consistent))
 
 
 def member_of(result: StreamResult) -> Member:
@@ -195,6 +202,8 @@ def content_of(about: SetFile) -> bytes:
         body["account_name"] = about.account_name
     if about.replaces:
         body["replaces"] = about.replaces
+    if about.consistent:
+        body["consistent"] = True
     if about.vanished:
         body["vanished"] = {name: dataclasses.asdict(one) for name, one in sorted(about.vanished.items())}
     lines = (f"  {json.dumps(name)}: {json.dumps(_member_json(one))}" for name, one in sorted(about.streams.items()))

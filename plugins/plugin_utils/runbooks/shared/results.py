@@ -325,6 +325,7 @@ class BackupSet(OfAccount, total=False):
     path: str
     set: str
     complete: bool
+    consistent: bool
     newest: bool
     finished_at: str
     checked: str
@@ -425,6 +426,7 @@ class AccountBackup(Result, total=False):
     bytes: int
     summary: dict[str, int]
     streams: list[BackedUpStream]
+    consistent: bool
     newest_set: BackupSet
     with_increments: list[str]
     vanished: list[Vanished]

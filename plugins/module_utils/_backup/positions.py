@@ -1,0 +1,89 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Puts the consumers in a new snapshot back to positions that were read before it. Its messages stay as they are."""
+
+from __future__ import annotations
+
+import os
+import time
+import typing as t
+
+from .._base.files import DATA, create_file, open_file
+from .._nats.model import is_queue
+from .._repository.checks.compare import keeps_position
+from .._repository.errors import VerificationError
+from .._repository.manifest import ConsumerRecord, sequences
+from .._snapshot.check.quick import QuickCheck
+from .._snapshot.errors import FormatError
+from .._snapshot.report import SnapshotConsumer, SnapshotReport
+from .preflight import Source
+
+if t.TYPE_CHECKING:
+    from .._snapshot.rewrite.edits import Edit
+
+_PIECE = 1 << 20
+
+
+def hold_positions(path: str, report: SnapshotReport, source: Source, known: int) -> SnapshotReport:
+    """Let the snapshot in `path` count no more as acknowledged than the consumers of `source` did.
+
+    Later consumers are left out. `report`: of its quick check; the one after the change is returned. `known`: the bytes
+    of the stream. Raises VerificationError and OSError.
+    """
+    records = {one.name: ConsumerRecord.of(one, in_archive=True) for one in source.consumers or ()}
+    ahead = {one.name for one in report.consumers if _is_ahead(one, records.get(one.name))}
+    if not ahead:
+        return report
+    # An idle account would spend a tenth of its run on loading these.
+    from .._repository.local.consumer_states import as_recorded  # noqa: PLC0415
+    from .._snapshot.reader import open_snapshot  # noqa: PLC0415
+    from .._snapshot.rewrite.consumers import with_consumers  # noqa: PLC0415
+
+    try:
+        snapshot = open_snapshot(path, known=known)
+        moved = [records[name] for name in sorted(ahead) if name in records]
+        consumers = [one for one in snapshot.consumers if one.name not in ahead]
+        consumers += as_recorded(snapshot, moved, queue=is_queue(source.info.config))
+        return _edit(path, with_consumers(path, snapshot, consumers, report.snapshot_time or time.time_ns()))
+    except FormatError as exc:
+        raise VerificationError(
+            f"stream {source.info.name}: the server sent a damaged or incomplete backup: {exc.error} ({exc.place}):"
+            f" {exc.message}. It was not kept; an earlier backup is untouched. Look at the server's log, then run"
+            " again."
+        ) from exc
+
+
+def _is_ahead(consumer: SnapshotConsumer, record: ConsumerRecord | None) -> bool:
+    """Whether the snapshot may count more as acknowledged than the record does."""
+    if consumer.state is None or not keeps_position(consumer.config):
+        return False
+    if record is None:
+        return True
+    delivered = sequences(consumer.state["delivered"])
+    # Without a new delivery, each acknowledgement lowers the number of those that are pending.
+    same = delivered == record.delivered and consumer.state["num_ack_pending"] == record.num_ack_pending
+    return not same and delivered["stream_seq"] > record.position["stream_seq"]
+
+
+def _edit(path: str, edits: t.Sequence[Edit]) -> SnapshotReport:
+    """Replace the file by one with these edits, and check that."""
+    check, new = QuickCheck(), f"{path}.new"
+    with create_file(new) as target:
+        for piece in _pieces(path, edits):
+            target.write(piece)
+            check.feed(piece)
+    os.rename(new, path)
+    return check.finish()
+
+
+def _pieces(path: str, edits: t.Sequence[Edit]) -> t.Iterator[bytes]:
+    with open_file(path, DATA) as file:
+        for offset, length, data in edits:
+            while piece := file.read(min(_PIECE, offset - file.tell())):
+                yield piece
+            yield data
+            file.seek(offset + length)
+        while piece := file.read(_PIECE):
+            yield piece
