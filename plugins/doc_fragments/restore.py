@@ -23,11 +23,31 @@ options:
       - V(replace_empty) does the same, but only for a stream that never had a message (its C(last_seq) is 0).
         Applications that create their streams at start leave such streams. For other streams it is the same as
         V(fail).
-      - Before the module replaces a stream, it takes away the stream's subjects. So no message is acknowledged and
-        then lost. Publishers get an error until the new stream exists, and have to try again.
+      - V(merge) returns the messages of the backup that the stream lacks, and keeps the live ones, the live consumers
+        and the live configuration. O(until), O(since), O(subjects) and O(exclude_subjects) say which messages return.
+        If the stream was created again, its messages follow those of the backup, with new sequences. C(merge) in the
+        result has the numbers, also in check mode. V(merge) was added in 1.1.0.
+      - Before the module replaces or merges a stream, it takes away the stream's subjects. So no message is
+        acknowledged and then lost. Publishers get an error until the new stream exists, and have to try again.
     type: str
-    choices: [fail, skip, replace, replace_empty]
+    choices: [fail, skip, replace, replace_empty, merge]
     default: fail
+  redeliver:
+    description:
+      - With O(on_conflict=merge), whether consumers get all returned messages of their subjects again.
+      - Otherwise they stay where they are. Only in a queue, and in a stream that was created again, they get what they
+        had not finished in the backup.
+    type: bool
+    default: false
+    version_added: 1.1.0
+  allow_data_loss:
+    description:
+      - With O(on_conflict=merge), whether to merge although the stream's limits have no place for all messages. The
+        oldest ones of the backup then stay out. Otherwise the module counts them, and refuses.
+      - It also allows to merge a stream that copies from a work queue or an interest stream.
+    type: bool
+    default: false
+    version_added: 1.1.0
   system:
     description:
       - A login of the system account, with the usual connection options. If it does not say how to reach the servers,
@@ -97,7 +117,7 @@ options:
       - Before 2.15, servers make no snapshot of a stream in memory. The module reads its messages instead. Such a server
         takes that backup back only with file storage.
       - With V(false) the module replaces the stream without a backup. If the restore then fails, everything in the
-        stream is gone.
+        stream is gone. A merge always needs the backup.
       - A stream that never had a message needs no safety backup. The module can create it again from its
         configuration.
     type: bool

@@ -149,12 +149,12 @@ streams:
       type: str
     status:
       description:
-        - C(created), C(replaced), C(finished), C(unchanged), C(skipped) or C(failed).
-        - In check mode C(would_create), C(would_replace) or C(would_finish).
+        - C(created), C(replaced), C(merged), C(finished), C(unchanged), C(skipped) or C(failed).
+        - In check mode C(would_create), C(would_replace), C(would_merge) or C(would_finish).
         - C(finished) means that the stream existed, and the module completed its consumers or its configuration.
       type: str
     reason:
-      description: Why the stream was replaced or skipped, or why it failed.
+      description: Why the stream was replaced or skipped, what was merged, or why it failed.
       type: str
     cause:
       description: V(not_backed_up) if the stream was skipped because the backup of the account did not take it.
@@ -184,6 +184,11 @@ streams:
       description:
         - What was selected, as in M(natsops.jetstream.jetstream_stream_restore), if the module rewrote the archive.
       type: dict
+    merge:
+      description: What the merge did, or would do, as in M(natsops.jetstream.jetstream_stream_restore).
+      type: dict
+      returned: with O(on_conflict=merge), if the stream exists
+      version_added: 1.1.0
     safety_backup:
       description:
         - The backup of the replaced stream, with its C(path), C(messages), C(last_seq) and C(bytes).
@@ -231,7 +236,9 @@ streams:
       type: list
       elements: str
 summary:
-  description: How many streams were C(created), C(replaced), C(finished), C(unchanged), C(skipped) and C(failed).
+  description:
+    - How many streams were C(created), C(replaced), C(finished), C(unchanged), C(skipped) and C(failed).
+    - With O(on_conflict=merge) also how many were C(merged).
   type: dict
   returned: success and failure of single streams
 set:

@@ -56,6 +56,7 @@ attributes:
         warning says how many are gone.
       - It does not count that a mirror or a sourcing stream copied new messages, or that consumers went on.
       - Messages that were published to a restored stream do not count either, except with O(on_conflict=replace).
+      - A second merge changes nothing, also if the workers of a queue have finished the returned jobs.
       - If an origin goes back in time, messages that its mirrors and sourcing streams copied after that point count
         as differences.
 seealso:
@@ -76,6 +77,11 @@ EXAMPLES = r"""
     until: "2026-11-22T10:15:00Z"
     exclude_subjects: [orders.telemetry.>]
 
+- name: Get back what a purge removed, and keep what came since
+  natsops.jetstream.jetstream_stream_restore:
+    path: /var/backups/nats/APP/ORDERS
+    on_conflict: merge
+
 - name: Restore the orders beside the live ones, to look at them
   natsops.jetstream.jetstream_stream_restore:
     path: /var/backups/nats/APP/ORDERS
@@ -92,13 +98,13 @@ stream:
   returned: success
 status:
   description:
-    - C(created), C(replaced), C(finished), C(unchanged) or C(skipped).
-    - In check mode C(would_create), C(would_replace) or C(would_finish).
+    - C(created), C(replaced), C(merged), C(finished), C(unchanged) or C(skipped).
+    - In check mode C(would_create), C(would_replace), C(would_merge) or C(would_finish).
     - C(finished) means that the stream existed, and the module completed its consumers or its configuration.
   type: str
   returned: success
 reason:
-  description: Why the stream was replaced or skipped.
+  description: Why the stream was replaced or skipped, or what was merged.
   type: str
   returned: when it was
 path:
@@ -136,12 +142,30 @@ selected:
       C(exact) is true, it is the state of one moment, and both are equal.
   type: dict
   returned: when the archive was rewritten
+merge:
+  description:
+    - What the merge did, or in check mode would do.
+    - C(history) is C(same), C(created_again), C(set_back), or C(unknown) if no message shows whether the stream was
+      restored or created again.
+    - C(returned) counts the messages of the backup that return, and C(sequences) has the first 100 ranges of them.
+      C(kept) counts the live messages.
+    - C(renumbered) maps the live sequences C(first_seq) to C(last_seq) onto C(new_first_seq) to C(new_last_seq). Each
+      becomes higher by C(offset). It is missing if all sequences stay.
+    - C(removed) says for each limit how many messages it keeps out. C(replaced) counts those that stay out because a
+      later message has taken their place, such as the older value of a key.
+    - In a work queue or an interest stream, up to C(jobs_again) finished jobs come again.
+    - C(consumers) has the first 100 that do not simply go on, each with its C(name), how many C(returned) messages it
+      gets, and up to how many finished ones are C(repeated).
+    - C(held_seconds) says for how long publishers were held. It is missing in check mode.
+  type: dict
+  returned: with O(on_conflict=merge), if the stream exists
+  version_added: 1.1.0
 safety_backup:
   description:
     - The backup of the replaced stream, with its C(path), C(messages), C(last_seq) and C(bytes).
     - In check mode, what that backup would take, and the directory below which it would be written.
   type: dict
-  returned: when a stream is replaced
+  returned: when a stream is replaced or merged
 now:
   description:
     - What exists after a failed replacement.

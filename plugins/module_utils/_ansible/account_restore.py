@@ -43,6 +43,7 @@ ACCOUNT_RESTORE = ArgumentSpec(
         **RESTORE,
     }
 )
+_DONE = {"would_create": "created", "would_replace": "replaced", "would_merge": "merged", "would_finish": "finished"}
 
 
 async def account_restore(context: Context) -> Outcome:
@@ -90,12 +91,17 @@ async def _restore_account(context: Context, options: AccountRestoreOptions, dir
         account = session.account
     lost = lacking(chosen, restore.selector) if chosen else []
     idle = (*restore.selector.warnings("backup"), *unmatched_subjects(results, options.stream.selection))
-    statuses = [
-        result.status.replace("would_create", "created").replace("would_replace", "replaced") for result in results
-    ]
-    statuses = [status.replace("would_finish", "finished") for status in statuses]
+    statuses = [_DONE.get(result.status, result.status) for result in results]
     refused = [one for result in results for one in getattr(result.failure, "values", {}).get("stray_copies", ())]
-    names = ("created", "replaced", "finished", "unchanged", "skipped", "failed")
+    names = (
+        "created",
+        "replaced",
+        *(("merged",) if params["on_conflict"] == "merge" else ()),
+        "finished",
+        "unchanged",
+        "skipped",
+        "failed",
+    )
     return Outcome(
         changed=any(result.changed for result in results),
         values={

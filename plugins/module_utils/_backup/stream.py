@@ -18,7 +18,7 @@ from .._base.progress import meter
 from .._base.threads import Worker, in_thread
 from .._nats.api import JetStream
 from .._nats.errors import OptionsError
-from .._nats.model import StreamInfo, is_queue
+from .._nats.model import StreamInfo
 from .._nats.release_lines import ServerText
 from .._nats.session import Session
 from .._nats.subjects import check_stream_name
@@ -40,6 +40,7 @@ from .._repository.local.stream_directory import directory_of, foreign_entries
 from .._repository.manifest import Manifest, digest_of, load_manifest, tails_of
 from .._repository.results import StreamResult
 from .full import BackupOptions, transfer
+from .positions import torn_stream
 from .preflight import Source, check_memory, lacks_snapshots, read_stream, release_line_notes
 
 _ATTEMPTS = 4
@@ -246,7 +247,7 @@ async def _increment(
     from .increment import take_increment  # noqa: PLC0415
 
     async def take(js: JetStream) -> StreamResult | str:
-        return await take_increment(js, source, previous, await _make(source, staging, writer), writer)
+        return await take_increment(js, source, previous, await _make(source, staging, writer), writer, options.config)
 
     result = await session.run(take)
     if isinstance(result, str) or result.manifest is None:
@@ -284,10 +285,10 @@ async def _transfer(
 
         return await from_messages(js, source, options.config, stage, writer)
     result = await transfer(js, source, options, stage, writer)
-    if source.held and is_queue(source.info.config):
+    if source.held and (info := await torn_stream(js, source, t.cast("Manifest", result.manifest))):
         from .increment import at_one_moment  # noqa: PLC0415  as in _increment
 
-        return await at_one_moment(js, source, result, stage, writer)
+        return await at_one_moment(js, dataclasses.replace(source, info=info), result, stage, writer)
     return result
 
 

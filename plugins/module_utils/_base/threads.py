@@ -59,6 +59,18 @@ class Worker:
         return await future
 
 
+async def to_its_end(function: t.Callable[[t.Callable[[], bool]], T]) -> T:
+    """As `in_thread`, for a function that uses a file of the caller. A cancellation waits until it has stopped."""
+    stop = threading.Event()
+    work = asyncio.get_running_loop().run_in_executor(None, function, stop.is_set)
+    try:
+        return await asyncio.shield(work)
+    except asyncio.CancelledError:
+        stop.set()
+        await asyncio.gather(work, return_exceptions=True)
+        raise
+
+
 async def in_thread(function: t.Callable[[t.Callable[[], bool]], T]) -> T:
     """Run a function in its own thread. It gets a function that returns true when it has to stop."""
     stop = threading.Event()

@@ -13,6 +13,7 @@ from __future__ import annotations
 import json
 import typing as t
 
+from .._base.times import now, parse_ns
 from .model import Json
 
 #: How the names of these labels begin.
@@ -24,6 +25,8 @@ START = "natsops.start"
 STAND_IN = "natsops.stand_in"
 #: In a stream or a consumer: its replicas were changed, and no run has seen them complete yet.
 SETTLING = "natsops.settling"
+#: In a stream: when messages of a backup were last merged into it, and a mark of that backup.
+MERGED = "natsops.merged"
 _FIELDS: dict[str, type] = {"deliver_policy": str, "opt_start_seq": int, "opt_start_time": str}
 
 
@@ -47,6 +50,24 @@ def with_note(config: Json, name: str) -> Json:
 def has_note(config: Json, name: str) -> bool:
     """Whether `config` has this note."""
     return name in (config.get("metadata") or {})
+
+
+def with_merge(config: Json, mark: str) -> Json:
+    """`config` with the note of a merge that happens now."""
+    return {**config, "metadata": {**(config.get("metadata") or {}), MERGED: f"{now()} {mark}"}}
+
+
+def merged_at(config: Json) -> int:
+    """The time of a stream's last merge in nanoseconds since 1970; 0 without one."""
+    try:
+        return parse_ns(str((config.get("metadata") or {}).get(MERGED, "")).partition(" ")[0])
+    except ValueError:
+        return 0
+
+
+def merged_from(config: Json) -> str:
+    """The mark of a stream's last merge; empty without one."""
+    return str((config.get("metadata") or {}).get(MERGED, "")).partition(" ")[2]
 
 
 def closed_subjects(stream: str) -> list[str]:

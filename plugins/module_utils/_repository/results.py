@@ -24,7 +24,7 @@ class StreamResult:
     `status`: `transferred`, `unchanged`, `skipped`, `failed`, and in check mode `would_transfer`.
     `new_messages`: the number of messages in an increment; `None` if the whole stream was transferred.
     `full_reason`: why an earlier backup got no increment, although the mode allows one.
-    `torn`: why the backup of a queue with held positions is not of one moment; empty if it is.
+    `torn`: why a snapshot with held positions could not be brought to one moment; empty if it was, or need not be.
     """
 
     stream: str
@@ -55,9 +55,10 @@ class SkipCause(enum.Enum):
 class RestoreResult:
     """What became of one stream.
 
-    `status`: `created`, `replaced`, `finished`, `unchanged`, `skipped`, `failed`; in check mode `would_create`,
-    `would_replace`, `would_finish`. `before` and `after` are configurations, for the diff. `state` is that of
-    the stream, `backup_state` that in the backup. `ends_at`: the last sequence of what was, or would be, restored.
+    `status`: `created`, `replaced`, `merged`, `finished`, `unchanged`, `skipped`, `failed`; in check mode
+    `would_create`, `would_replace`, `would_merge`, `would_finish`. `before` and `after` are configurations, for the
+    diff. `state` is that of the stream, `backup_state` that in the backup. `ends_at`: the last sequence of what
+    was, or would be, restored. `merge`: what a merge does, as modules return it.
     """
 
     stream: str
@@ -81,11 +82,12 @@ class RestoreResult:
     failure: Exception | None = None
     ends_at: int | None = None
     cause: SkipCause | None = None
+    merge: Json | None = None
 
     @property
     def changed(self) -> bool:
         """Whether the stream was, or in check mode would be, created or changed."""
-        return self.status.startswith("would_") or self.status in ("created", "replaced", "finished")
+        return self.status.startswith("would_") or self.status in ("created", "replaced", "merged", "finished")
 
 
 def failed(stream: str, path: str, failure: Exception) -> StreamResult:
@@ -175,12 +177,14 @@ def restore_json(result: RestoreResult) -> Json:
         answer["now"] = result.now
     if result.relaxed:
         answer["relaxed"] = list(result.relaxed)
+    if result.merge is not None:
+        answer["merge"] = result.merge
     if result.selected is not None:
         answer["selected"] = result.selected
     if result.warnings:
         answer.update(warnings=list(result.warnings), warning_kinds=kinds(result.warnings))
     values = getattr(result.failure, "values", {}) or {}
-    kept = ("differences", "now", "lost", "safety_backup", "put_back_warnings")
+    kept = ("differences", "now", "lost", "safety_backup", "put_back_warnings", "merge")
     answer.update({key: values[key] for key in kept if values.get(key)})
     answer.update(failure_json(result.failure))
     return answer

@@ -101,7 +101,7 @@ class Execution:
             await delivery.prepare(await self._fates(), job.target.gone_back, job.options.temp_path)
             relaxed, info, followers = await self._replace_and_send(status, delivery)
         if replaced is not None:
-            replaced.arrived = True
+            replaced.note_arrival(self._js)
         await delivery.drop_finished_jobs(info)
         relaxed = await self._settle_sources(relaxed, info, delivery)
         marked = relaxed.request is not relaxed.wanted or plan.config_update
@@ -109,6 +109,8 @@ class Execution:
         patience = job.options.settle_timeout
         await self._end_reservation()
         finished = await finish_stream(self._js, delivery.backup, info, plan.config, wanted, patience)
+        if replaced is not None:
+            replaced.opened_at = time.monotonic()
         await delivery.resume_consumers(info)
         arrived, info = info, finished.info
         self._warnings += [*delivery.notes, *finished.warnings]
@@ -219,7 +221,8 @@ class Execution:
         return found is not None and not marker_of(found)
 
     async def _followers(self) -> list[Follower]:
-        return await followers_of(self._js, self._plan.name, self._job.target.streams)
+        found = await followers_of(self._js, self._plan.name, self._job.target.streams)
+        return list(map(self._job.follower, found)) if self._job.follower else found
 
     async def _send_until_accepted(self, status: str, delivery: Delivery) -> tuple[Relaxed, StreamInfo]:
         """Send the data. If the server refuses the configuration, relax it and send again."""

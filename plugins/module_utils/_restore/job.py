@@ -14,6 +14,7 @@ from .._repository.checks.backup import Backup
 from .model import RestoreOptions, Target
 
 if t.TYPE_CHECKING:
+    from .origins.followers import Follower
     from .safety_backup import ReplacedStream
 
 Slot = t.AsyncContextManager[t.Any]
@@ -34,3 +35,5 @@ class RestoreJob:
     replaced: ReplacedStream | None = None
     #: The options may select no message. In a restore of an account, that is usual for some streams.
     may_be_empty: bool = False
+    #: Gives a stream that copies from this one its positions, if a merge gives messages new sequences.
+    follower: t.Callable[[Follower], Follower] | None = None

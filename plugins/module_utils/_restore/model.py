@@ -29,7 +29,7 @@ class RestoreOptions:
     `origins`: wait for the replicas and origins of the restored stream. `safety_backup`: back up a live stream below
     `safety_path` before it is replaced. `preflight`: check first whether the restore is possible. When nothing can be
     lost any more, it is simply tried. `strays`: what the system account sees of the copies. `edit`: makes
-    the snapshot that is written for the server from that of the backup.
+    the snapshot that is written for the server from that of the backup. `redeliver`, `allow_data_loss`: of a merge.
     """
 
     stream: str = ""
@@ -52,6 +52,8 @@ class RestoreOptions:
     critical: Critical = dataclasses.field(default_factory=Critical)
     strays: Strays | None = None
     edit: t.Callable[[Snapshot], Snapshot] | None = None
+    redeliver: bool = False
+    allow_data_loss: bool = False
 
     def replaces(self, existing: StreamInfo | None) -> bool:
         """Whether the user allows to replace this stream if it differs."""
@@ -80,7 +82,7 @@ class Target:
     `sourced`: streams that others source from, in the account or in the backup. `planned`: streams that a run in
     check mode would have restored so far. `gone_back`: the last sequence of each stream that this run has restored so
     far, or would have. `coming`: the configurations of all streams that this run restores. `reserved`: streams whose
-    subjects another run has reserved. These reservations are not in `streams`.
+    subjects another run has reserved, with the metadata of these reservations, which are not in `streams`.
     """
 
     account: Json
@@ -90,7 +92,7 @@ class Target:
     planned: dict[str, StreamInfo] = dataclasses.field(default_factory=dict)
     gone_back: t.Mapping[str, int] = dataclasses.field(default_factory=dict)
     coming: tuple[t.Mapping[str, t.Any], ...] = ()
-    reserved: frozenset[str] = frozenset()
+    reserved: t.Mapping[str, Json] = dataclasses.field(default_factory=dict)
 
 
 @dataclasses.dataclass(frozen=True)

@@ -36,7 +36,7 @@ _PATIENCE = 6.0
 async def look_at_target(js: JetStream) -> Target:
     """Ask for everything about the account that restores need."""
     streams = await js.streams()
-    reserved = frozenset(filter(None, map(reserved_for, streams.items)))
+    reserved = {reserved_for(info): info.config["metadata"] for info in streams.items if reserved_for(info)}
     streams = dataclasses.replace(streams, items=tuple(info for info in streams.items if not reserved_for(info)))
     account = await js.call("INFO", what="JetStream account info")
     limits = await ask_limits(js, streams.items)
@@ -73,10 +73,10 @@ async def make_plan(js: JetStream, job: RestoreJob, *, fresh: bool = False) -> P
             return plan
     if not options.preflight:
         return plan
-    return dataclasses.replace(plan, warnings=(*plan.warnings, *await _preflight(js, job, config, existing)))
+    return dataclasses.replace(plan, warnings=(*plan.warnings, *await preflight(js, job, config, existing)))
 
 
-async def _preflight(js: JetStream, job: RestoreJob, config: Json, existing: StreamInfo | None) -> list[Note]:
+async def preflight(js: JetStream, job: RestoreJob, config: Json, existing: StreamInfo | None) -> list[Note]:
     """Find what makes the restore impossible, and raise RestoreError for it. Returns warnings."""
     backup, target, name = job.backup, job.target, config["name"]
     checks.check_storage(config, js)

@@ -160,7 +160,7 @@ class _FailedReplacement:
             )
         message = " ".join((message, *(note for note in replaced.notes if note.kind == "created_meanwhile")))
         if now != OLD:
-            values["lost"] = {"messages": 0, "consumers": []} if now == PUT_BACK else replaced.lost
+            values["lost"] = {"messages": 0, "consumers": []} if now == PUT_BACK or replaced.merges else replaced.lost
             message = f"{message} {self._sentence(now)}"
         if self._restored is not None and self._restored.warnings:
             values["put_back_warnings"] = list(self._restored.warnings)
@@ -196,8 +196,10 @@ class _FailedReplacement:
         why = f" It could not be put back: {self._why_not}" if self._why_not and now != NEW else ""
         if not replaced.path:
             return f"{states[now]}.{why} The old stream had {held}, and has no safety backup."
+        where = f"The safety backup {replaced.path} has them"
+        if replaced.merges:
+            return f"{states[now]}.{why} The old stream had {held}. {where}. Run again on this host to bring them back."
         replace = now not in (MISSING, UNKNOWN)
         login = replaced.session.js.connection.options
         command = safety.restore_command(replaced.path, login, replace=replace, storage=replaced.storage_back())
-        where = f"The safety backup {replaced.path} has them"
         return f"{states[now]}.{why} The old stream had {held}. {where}. Restore it with: {command}"

@@ -46,13 +46,13 @@ MQTT = "$MQTT_"
 async def run_job(js: JetStream, job: RestoreJob) -> RestoreResult:
     """Restore what the options select of the backup. On failure, removes what it created, and raises."""
     if not why_rewrite(js, job.backup, job.options):
-        return await _restore(js, job)
+        return await restore_whole(js, job)
     if await _is_restored(js, job):
-        result = await _restore(js, dataclasses.replace(job, check=True, replaced=None))
+        result = await restore_whole(js, dataclasses.replace(job, check=True, replaced=None))
         if result.status == "unchanged":
             return result
     async with selected_part(js, job) as part:
-        result = await _restore(js, dataclasses.replace(job, backup=part.backup))
+        result = await restore_whole(js, dataclasses.replace(job, backup=part.backup))
     return part.described_in(result)
 
 
@@ -64,7 +64,7 @@ async def _is_restored(js: JetStream, job: RestoreJob) -> bool:
     return not plan.changes
 
 
-async def _restore(js: JetStream, job: RestoreJob) -> RestoreResult:
+async def restore_whole(js: JetStream, job: RestoreJob) -> RestoreResult:
     """Plan and execute, again and again while somebody else creates or deletes the stream."""
     began = ""
     backup, notes = with_fitting_replicas(job.backup, wanted_config(job.backup, job.options))
@@ -160,7 +160,7 @@ async def _carry_out(js: JetStream, job: RestoreJob, plan: Plan) -> RestoreResul
         require_rights(js, plan.name, replaces=replaces, keeps=keeps)
     if plan.action != "finish":
         result = dataclasses.replace(result, ends_at=backup.up_to, backup_state=backup.state)
-    _check_warnings(result, options)
+    check_warnings(result, options)
     if check:
         action = "create" if plan.leftover else plan.action
         return dataclasses.replace(result, status="would_replace" if resumed else f"would_{action}")
@@ -168,7 +168,7 @@ async def _carry_out(js: JetStream, job: RestoreJob, plan: Plan) -> RestoreResul
     return dataclasses.replace(result, status="replaced") if resumed or again else result
 
 
-def _check_warnings(result: RestoreResult, options: RestoreOptions) -> None:
+def check_warnings(result: RestoreResult, options: RestoreOptions) -> None:
     """Refuse a restore with a warning that the user counts as an error. Raises CriticalWarningError."""
     reason = options.critical.reason(result.warnings)
     if reason:
@@ -217,9 +217,10 @@ def _conflict(result: RestoreResult, backup: Backup, options: RestoreOptions, pl
         not_empty = f" replace_empty does not replace it, because it has had messages (last_seq {last})."
         raise ConflictError(
             f"stream {plan.name} exists and differs from the backup {backup.path}: {text}."
-            f"{not_empty if options.on_conflict == 'replace_empty' else ''} It was not changed. To delete it and"
-            " restore the backup, set on_conflict to replace. To do so only if it never had a message, set it to"
-            " replace_empty. To keep it, set it to skip, or restore the backup under another name.",
+            f"{not_empty if options.on_conflict == 'replace_empty' else ''} It was not changed. To get back what"
+            " it lacks and keep what it has, set on_conflict to merge. To delete it and restore the backup, set"
+            " on_conflict to replace. To do so only if it never had a message, set it to replace_empty. To keep it, set"
+            " it to skip, or restore the backup under another name.",
             values={"differences": list(plan.differences), "ends_at": backup.up_to},
         )
     lose = {key: plan.existing.state.get(key, 0) for key in ("messages", "last_seq")} if plan.existing else {}

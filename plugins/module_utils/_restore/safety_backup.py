@@ -49,8 +49,11 @@ class ReplacedStream:
     `path`: the safety backup, empty without one. `deleting`: the deletion was requested. `gone`: this run or an
     earlier one deleted the stream. `sent`: the restore of the new stream began. `arrived`: all its data was sent.
     `held`: the old stream may still be without its subjects. `first`: the stream that this run deleted before
-    somebody created this one.
+    somebody created this one. `opened_at`: when the new stream got its subjects, on the monotonic clock.
     """
+
+    #: The new stream has the messages of the old one too.
+    merges = False
 
     def __init__(
         self, session: Session, backup: Backup, options: RestoreOptions, first: ReplacedStream | None = None
@@ -68,6 +71,7 @@ class ReplacedStream:
         self.notes: list[Note] = first.notes if first else []
         self.reservation: Reservation = first.reservation if first else Reservation(self.stream)
         self.deleting = self.gone = self.arrived = self.sent = self.held = False
+        self.opened_at = 0.0
         self._up_to = -1
         self._exact = False
 
@@ -87,8 +91,8 @@ class ReplacedStream:
         return ReplacedStream(self.session, self.backup, self.options, self) if self.deleting and self.gone else self
 
     def _wanted(self, info: StreamInfo) -> bool:
-        """Whether the stream needs a safety backup."""
-        return self.options.safety_backup and last_seq(info.state) > 0
+        """Whether the stream needs a safety backup. A merge also needs the consumers of one without messages."""
+        return self.merges or (self.options.safety_backup and last_seq(info.state) > 0)
 
     def needs_snapshot(self, js: JetStream, plan: Plan) -> bool:
         """Whether the plan takes a safety backup, and the server makes its snapshot."""
@@ -110,13 +114,16 @@ class ReplacedStream:
             safety.check_room(self.directory, size * (2 if lacks_snapshots(js, info) else 1) + _HEADROOM)
         except BackupError as exc:
             # pylint does not see that BackupError is an exception.
-            raise safety.not_replaced(self.stream, exc) from exc  # pylint: disable=bad-exception-cause
+            raise self._not_replaced(exc) from exc  # pylint: disable=bad-exception-cause
         return {
             "path": self.directory.directory,
             "messages": int(info.state.get("messages") or 0),
             "last_seq": last_seq(info.state),
             "bytes": size,
         }
+
+    def _not_replaced(self, exc: Exception) -> BackupError:
+        return safety.not_replaced(self.stream, exc, merges=self.merges)
 
     async def back_up(self, js: JetStream, plan: Plan) -> None:
         """Back up the live stream while publishers go on. Raises BackupError; the stream is then untouched."""
@@ -140,7 +147,7 @@ class ReplacedStream:
         except ConnectionLostError:
             raise
         except (NatsError, FormatError, OSError) as exc:
-            raise safety.not_replaced(self.stream, exc) from exc
+            raise self._not_replaced(exc) from exc
         self.path, self._up_to, self._exact = found.path, last_seq(found.state), found.exact
 
     def _current(self, info: StreamInfo) -> Backup | None:
@@ -270,6 +277,10 @@ class ReplacedStream:
         if self.path and self.old is not None and self.first is None:
             self.directory.note(self.path, phase, self.old.created, self._cluster(js), self.lost)
 
+    def note_arrival(self, _js: JetStream) -> None:
+        """All data of the new stream was sent."""
+        self.arrived = True
+
     def note_end(self, js: JetStream, phase: str) -> None:
         """Write down how the replacement ended. If that fails, the next run finds out by itself."""
         with contextlib.suppress(BackupError):
@@ -277,13 +288,17 @@ class ReplacedStream:
 
     def find_unfinished(self, js: JetStream, existing: StreamInfo | None, *, check: bool) -> bool:
         """Whether an earlier attempt deleted the old stream and did not finish. Then take over its safety backup."""
-        note = self.directory.unfinished(self._cluster(js)) if self.active and self.first is None else None
+        note = (
+            self.directory.unfinished(self._cluster(js))
+            if self.active and self.first is None and not self.merges
+            else None
+        )
         if note is None:
             return False
         if existing is not None and existing.created == note.created:
             if not check:
                 with contextlib.suppress(BackupError):
-                    self.directory.note(note.path, safety.KEPT, note.created, note.cluster, note.lost)
+                    self.directory.end(note, safety.KEPT)
             return False
         self.path, self.gone, self.lost = note.path, True, note.lost
         self.old = StreamInfo({}, {}, note.created) if self.old is None else self.old

@@ -6,16 +6,15 @@
 
 from __future__ import annotations
 
-import asyncio
 import contextlib
 import dataclasses
-import threading
 import time
 import typing as t
 
 from .._base.directories import lacking_room, temporary_directory
 from .._base.files import DATA, file_size, scratch_file
 from .._base.notes import Note
+from .._base.threads import to_its_end
 from .._nats.api import JetStream
 from .._nats.model import Json
 from .._nats.release_lines import Line
@@ -118,35 +117,26 @@ class Part:
 async def selected_part(js: JetStream, job: RestoreJob) -> t.AsyncIterator[Part]:
     """Write what the options select into a temporary file. Check mode reads everything and writes nothing."""
     backup, selection = job.backup, job.options.selection
-    stop = threading.Event()
     meta = _meta(js, backup, job.options)
-    with _scratch(job) as file:
-        work = asyncio.get_running_loop().run_in_executor(None, _rewritten, job, meta, file, stop.is_set)
-        try:
-            snapshot, rewritten = await asyncio.shield(work)
-        except asyncio.CancelledError:
-            # The thread still writes to the file until it has stopped.
-            stop.set()
-            await asyncio.wait({work})
-            raise
+    with scratch(job, backup.known_bytes) as file:
+        snapshot, rewritten = await to_its_end(lambda stop: _rewritten(job, meta, file, stop))
         if not job.may_be_empty:
             require_selected(backup.stream, selection, summary(snapshot, rewritten))
-        derived = selected_backup(backup, snapshot, selection, rewritten, _path_of(file) if file else "")
+        derived = selected_backup(backup, snapshot, selection, rewritten, path_of(file) if file else "")
         yield Part(job, derived, snapshot, rewritten)
 
 
-def _scratch(job: RestoreJob) -> t.ContextManager[t.Any]:
+def scratch(job: RestoreJob, size: int) -> t.ContextManager[t.Any]:
     """A temporary file that the system removes even if this process is killed; `None` in check mode."""
     if job.check:
         return contextlib.nullcontext()
     backup = job.backup
     directory = job.options.temp_path or temporary_directory()
-    need = int(backup.state.get("bytes") or 0) + _HEADROOM
     try:
-        lacking = lacking_room(directory, need)
+        lacking = lacking_room(directory, size + _HEADROOM)
         if lacking:
             raise RestoreError(
-                f"stream {backup.stream}: a part of it cannot be selected: {lacking} Set temp_path to a directory with"
+                f"stream {backup.stream}: its archive cannot be rewritten: {lacking} Set temp_path to a directory with"
                 " more room.",
                 error="no_space",
             )
@@ -158,7 +148,8 @@ def _scratch(job: RestoreJob) -> t.ContextManager[t.Any]:
         ) from exc
 
 
-def _path_of(file: t.Any) -> str:
+def path_of(file: t.Any) -> str:
+    """A path of a file from `scratch`."""
     # On Linux, an open file can be opened again there, even if it was renamed or deleted.
     return file.name if isinstance(file.name, str) else f"/proc/self/fd/{file.fileno()}"
 

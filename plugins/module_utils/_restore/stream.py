@@ -7,14 +7,22 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
+import dataclasses
 
+from .._base.notes import Note
+from .._base.text import count
+from .._base.threads import in_thread
 from .._nats.api import JetStream
-from .._nats.errors import NatsError
+from .._nats.errors import NatsError, WorkError
 from .._nats.session import Session
-from .._repository.checks.backup import Backup
+from .._repository.checks.backup import Backup, inspect
+from .._repository.errors import RestoreError
+from .._repository.local import safety
 from .._repository.results import RestoreResult
 from .._snapshot.errors import FormatError
 from .job import RestoreJob, Slot
+from .merge.resume import unfinished_merges
 from .model import RestoreOptions, Target
 from .plan import look_at_target
 from .preflight.strays import clear_strays, without_stream
@@ -36,25 +44,89 @@ async def restore_stream(
 
     Raises on failure. If a stream was to be replaced, the error's `values` have `now`, `lost` and `safety_backup`.
     """
-    replaced = ReplacedStream(session, backup, options)
-    turn = slot or asyncio.Lock()
-
-    async def work(js: JetStream) -> RestoreResult:
-        cleared = await clear_strays(js, backup, options, check=check)
-        if cleared and check:
-            return cleared
-        account = target or await look_at_target(js)
-        account = without_stream(account, cleared.stream) if cleared else account
-        job = RestoreJob(backup, options, account, check, turn, replaced, may_be_empty=target is not None)
-        return await run_job(js, job)
-
+    replaced, turn = ReplacedStream(session, backup, options), slot or asyncio.Lock()
+    account: Target = await session.run(look_at_target) if target is None else target
+    job = RestoreJob(backup, options, account, check, turn, replaced, may_be_empty=target is not None)
+    left = await session.run(
+        lambda js: unfinished_merges(js, replaced.directory, replaced.stream, account, check=check)
+    )
+    if not left:
+        return await _restore(session, job, replaced)
+    notes = tuple(_note_on(replaced.stream, one) for one in left)
+    if check:
+        return RestoreResult(
+            replaced.stream, "would_merge", backup.path, reason="its last merge did not finish", warnings=notes
+        )
+    for one in left:
+        await _put_back(session, job, replaced, one)
+    now = await session.run(look_at_target)
+    job = dataclasses.replace(job, target=dataclasses.replace(account, streams=now.streams, reserved=now.reserved))
     try:
-        return await session.run(work)
-    except (NatsError, FormatError, OSError, asyncio.CancelledError) as exc:
-        if check or not (replaced.gone or replaced.old):
-            raise
-        ended = asyncio.ensure_future(roll_back(replaced, exc, turn))
-        # After a first signal, the old stream is still put back. A second signal ends that too.
-        raise await asyncio.shield(ended) from exc
-    finally:
-        await asyncio.shield(end_reservation(replaced))
+        result = await _restore(session, job, replaced)
+    except WorkError as exc:
+        exc.changed = True
+        raise
+    status = result.status if result.changed else "finished"
+    return dataclasses.replace(result, status=status, warnings=(*notes, *result.warnings))
+
+
+async def _restore(session: Session, job: RestoreJob, replaced: ReplacedStream) -> RestoreResult:
+    with contextlib.ExitStack() as files:
+        merge, attempts = None, 0
+        if job.options.on_conflict == "merge":
+            from .merge.run import Merge  # noqa: PLC0415  few restores need it, and it loads slowly
+
+            merge = Merge(session, replaced, files)
+
+        async def work(js: JetStream) -> RestoreResult:
+            nonlocal job, attempts
+            cleared = await clear_strays(js, job.backup, job.options, check=job.check)
+            if cleared and job.check:
+                return cleared
+            if attempts and not job.may_be_empty:
+                job = dataclasses.replace(job, target=await look_at_target(js))
+            attempts += 1
+            if cleared:
+                job = dataclasses.replace(job, target=without_stream(job.target, cleared.stream))
+            return await (merge.run(js, job) if merge else run_job(js, job))
+
+        try:
+            return await session.run(work)
+        except (NatsError, FormatError, OSError, asyncio.CancelledError) as exc:
+            old = merge.replaced if merge else replaced
+            if job.check or not (old.gone or old.old):
+                raise
+            ended = asyncio.ensure_future(roll_back(old, exc, job.slot))
+            # After a first signal, the old stream is still put back. A second signal ends that too.
+            raise await asyncio.shield(ended) from exc
+        finally:
+            await asyncio.shield(end_reservation(merge.replaced if merge else replaced))
+
+
+def _note_on(stream: str, left: safety.Note) -> Note:
+    return Note(
+        "resumed",
+        f"stream {stream}: an earlier merge deleted it, and did not finish. First, its"
+        f" {count(left.lost.get('messages', 0), 'message')} come back from the safety backup {left.path}.",
+    )
+
+
+async def _put_back(session: Session, job: RestoreJob, replaced: ReplacedStream, left: safety.Note) -> None:
+    """Give a stream what it had before an unfinished merge. An application may have created it again since."""
+    kept = ("temp_path", "settle_timeout", "upload", "safety_path", "storage", "allow_data_loss")
+    options = RestoreOptions(
+        on_conflict="merge", safety_backup=True, **{name: getattr(job.options, name) for name in kept}
+    )
+    try:
+        backup = await in_thread(lambda stop: inspect(left.path, "quick", stop))
+        own = ReplacedStream(session, backup, options)
+        await _restore(session, dataclasses.replace(job, backup=backup, options=options, replaced=own), own)
+    except WorkError as exc:
+        raise RestoreError(
+            f"stream {replaced.stream}: an earlier merge did not finish, and the messages in its safety backup cannot"
+            f" be put back: {exc.message} To give them up, delete {left.path}.json.",
+            error=exc.error,
+            changed=exc.changed,
+            values=exc.values,
+        ) from exc
+    replaced.directory.end(left, safety.PUT_BACK)

@@ -81,6 +81,9 @@ class Ranges:
     def __bool__(self) -> bool:
         return bool(self._firsts)
 
+    def __iter__(self) -> Iterator[tuple[int, int]]:
+        return zip(self._firsts, self._lasts)
+
     def __repr__(self) -> str:
         return f"Ranges({self.pairs})"
 
@@ -90,7 +93,7 @@ class Ranges:
 
     def each(self) -> Iterator[int]:
         """The single sequences, rising."""
-        return (number for first, last in self.pairs for number in range(first, last + 1))
+        return (number for first, last in self for number in range(first, last + 1))
 
     def outside(self, sequence: int) -> int:
         """The newest sequence up to this one that does not belong to it."""
@@ -141,6 +144,10 @@ class Ranges:
                 firsts.append(first)
                 lasts.append(last)
         return self.of_ends(firsts, lasts)
+
+    def moved(self, distance: int) -> Ranges:
+        """The same ranges, so many sequences later."""
+        return Ranges((first + distance, last + distance) for first, last in self)
 
     def dump(self) -> bytes:
         """As bytes: for each range, the distance from the one before and its length."""

@@ -28,7 +28,9 @@ from ..module import Context
 
 RESTORE: dict[str, t.Any] = {
     "path": {"type": "path", "required": True},
-    "on_conflict": {"type": "str", "choices": ["fail", "skip", "replace", "replace_empty"], "default": "fail"},
+    "on_conflict": {"type": "str", "choices": ["fail", "skip", "replace", "replace_empty", "merge"], "default": "fail"},
+    "redeliver": {"type": "bool", "default": False},
+    "allow_data_loss": {"type": "bool", "default": False},
     "safety_backup": {"type": "bool", "default": True},
     "safety_path": {"type": "path", "fallback": (env_fallback, ["NATSOPS_SAFETY_PATH"])},
     "system": {"type": "dict", "options": OTHER_CONNECTION},
@@ -75,12 +77,15 @@ def restore_options(params: t.Mapping[str, t.Any]) -> RestoreOptions:
         if name in params["config"]:
             option = {"num_replicas": "replicas", "name": "stream"}.get(name, name)
             raise OptionsError(f"config must not set {name}: use the option {option}.")
+    _check_merge(params)
     placement = params["placement"]
     if placement is not None:
         placement = {key: value for key, value in placement.items() if value}
     return RestoreOptions(
         stream=params.get("stream") or "",
         on_conflict=params["on_conflict"],
+        redeliver=params["redeliver"],
+        allow_data_loss=params["allow_data_loss"],
         config=params["config"],
         replicas=params["replicas"],
         placement=placement,
@@ -101,6 +106,18 @@ def restore_options(params: t.Mapping[str, t.Any]) -> RestoreOptions:
             timeout=params["timeout"],
         ),
     )
+
+
+def _check_merge(params: t.Mapping[str, t.Any]) -> None:
+    merges = params["on_conflict"] == "merge"
+    if merges and not params["safety_backup"]:
+        raise OptionsError(
+            "on_conflict: merge takes the live messages from the safety backup, so safety_backup cannot be false. Leave"
+            " it out, and set safety_path if the default directory has no room."
+        )
+    for name in ("redeliver", "allow_data_loss"):
+        if params[name] and not merges:
+            raise OptionsError(f"{name} is an option of a merge. Set on_conflict to merge, or leave {name} out.")
 
 
 def check_chunk(session: Session, params: t.Mapping[str, t.Any]) -> None:

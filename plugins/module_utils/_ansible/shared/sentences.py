@@ -73,11 +73,22 @@ def restore_sentence(results: t.Sequence[RestoreResult], took: float) -> str:
         replaced = sum("replace" in one.status for one in moved)
         if replaced:
             parts.append(f"{replaced:,} of them {'would replace' if check else 'replaced'} an existing stream.")
+    merged = [one for one in results if one.status.endswith(("merge", "merged"))]
+    if merged:
+        parts.append(_merged(merged, check))
     if finished:
         parts.append(f"{'Would complete' if check else 'Completed'} {stream_count(finished)}.")
     if not parts:
         parts.append("Nothing to restore.")
     return " ".join(parts) + _rest([{"stream": r.stream, "status": r.status, "reason": r.reason} for r in results])
+
+
+def _merged(results: t.Sequence[RestoreResult], check: bool) -> str:
+    about, merges = stream_count([one.stream for one in results]), [one.merge or {} for one in results]
+    returned, kept = (sum(one.get(key, 0) for one in merges) for key in ("returned", "kept"))
+    text = f"{'Would merge' if check else 'Merged'} {about}: {count(returned, 'message')} back, {kept:,} kept."
+    held = max(one.get("held_seconds", 0) for one in merges)
+    return f"{text} Publishers were held for {'at most ' * (len(merges) > 1)}{duration(held)}." if held else text
 
 
 def _what(streams: t.Sequence[Json]) -> str:

@@ -9,6 +9,7 @@ from __future__ import annotations
 import typing as t
 
 from ..._base.times import ZERO
+from ..._nats.metadata import MERGED
 from ..._nats.model import ConsumerInfo, Json, StreamInfo
 from ..._snapshot.states import is_recreated, of_backup
 from ..manifest import ConsumerRecord, Manifest, sequences
@@ -36,7 +37,7 @@ def normal_config(config: Json) -> Json:
             value = [normal_config(item) if isinstance(item, dict) else item for item in value]
         if value in (None, 0, -1, "", [], {}, ZERO) or _DEFAULTS.get(key) == value:
             continue
-        if key.startswith("_nats.") or key in (MARKER, DIFFERED, _START):
+        if key.startswith("_nats.") or key in (MARKER, DIFFERED, MERGED, _START):
             continue
         result[key] = value
     return result

@@ -32,6 +32,8 @@ _PREFIX = "replaced-"
 _SYSTEM = "/var/lib/natsops/safety"
 #: How far a replacement came.
 TAKEN, DELETING, REPLACED, PUT_BACK, KEPT = "taken", "deleting", "replaced", "put back", "kept"
+#: The same for a merge: the stream may be deleted, and all data of the merged one was sent.
+MERGING, ARRIVED = "merging", "arrived"
 
 
 def default_root() -> str:
@@ -132,6 +134,15 @@ class SafetyDirectory:
                 return note if note.phase == DELETING else None
         return None
 
+    def merges(self) -> list[Note]:
+        """The merges that were neither finished nor undone, the newest first. Raises NewerVersionError."""
+        notes = map(self._read, reversed(self.paths()))
+        return [note for note in notes if note is not None and note.phase in (MERGING, ARRIVED)]
+
+    def end(self, note: Note, phase: str) -> None:
+        """Write down how a replacement or a merge ended. Raises PathError."""
+        self.note(note.path, phase, note.created, note.cluster, note.lost)
+
     @staticmethod
     def _read(path: str) -> Note | None:
         try:
@@ -143,13 +154,16 @@ class SafetyDirectory:
             return None
 
 
-def not_replaced(stream: str, exc: Exception) -> BackupError:
-    """The error if the safety backup cannot be made, so the stream is not replaced."""
+def not_replaced(stream: str, exc: Exception, *, merges: bool = False) -> BackupError:
+    """The error if the safety backup cannot be made, so the stream is not replaced or merged."""
     message = getattr(exc, "message", str(exc))
+    without = (
+        " With safety_backup: false, the stream is replaced without a backup: if the restore then fails, its messages"
+        " are lost."
+    )
     return BackupError(
-        f"stream {stream} is not replaced, because its safety backup failed: {message} The stream is untouched. Correct"
-        " that, then run again. With safety_backup: false, the stream is replaced without a backup: if the restore then"
-        " fails, its messages are lost.",
+        f"stream {stream} is not {'merged' if merges else 'replaced'}, because its safety backup failed: {message} The"
+        f" stream is untouched. Correct that, then run again.{'' if merges else without}",
         error=getattr(exc, "error", "backup_failed"),
         err_code=getattr(exc, "err_code", None),
         values={**getattr(exc, "values", {}), "now": "old stream"},

@@ -51,14 +51,15 @@ async def delete_old_stream(js: JetStream, backup: Backup, plan: Plan, replaced:
         await try_with_probe(js, backup.consumers, plan.config, plan.existing)
     if replaced is not None and not plan.leftover:
         async with replaced.without_publishers(js, plan.config):
-            await _delete_old(js, plan)
+            await delete_old(js, plan)
         return
     if replaced is not None and replaced.active:
         await replaced.reservation.make(js, plan.config, plan.config)
-    await _delete_old(js, plan)
+    await delete_old(js, plan)
 
 
-async def _delete_old(js: JetStream, plan: Plan) -> None:
+async def delete_old(js: JetStream, plan: Plan) -> None:
+    """Delete the stream that the plan has seen, and no other one of its name. Raises ConflictError."""
     now = await js.find_stream(plan.name)
     if now is None:
         return

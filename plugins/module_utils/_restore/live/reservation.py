@@ -53,7 +53,7 @@ def has_room(account: Json, present: t.Iterable[str], coming: t.Collection[str])
 class Reservation:
     """The reservation for one stream. It has the name of the trial stream, so it needs no other permissions.
 
-    `made`: it may exist, and this run has to end it. `allowed`: the account has room for it.
+    `made`: it may exist, and this run has to end it. `allowed`: the account has room for it. `notes`: more metadata.
     """
 
     def __init__(self, stream: str) -> None:
@@ -61,6 +61,7 @@ class Reservation:
         self.name = probe_name(stream)
         self.made = False
         self.allowed = True
+        self.notes: Json = {}
 
     async def make(self, js: JetStream, old: Json, new: Json) -> None:
         """Reserve the subjects of the configuration `old`, where `new` would be placed. Ignores a refusal."""
@@ -69,7 +70,9 @@ class Reservation:
             return
         config = {key: new[key] for key in ("storage", "num_replicas", "placement") if new.get(key)}
         # It acknowledges nothing, so no publisher relies on it.
-        config.update(name=self.name, subjects=subjects, no_ack=True, max_msgs=1, metadata={RESERVED: self._stream})
+        config.update(
+            name=self.name, subjects=subjects, no_ack=True, max_msgs=1, metadata={RESERVED: self._stream, **self.notes}
+        )
         for size in ({}, {"max_bytes": 1}):
             self.made = True
             try:

@@ -98,7 +98,7 @@ async def with_deleted(js: JetStream, info: StreamInfo) -> StreamInfo:
         return info
 
 
-async def _held(js: JetStream, info: StreamInfo) -> tuple[StreamInfo, Ranges | None]:
+async def live_sequences(js: JetStream, info: StreamInfo) -> tuple[StreamInfo, Ranges | None]:
     """The stream, and the sequences that it has; `None` if they cannot be found out."""
     info = await with_deleted(js, info)
     held = held_sequences(info.state)
@@ -119,7 +119,7 @@ async def compare_messages(js: JetStream, backup: Backup, info: StreamInfo, *, r
     `restored`: the stream was just made from this backup. Then its consumers can show that they took a message.
     """
     before = Figures.of(backup.state)
-    info, held = await _held(js, info)
+    info, held = await live_sequences(js, info)
     if held is None:
         return _unlisted(backup, info, restored)
     part, stated = held.between(1, before.last), stated_sequences(backup)

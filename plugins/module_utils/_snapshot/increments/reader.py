@@ -153,6 +153,12 @@ class Moment:
     def last_seq(self) -> int:
         return int(self.state["last_seq"])
 
+    @property
+    def held(self) -> Ranges:
+        """The sequences that the stream had."""
+        first = max(self.first_seq, 1)
+        return Ranges(((first, self.last_seq),) if first <= self.last_seq else ()).without(self.gone)
+
     def holds(self, sequence: int) -> bool:
         """Return whether the stream had this message at the moment."""
         return self.first_seq <= sequence <= self.last_seq and sequence not in self.gone

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Write a backup with increments as one snapshot. Blocks in which nothing was deleted are copied as they are."""
+"""Write the messages of a snapshot into another one. Blocks in which nothing is left out are copied as they are."""
 
 from __future__ import annotations
 
@@ -13,11 +13,12 @@ from collections.abc import Iterator
 from typing import Any, Callable
 
 from ..check.engine import choose
-from ..codec.s2 import Frame, FrameParser, Stop, frames_of
+from ..codec.s2 import Frame, FrameParser, Stop, decode_frame, frames_of
 from ..codec.varint import read_uvarint
 from ..data import MOST_BLOCK, Allowance, allowance
 from ..errors import FormatError
 from ..increments.chain import ChainSnapshot
+from ..ranges import Ranges
 from ..reader import Snapshot
 from ..v1.blocks import block_number
 from ..v1.index import StreamIndex
@@ -38,6 +39,7 @@ _HAS_HEADER = 1 << 31
 _ERASED = 1 << 63
 _TOMBSTONE = 1 << 62
 _COMPRESSED = b"cmp\x01"
+_ALL = Ranges(((0, (1 << 64) - 1),))
 
 
 def known_state(snapshot: Snapshot) -> bool:
@@ -52,38 +54,61 @@ def known_state(snapshot: Snapshot) -> bool:
 
 
 def can_splice(snapshot: Snapshot) -> bool:
-    """Return whether `splice` can write the snapshot. It must have the format V2."""
-    return (
-        known_state(snapshot)
-        and snapshot.format == "V2"
-        and isinstance(snapshot, ChainSnapshot)
-        and snapshot.after == snapshot.base_last
-    )
+    """Return whether `splice` can write the snapshot."""
+    return known_state(snapshot) and can_copy(snapshot)
 
 
 def splice(snapshot: Snapshot, writer: V2Writer, stop: Stop = None) -> dict[str, Any]:
-    """Write the messages of the moment, and return the state of the stream.
+    """Write the messages of the moment, and return the state of the stream. Raises FormatError and OSError."""
+    return state_of(snapshot, copy(snapshot, _of_moment(snapshot), writer, stop), stop)
+
+
+def _of_moment(snapshot: Snapshot) -> Ranges:
+    if not isinstance(snapshot, ChainSnapshot) or snapshot.before is None:
+        raise ValueError("the moment is not known")
+    return snapshot.before.held
+
+
+def _base_end(snapshot: Snapshot) -> int:
+    """The last sequence to take from the snapshot's own file. Later ones are in its increments."""
+    return snapshot.after if isinstance(snapshot, ChainSnapshot) else int(snapshot.state.get("last_seq") or 0)
+
+
+def can_copy(snapshot: Snapshot) -> bool:
+    """Return whether `copy` can read the snapshot. It must have the format V2."""
+    overlaps = isinstance(snapshot, ChainSnapshot) and snapshot.after != snapshot.base_last
+    return snapshot.format == "V2" and not overlaps
+
+
+def copy(snapshot: Snapshot, kept: Ranges, writer: V2Writer, stop: Stop = None) -> int:
+    """Write the messages `kept`, which the snapshot must have. Returns their number.
 
     A block that is copied is not decoded, so its checksum goes with it. Raises FormatError and OSError.
     """
-    if not isinstance(snapshot, ChainSnapshot) or snapshot.before is None:
-        raise ValueError("the moment is not known")
-    moment = snapshot.before
-    dead = [(0, moment.first_seq - 1), *moment.gone.pairs, (moment.last_seq + 1, 1 << 64)]
+    chain, end, dead = (
+        snapshot if isinstance(snapshot, ChainSnapshot) else None,
+        _base_end(snapshot),
+        _ALL.without(kept),
+    )
     sieve = Sieve(dead)
-    # Compiling is worth it only for what has to be decoded.
-    deepest = max(min(last, snapshot.after) for first, last in dead if first <= snapshot.after)
-    decode = choose(os.path.getsize(snapshot.path) * deepest // max(snapshot.after, 1)).decode
-    frames = frames_of(snapshot.path, stop, allowance(snapshot.path, snapshot.known))
-    for frame in frames:
-        _sift(frame, sieve, writer, decode)
-        if sieve.keeps_all(snapshot.after):
-            _copy(frames, sieve.rest, writer, decode, stop)
-            sieve.count += snapshot.after - sieve.last
-            break
+    decode: Decode = decode_frame
+    if kept.between(1, end):
+        # Compiling is worth it only for what has to be decoded.
+        before = 0 if chain else int(snapshot.state.get("first_seq") or 1) - 1
+        deepest = min(dead.between(0, end).last, kept.last)
+        decode = choose(os.path.getsize(snapshot.path) * (deepest - before) // max(end - before, 1)).decode
+        frames = frames_of(snapshot.path, stop, allowance(snapshot.path, snapshot.known))
+        for frame in frames:
+            _sift(frame, sieve, writer, decode)
+            if sieve.keeps_all(end):
+                _copy(frames, sieve.rest, writer, decode, stop)
+                sieve.count += end - sieve.last
+                break
+            if sieve.last > kept.last:
+                return sieve.count
     # The last file may have later increments. They are not read, because they may be damaged.
-    sieve.others, left = list[Other](), snapshot.moments
-    for path in snapshot.tails:
+    sieve.others, left = list[Other](), chain.moments if chain else 0
+    for path in chain.tails if chain else ():
         sieve.begin_file()
         for frame in frames_of(path, stop, allowance(path, 0)):
             _sift(frame, sieve, writer, decode)
@@ -91,7 +116,7 @@ def splice(snapshot: Snapshot, writer: V2Writer, stop: Stop = None) -> dict[str,
             sieve.others.clear()
             if left <= 0:
                 break
-    return state_of(snapshot, sieve.count, stop)
+    return sieve.count
 
 
 def state_of(snapshot: Snapshot, found: int, stop: Stop) -> dict[str, Any]:
@@ -136,47 +161,55 @@ def _copy(frames: Iterator[Frame], begun: bytes, writer: V2Writer, decode: Decod
 
 
 # ------------------------------------------------------------
-# Write a V1 backup with increments as one V1 snapshot. Message blocks in which nothing was deleted are copied.
+# The same for V1. Message blocks in which nothing is left out are copied.
 #
-# The other blocks lose the records of deleted messages. No record that stays gets a new checksum, which would be slow.
+# The other blocks lose some records. No record that stays gets a new checksum, which would be slow.
 
 
 def can_splice_v1(snapshot: Snapshot, meta: StreamMeta) -> bool:
-    """Return whether the snapshot is one with increments, as of a known moment, in the format V1, with its index.
+    """Return whether the snapshot is one with increments, as of a known moment, that `splice_v1` can write."""
+    return known_state(snapshot) and can_copy_v1(snapshot, meta)
+
+
+def splice_v1(snapshot: Snapshot, writer: V1Writer, stop: Stop = None) -> dict[str, Any]:
+    """Write the messages of the moment, and return the state of the stream. Raises FormatError and OSError."""
+    return state_of(snapshot, copy_v1(snapshot, _of_moment(snapshot), writer, stop), stop)
+
+
+def can_copy_v1(snapshot: Snapshot, meta: StreamMeta) -> bool:
+    """Return whether the snapshot has the format V1, and its index.
 
     The checksums depend on the stream's name, so that must stay.
     """
     return (
-        known_state(snapshot)
-        and snapshot.format == "V1"
+        snapshot.format == "V1"
         and snapshot.index is not None
         and (snapshot.config or {}).get("name") == meta.config["name"]
     )
 
 
-def splice_v1(snapshot: Snapshot, writer: V1Writer, stop: Stop = None) -> dict[str, Any]:
-    """Write the messages of the moment, and return the state of the stream. Raises FormatError and OSError."""
-    if not isinstance(snapshot, ChainSnapshot) or snapshot.before is None:
-        raise ValueError("the moment is not known")
-    moment = snapshot.before
-    blocks = _Blocks(snapshot, writer, choose(os.path.getsize(snapshot.path)).decode)
-    for frame in frames_of(snapshot.path, stop, allowance(snapshot.path, snapshot.known)):
-        blocks.take(frame)
-    found = blocks.messages
-    for message in snapshot.new_messages(True, stop):
-        if moment.holds(message.sequence):
+def copy_v1(snapshot: Snapshot, kept: Ranges, writer: V1Writer, stop: Stop = None) -> int:
+    """Write the messages `kept`, and return their number. Raises FormatError and OSError."""
+    own, found = kept.between(1, _base_end(snapshot)), 0
+    if own:
+        blocks = _Blocks(snapshot, own, writer, choose(os.path.getsize(snapshot.path)).decode)
+        for frame in frames_of(snapshot.path, stop, allowance(snapshot.path, snapshot.known)):
+            blocks.take(frame)
+        found = blocks.messages
+    for message in snapshot.new_messages(True, stop) if isinstance(snapshot, ChainSnapshot) else ():
+        if message.sequence in kept:
             writer.message(message)
             found += 1
-    return state_of(snapshot, found, stop)
+    return found
 
 
 class _Blocks:
     """Takes the frames of a V1 snapshot, and writes its message blocks. messages: their number so far."""
 
-    def __init__(self, snapshot: ChainSnapshot, writer: V1Writer, decode: Decode) -> None:
-        if snapshot.before is None or snapshot.index is None:
-            raise ValueError("the moment or the index is not known")
-        self._moment, self._after = snapshot.before, snapshot.after
+    def __init__(self, snapshot: Snapshot, kept: Ranges, writer: V1Writer, decode: Decode) -> None:
+        if snapshot.index is None:
+            raise ValueError("the index is not known")
+        self._kept = kept
         self._index: StreamIndex = snapshot.index
         self._writer = writer
         self._decode = decode
@@ -214,12 +247,12 @@ class _Blocks:
 
     def _wants(self, member: Member) -> bool:
         block = self._index.blocks.get(block_number(member.name) or 0)
-        return block is not None and block.last >= self._moment.first_seq and block.first <= self._after
+        return block is not None and bool(self._kept.between(block.first, block.last))
 
     def _begin(self, member: Member) -> None:
         self._member = member
         number = block_number(member.name) or 0
-        if not self._is_clean(number):
+        if number == self._writer.last_block or not self._is_clean(number):
             self._content = bytearray()
             return
         block = self._index.blocks[number]
@@ -227,7 +260,7 @@ class _Blocks:
         self._writer.begin_block(number, block.last, member.size)
 
     def _is_clean(self, number: int) -> bool:
-        """Return whether a block has exactly the messages that its index says, and the stream still has all of them.
+        """Return whether a block has exactly the messages that its index says, and all of them are kept.
 
         A block can have records before its first and after its last message. They were deleted, and only the index says
         so. If the blocks before and after it go on without a gap, there are none.
@@ -238,11 +271,8 @@ class _Blocks:
             and block is not None
             and after is not None
             and (before.last + 1, block.last + 1) == (block.first, after.first)
-            and block.first >= self._moment.first_seq
-            and block.last <= self._after
             and not block.deleted
-            and self._moment.gone.outside(block.last) == block.last
-            and not self._moment.gone.between(block.first, block.last).count
+            and self._kept.between(block.first, block.last).count == block.last - block.first + 1
         )
 
     def _finish(self, member: Member) -> None:
@@ -250,16 +280,13 @@ class _Blocks:
         if content is not None:
             number = block_number(member.name) or 0
             kept, last = self._present(bytes(content), number, member.name)
-            if not kept:
-                return
-            self._writer.begin_block(number, last, len(kept))
-            self._writer.data(kept)
-            self._writer.end_block(len(kept))
+            if kept:
+                self._writer.records(number, last, kept)
             return
         self._writer.end_block(member.size)
 
     def _present(self, data: bytes, number: int, name: str) -> tuple[bytes, int]:
-        """Return the records of the messages that the stream still has, and the last sequence of them."""
+        """Return the records of the messages that are kept, and the last sequence of them."""
         if data.startswith(_COMPRESSED):
             data = self._expanded(data)
         pos, end, last, newest = 0, len(data), 0, 0
@@ -274,15 +301,12 @@ class _Blocks:
             if not sequence & _TOMBSTONE:
                 # Like a server, use the first record of a sequence.
                 first, last = sequence > last and not sequence & _ERASED, max(last, sequence & ~_ERASED)
-                if first and sequence <= self._after and self._holds(number, sequence):
+                if first and sequence in self._kept and self._index.holds(number, sequence):
                     kept.append(data[pos : pos + size])
                     newest = sequence
             pos += size
         self.messages += len(kept)
         return b"".join(kept), newest
-
-    def _holds(self, number: int, sequence: int) -> bool:
-        return self._index.holds(number, sequence) and self._moment.holds(sequence)
 
     def _expanded(self, data: bytes) -> bytes:
         """Decompress a block. The checksum of the last record follows the compressed part."""

@@ -48,6 +48,7 @@ class V1Writer:
         self._pieces: list[bytes] = []
         self._rows = array("q")
         self._size = 0
+        self._signed = b""
         self._file.write(S2_IDENTIFIER)
         created = {"Created": meta.created} if meta.created else {}
         self._members(meta_members("", self._stream, {**created, **meta.config}))
@@ -61,11 +62,29 @@ class V1Writer:
         subject = text.encode("utf-8", "surrogateescape")
         self._record(sequence, time_ns, subject, header, payload or b"")
 
+    @property
+    def last_block(self) -> int:
+        """The number of the last block so far."""
+        return self._number + bool(self._size)
+
+    def can_follow(self, number: int, first: int) -> bool:
+        """Return whether records of this block can come next, from a sequence on. Their checksums have its number."""
+        continues = bool(self._signed) and not self._size and first <= self._last + _MOST_GAP
+        return number > self.last_block or (number == self.last_block and continues)
+
+    def records(self, number: int, last: int, data: bytes) -> None:
+        """Write some records of a block from another snapshot of this stream. More of the same block may follow."""
+        if number != self._number:
+            self._flush()
+        self._number, self._last = number, last
+        self._signed += data
+
     def begin_block(self, number: int, last: int, size: int) -> None:
         """Begin a message block from another snapshot of this stream, which keeps its number. last: its last message.
 
         Give its content to data and frame, then call end_block.
         """
+        self._flush()
         self._number, self._last = number, last
         self._write(tar_member(f"msgs/{number}.blk", size, self._time_ns))
 
@@ -107,6 +126,9 @@ class V1Writer:
         self._size += size
 
     def _flush(self) -> None:
+        if self._signed:
+            self._members([(f"msgs/{self._number}.blk", self._signed)])
+            self._signed = b""
         if not self._size:
             return
         self._number += 1

@@ -31,19 +31,27 @@ def consumer_entry(consumer: Consumer, time_ns: int) -> bytes:
 class V2Writer:
     """Writes into an empty file that can seek. Call message for each message, then finish.
 
-    consumers: their JSON must be at least as long as that of the consumers for finish. Blocks are stored without
-    compression, which every reader accepts.
+    consumers: their JSON, and spare bytes more, must be at least as long as that of the consumers for finish. Blocks
+    are stored without compression, which every reader accepts.
     """
 
-    def __init__(self, file: BinaryIO, consumers: tuple[Consumer, ...], time_ns: int) -> None:
+    def __init__(self, file: BinaryIO, consumers: tuple[Consumer, ...], time_ns: int, spare: int = 0) -> None:
         self._file = file
         self._time_ns = time_ns
-        head = len(MAGIC) + _STATE_ROOM + sum(len(consumer_entry(one, time_ns)) for one in consumers)
+        self._for_consumers = self._size_of(consumers) + spare
+        head = len(MAGIC) + _STATE_ROOM + self._for_consumers
         blocks = head // STORED_BLOCK + 1
         self._room = len(S2_IDENTIFIER) + head + blocks * _FRAME_HEAD + _LEAST_PADDING
         self._file.write(bytes(self._room))
         self._pieces: list[bytes] = []
         self._size = 0
+
+    def _size_of(self, consumers: tuple[Consumer, ...]) -> int:
+        return sum(len(consumer_entry(one, self._time_ns)) for one in consumers)
+
+    def has_room(self, consumers: tuple[Consumer, ...]) -> bool:
+        """Return whether finish can write these consumers."""
+        return self._size_of(consumers) <= self._for_consumers
 
     def message(self, message: Message) -> None:
         """Write the next message. Sequences must rise."""

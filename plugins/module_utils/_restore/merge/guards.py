@@ -1,0 +1,116 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Refuses a merge that cannot keep its promises, and names the streams that copy from the merged one."""
+
+from __future__ import annotations
+
+import dataclasses
+import typing as t
+
+from ..._base.notes import Note
+from ..._nats.api import JetStream
+from ..._nats.model import StreamInfo, is_queue
+from ..._repository.errors import RestoreError
+from ..._repository.manifest import name_hash
+from ..._snapshot.states import time_ns
+from ..job import RestoreJob
+from ..origins.followers import UNSEEN, Follower, followers_of
+from ..origins.sources import entries, is_local
+from .history import Kind
+from .plan import MergePlan
+from .result import removed_text, summary
+
+_UNTOUCHED = "The stream is untouched."
+
+
+def require_consent(plan: MergePlan, job: RestoreJob) -> None:
+    """Refuse if limits keep messages out. Raises RestoreError.
+
+    If nothing else is missing, these limits have removed them in the usual way. Then there is nothing to merge.
+    """
+    if not plan.choice.removed or job.options.allow_data_loss or not (plan.returning or plan.history.offset):
+        return
+    raise RestoreError(
+        f"stream {plan.name} is not merged: {removed_text(plan)}. {_UNTOUCHED} Raise the limit, also in config, or"
+        " select fewer messages. To merge the others, set allow_data_loss.",
+        error="would_lose_messages",
+        values={"merge": summary(plan), "now": "old stream"},
+    )
+
+
+async def require_possible(js: JetStream, job: RestoreJob, plan: MergePlan) -> None:
+    """Refuse the streams that cannot be deleted and sent again. Raises RestoreError."""
+    name, config = plan.name, plan.config
+    beside = "restore the backup under another name"
+    if config.get("sealed"):
+        raise RestoreError(
+            f"stream {name} is sealed, so its messages must not change. {_UNTOUCHED} To read the missing ones,"
+            f" {beside}.",
+            error="stream_sealed",
+        )
+    if config.get("mirror") and plan.history.offset and plan.history.own(plan.live.held):
+        raise RestoreError(
+            f"stream {name} is a mirror, and its origin began again since the backup. A mirror must have the sequences"
+            f" of its origin. {_UNTOUCHED} Merge the origin. Then delete the mirror and create it again, or {beside}.",
+            error="stream_is_mirror",
+        )
+    queues = [] if job.options.allow_data_loss else await _queue_origins(js, plan)
+    if queues:
+        raise RestoreError(
+            f"stream {name} is not merged: it copies from {', '.join(queues)}, where a message goes when it is copied."
+            f" What arrives there during the merge can be lost. {_UNTOUCHED} Stop the publishers of that stream and set"
+            f" allow_data_loss, or {beside}.",
+            error="would_lose_messages",
+            values={"merge": summary(plan), "now": "old stream"},
+        )
+
+
+async def _queue_origins(js: JetStream, plan: MergePlan) -> list[str]:
+    found, domain = [], str(js.connection.info.get("domain") or "")
+    for entry in entries(plan.config):
+        api = js if is_local(entry, domain) else js.at(str(entry["external"].get("api")))
+        try:
+            origin = await api.find_stream(str(entry.get("name")))
+        except UNSEEN:
+            continue
+        if origin is not None and is_queue(origin.config):
+            found.append(origin.name)
+    return found
+
+
+def renumbered(plan: MergePlan, old: StreamInfo, follower: Follower) -> Follower:
+    """A sourcing stream with its positions in the merged stream, if it copies the new life of its origin."""
+    if not _copies_new_life(plan, old, follower):
+        return follower
+    copied = {
+        key: dataclasses.replace(one, sequence=plan.history.sequence(one.sequence))
+        for key, one in follower.copied.items()
+    }
+    return dataclasses.replace(follower, copied=copied)
+
+
+def _copies_new_life(plan: MergePlan, old: StreamInfo, follower: Follower) -> bool:
+    """From 2.15 on, a copy names its origin by the time of its creation."""
+    new = plan.history.kind is not Kind.SAME and time_ns(old.created) > plan.question.stored.backup.newest
+    return new and {one.identity for one in follower.copied.values()} == {name_hash(old.created)}
+
+
+async def notes_on_followers(js: JetStream, job: RestoreJob, plan: MergePlan) -> t.AsyncIterator[Note]:
+    """Warnings about mirrors and sourcing streams whose positions mean other messages after the merge."""
+    backup, old = job.backup, plan.question.info
+    for follower in await followers_of(js, plan.name, job.target.streams) if plan.history.offset else ():
+        waits = (
+            plan.live.last_seq <= follower.last
+            if follower.keys
+            else time_ns(follower.info.state.get("last_ts")) <= backup.newest
+        )
+        if (waits and follower.last <= backup.up_to) or _copies_new_life(plan, old, follower):
+            continue
+        yield Note(
+            "origin_went_back",
+            f"stream {follower.info.name}: it has copied {plan.name} up to sequence {follower.last}, which means"
+            " another message after the merge. It can miss messages, or copy some twice. Back it up if it has messages"
+            " that the merged stream lacks. Then delete it and create it again.",
+        )

@@ -1,0 +1,146 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Finds out how a live stream is related to a backup: up to where both have the same messages.
+
+A message keeps its time through every restore, and times rise. So a live message that is younger than the whole backup,
+and has one of the backup's sequences, proves that the stream began again there.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+import enum
+
+from ..._base.threads import in_thread
+from ..._base.times import SECOND, format_ns, parse_ns
+from ..._nats.api import JetStream
+from ..._nats.metadata import merged_at
+from ..._nats.model import StreamInfo
+from ..._nats.subjects import overlaps
+from ..._repository.checks.backup import Backup
+from ..._repository.errors import RestoreError
+from ..._snapshot.ranges import Ranges
+from ..._snapshot.states import time_ns
+from ..origins.positions import last_until
+from ..recover.recreated import same_birth
+from .stored import Stop, Stored
+
+# Under a new leader, the times of a stream's messages can go back by this much.
+_CLOCKS = 2 * SECOND
+_END = (1 << 64) - 1
+
+
+class Kind(enum.Enum):
+    """What happened to the stream since its backup. The values are the words of results."""
+
+    SAME = "same"
+    CREATED_AGAIN = "created_again"
+    SET_BACK = "set_back"
+    #: It was restored or created again, and no message is left that would show which.
+    UNKNOWN = "unknown"
+
+
+@dataclasses.dataclass(frozen=True)
+class History:
+    """Up to the sequence `fork`, the stream and its backup mean the same messages. Later live ones move by `offset`."""
+
+    kind: Kind
+    fork: int
+    offset: int = 0
+
+    def sequence(self, live: int) -> int:
+        """The sequence of a live message in the merged stream."""
+        return live + self.offset if live > self.fork else live
+
+    def sequences(self, live: Ranges) -> Ranges:
+        """The same for many."""
+        if not self.offset:
+            return live
+        return self.shared(live).joined(self.own(live).moved(self.offset))
+
+    def shared(self, live: Ranges) -> Ranges:
+        """The live sequences that mean the same in the backup."""
+        return live.between(1, self.fork)
+
+    def own(self, live: Ranges) -> Ranges:
+        """The others."""
+        return live.between(self.fork + 1, _END)
+
+
+async def find_history(js: JetStream, stored: Stored, info: StreamInfo, held: Ranges) -> History:
+    """`held`: the sequences of the live stream `info`. Raises RestoreError if the backup is of another stream."""
+    backup = stored.backup
+    last, newest = backup.up_to, _newest(backup)
+    shared = held.between(1, last)
+    top = await _time_of(js, info, shared.last) if shared else 0
+    proven = bool(shared) and top <= newest + _CLOCKS and await _ends_alike(js, stored, info, shared) is True
+    if top > newest and not proven:
+        shared = shared.between(1, await last_until(js, info, newest))
+    forked = info.last_seq < last or shared != held.between(1, last)
+    if shared and not proven:
+        alike = await _ends_alike(js, stored, info, shared)
+        if alike is False:
+            raise _other_stream(backup, info, "they have different messages at the same sequences")
+        proven = bool(alike)
+    born = same_birth(backup.manifest.created if backup.manifest else "", info.created)
+    if not proven and (forked or not born):
+        await _require_successor(js, backup, info, held.between(last + 1, _END))
+    if forked:
+        fork = shared.last if shared else 0
+        return History(Kind.SET_BACK if shared else Kind.CREATED_AGAIN, fork, last - fork)
+    if proven or born or time_ns(info.created) <= newest or merged_at(info.config) > newest:
+        return History(Kind.SAME, last)
+    return History(Kind.UNKNOWN, last)
+
+
+def _newest(backup: Backup) -> int:
+    """No message of the backup is younger. Some servers forget the time of the last message with a purge."""
+    return backup.newest or (time_ns(backup.manifest.finished_at) if backup.manifest else 0)
+
+
+async def _time_of(js: JetStream, info: StreamInfo, sequence: int) -> int:
+    """The time of a live message; 0 if it has gone meanwhile."""
+    message = await js.message(info.name, sequence, payload=False)
+    return parse_ns(message.time) if message else 0
+
+
+async def _ends_alike(js: JetStream, stored: Stored, info: StreamInfo, live: Ranges) -> bool | None:
+    """Whether the last sequence that both have is the same message; `None` if there is no such sequence."""
+    state = stored.backup.state
+    if live.last == state.get("last_seq") and await _time_of(js, info, live.last) == time_ns(state.get("last_ts")) > 0:
+        return True
+
+    def last_common(stop: Stop) -> tuple[int, int]:
+        found = (0, 0)
+        for message in stored.messages(stop, among=live):
+            found = message.sequence, message.time_ns
+        return found
+
+    sequence, time = await in_thread(last_common)
+    now = await _time_of(js, info, sequence) if sequence else 0
+    return now == time if now else None
+
+
+async def _require_successor(js: JetStream, backup: Backup, info: StreamInfo, later: Ranges) -> None:
+    """Without a common message, the stream must have taken the place of the one that was backed up."""
+    ours, theirs = info.config.get("subjects") or (), backup.config.get("subjects") or ()
+    if backup.stream != info.name:
+        raise _other_stream(backup, info, "they have no message in common")
+    if ours and theirs and not any(overlaps(one, other) for one in ours for other in theirs):
+        raise _other_stream(backup, info, "they have neither a subject nor a message in common")
+    first = await _time_of(js, info, later.first) if later else 0
+    if 0 < first <= backup.newest:
+        why = f"the stream's message {later.first} is of {format_ns(first)}, before the backup's last one"
+        raise _other_stream(backup, info, why)
+
+
+def _other_stream(backup: Backup, info: StreamInfo, why: str) -> RestoreError:
+    of = "another stream" if backup.stream == info.name else f"another stream, {backup.stream}"
+    return RestoreError(
+        f"stream {info.name}: the backup {backup.path} is of {of}: {why}. Nothing was changed. Use a backup"
+        " of this stream. If a merge has given it new sequences, use one from before its loss, or from after that"
+        " merge. Or restore this one under another name.",
+        error="other_stream",
+    )

@@ -1,0 +1,222 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Plans a merge: which messages return, and what that does to the stream and its consumers. Changes nothing."""
+
+from __future__ import annotations
+
+import dataclasses
+import hashlib
+import time
+import typing as t
+
+from ..._base.threads import in_thread
+from ..._base.times import format_ns
+from ..._nats.api import JetStream
+from ..._nats.metadata import merged_at, merged_from, without_note
+from ..._nats.model import ConsumerInfo, Json, StreamInfo, is_queue
+from ..._repository.checks.backup import Backup
+from ..._repository.checks.compare import DIFFERED
+from ..._repository.errors import RestoreError
+from ..._repository.local.chain import chained, summed
+from ..._repository.manifest import ConsumerRecord, SourceRecord, sequences
+from ..._snapshot.ranges import Ranges
+from ..._snapshot.reader import Consumer
+from ..._snapshot.report import SnapshotConsumer, SnapshotReport
+from ..._snapshot.states import time_ns
+from ..job import RestoreJob
+from ..live.consumers import wait_for_consumers
+from ..model import wanted_config
+from ..verify.missing import live_sequences
+from .choice import Choice, Question, Tally, choose_messages
+from .consumers import Consumers, Placed
+from .history import History, Kind, find_history
+from .recopied import read_copies
+from .stored import Stored
+
+# Seconds to wait for the consumers. One may be electing its leader.
+_PATIENCE = 6.0
+
+
+@dataclasses.dataclass(frozen=True)
+class Live:
+    """The live stream at one moment. `records`: what the API shows of its consumers."""
+
+    state: Json
+    held: Ranges
+    consumers: tuple[Consumer, ...]
+    records: tuple[ConsumerRecord, ...]
+    sources: tuple[SourceRecord, ...] = ()
+
+    @property
+    def last_seq(self) -> int:
+        return int(self.state.get("last_seq") or 0)
+
+
+@dataclasses.dataclass(frozen=True)
+class MergePlan:
+    """What a merge does. `question`: what `choice` answers. `listed`: the live consumers when the run began.
+
+    `mark` names the backup and its part. `repeated`: a queue has had this merge before.
+    """
+
+    question: Question
+    choice: Choice
+    live: Live
+    consumers: Consumers
+    placed: tuple[Placed, ...]
+    listed: tuple[ConsumerInfo, ...]
+    mark: str
+    repeated: bool = False
+
+    @property
+    def config(self) -> Json:
+        return self.question.info.config
+
+    @property
+    def name(self) -> str:
+        return self.question.info.name
+
+    @property
+    def history(self) -> History:
+        return self.question.history
+
+    @property
+    def returning(self) -> Ranges:
+        return self.choice.returning.sequences
+
+    @property
+    def rewrites(self) -> bool:
+        """Whether the stream has to be sent again. With new sequences, a lost consumer cannot simply be created."""
+        return bool(self.returning) or bool(self.history.offset and any(one.lost for one in self.placed))
+
+    async def with_live(self, live: Live) -> MergePlan:
+        """The plan for a later moment of the live stream."""
+        placed = await in_thread(
+            lambda stop: self.consumers.place(
+                live.consumers, live.held, live.last_seq, self.returning, time.time_ns(), stop
+            )
+        )
+        return dataclasses.replace(self, live=live, placed=tuple(placed))
+
+    def state(self) -> Json:
+        """The state of the merged stream. Its bytes can be an estimate."""
+        live, returning, backup = self.live, self.choice.returning, self.question.stored.backup
+        moved, last = self.history.sequences(live.held), live.last_seq + self.history.offset
+        first = min((one.first for one in (moved, returning.sequences) if one), default=last + 1)
+        first_ns = returning.first_ns if first in returning.sequences else time_ns(live.state.get("first_ts"))
+        last_ns = 0 if last in returning.sequences else time_ns(live.state.get("last_ts"))
+        messages = moved.count + returning.sequences.count
+        return {
+            "messages": messages,
+            "bytes": returning.bytes + int(live.state.get("bytes") or 0),
+            "first_seq": first,
+            "first_ts": format_ns(first_ns),
+            "last_seq": last,
+            "last_ts": format_ns(last_ns if last in moved else max(last_ns, backup.newest)),
+            "num_deleted": last - first + 1 - messages,
+            "consumer_count": len(self.placed),
+        }
+
+    def archived(self, form: str) -> tuple[Consumer, ...]:
+        """The consumers for the snapshot. From V1, servers would restore one in memory without its position."""
+        return tuple(one.consumer for one in self.placed if form == "V2" or not one.consumer.config.get("mem_storage"))
+
+    def as_backup(self, form: str, data: str, size: int) -> Backup:
+        """The merged stream as a backup of its own. `data`, `size`: of its snapshot."""
+        state, inside = self.state(), {one.name: one for one in self.archived(form)}
+        records = (
+            ConsumerRecord.archived(c.name, c.config, summed(c.state)) for c in (one.consumer for one in self.placed)
+        )
+        consumers = tuple(SnapshotConsumer(one.name, one.config, summed(one.state)) for one in inside.values())
+        largest = dict(zip(("largest", "largest_seq"), self.choice.returning.largest))
+        return Backup(
+            self.question.stored.backup.path,
+            "quick",
+            self.name,
+            self.config,
+            state,
+            data=data,
+            size=size,
+            report=SnapshotReport(form, size, "", 0, state=state, consumers=consumers, content=largest),
+            derived=True,
+            fitted=tuple(dataclasses.replace(one, in_archive=one.name in inside) for one in records),
+            copied=tuple(dataclasses.replace(one, at=one.at + self.history.offset) for one in self.live.sources),
+        )
+
+
+async def plan_merge(js: JetStream, job: RestoreJob, stored: Stored, info: StreamInfo) -> MergePlan:
+    """Compare the live stream `info` with the backup. Raises RestoreError if they cannot be merged."""
+    listed = await _all_consumers(js, info)
+    config = wanted_config(dataclasses.replace(job.backup, config=_own(info.config)), job.options)
+    info, held = await held_now(js, info)
+    history = await find_history(js, stored, info, held)
+    records = tuple(ConsumerRecord.of(one, in_archive=True) for one in listed)
+    live = Live(info.state, held, tuple(map(_standing, records)), records)
+    consumers = Consumers(stored, history, config, redeliver=job.options.redeliver)
+    question = Question(
+        stored, history, dataclasses.replace(info, config=config), held, consumers.wanted(live.consumers)
+    )
+    if config.get("sources") and history.own(held) and (history.kind is not Kind.SAME or merged_at(config)):
+        question = dataclasses.replace(question, recopied=await read_copies(js, info, history.fork))
+    choice, mark = await choose_messages(js, question), _mark(job)
+    # A queue deletes the jobs that have returned, so nothing but the note shows that they did.
+    repeated = is_queue(config) and not history.offset and merged_from(config) == mark
+    if repeated:
+        repeated = bool(choice.returning.sequences)
+        choice = dataclasses.replace(choice, returning=Tally(), removed={})
+    return await MergePlan(question, choice, live, consumers, (), listed, mark, repeated).with_live(live)
+
+
+def _own(config: Json) -> Json:
+    """A merge gives a stream that differed after its restore what it lacked."""
+    return without_note(config, DIFFERED) if DIFFERED in (config.get("metadata") or {}) else config
+
+
+async def held_now(js: JetStream, info: StreamInfo) -> tuple[StreamInfo, Ranges]:
+    """The stream, and the sequences of its messages. Raises RestoreError."""
+    now, held = await live_sequences(js, info)
+    if held is None:
+        raise RestoreError(
+            f"stream {info.name} is not merged: its {info.state.get('num_deleted')} deleted sequences cannot be listed,"
+            " so nothing shows which messages it lacks. The stream is untouched. Stop its publishers, and give this"
+            " user the permissions for increments (see docs/permissions.md). Then run again.",
+            error="stream_busy",
+        )
+    return now, held
+
+
+async def _all_consumers(js: JetStream, info: StreamInfo) -> tuple[ConsumerInfo, ...]:
+    if not info.state.get("consumer_count"):
+        return ()
+    listing = await wait_for_consumers(js, info.name, (), _PATIENCE)
+    silent = sorted({*listing.missing, *listing.offline})
+    if silent:
+        raise RestoreError(
+            f"stream {info.name} is not merged: its consumers {', '.join(silent)} do not answer, and would lose their"
+            " positions. The stream is untouched. Start their servers, or delete these consumers. Then run again.",
+            error="consumers_missing",
+        )
+    return listing.items
+
+
+def _standing(record: ConsumerRecord) -> Consumer:
+    """A live consumer, as far as the API shows it."""
+    return Consumer(
+        record.name, record.config, {name: sequences(record.position) for name in ("delivered", "ack_floor")}
+    )
+
+
+def _mark(job: RestoreJob) -> str:
+    """A moment of a backup with increments stays the same when more of them follow."""
+    backup, selection = job.backup, job.options.selection
+    end = () if chained(backup) and selection.until_ns else (backup.up_to, backup.newest, backup.state.get("messages"))
+    return hashlib.sha256(repr((*end, *dataclasses.astuple(selection))).encode()).hexdigest()[:16]
+
+
+def lost_records(plan: MergePlan) -> t.Iterator[ConsumerRecord]:
+    """The consumers of the backup that the live stream lacks."""
+    for one in plan.placed:
+        if one.lost:
+            yield ConsumerRecord.archived(one.consumer.name, one.consumer.config, summed(one.consumer.state))

@@ -1,0 +1,78 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Knows the messages that a sourcing stream has copied once more since it was created again.
+
+Its backup has copies of the same messages, at other sequences and with other times. They must not return.
+"""
+
+from __future__ import annotations
+
+import bisect
+import zlib
+from array import array
+
+from ..._backup.tail.model import Before, Limits, TailError
+from ..._backup.tail.read import read_tail
+from ..._nats.api import JetStream
+from ..._nats.model import StreamInfo
+from ..._repository.errors import RestoreError
+from ..._snapshot.sources import parse_source
+from ..._snapshot.v2.reader import Message
+
+_LIMITS = Limits(gone=1_000_000, singly=True)
+
+
+class Recopied:
+    """For each source: the sequences in its origin of the live copies, and checksums. A copy takes 12 bytes.
+
+    An origin can have been created again too. So the same sequence is the same message only with the same content.
+    `coming`: how many of the messages that `has` has seen the stream may yet copy again.
+    """
+
+    def __init__(self, info: StreamInfo, after: int) -> None:
+        self._after = after
+        self._behind = any(one.get("lag") for one in info.sources)
+        self._copies: dict[str, tuple[array[int], array[int]]] = {}
+        self.coming = 0
+
+    def add(self, messages: list[Message]) -> None:
+        """Note the next live messages."""
+        for message in messages:
+            parsed = parse_source(message.header) if message.sequence > self._after else None
+            if parsed is not None:
+                sequences, sums = self._copies.setdefault(parsed[0], (array("Q"), array("I")))
+                if not sequences or parsed[1].sequence > sequences[-1]:
+                    sequences.append(parsed[1].sequence)
+                    sums.append(_checksum(message))
+
+    def has(self, message: Message) -> bool:
+        """Whether a live message is a copy of the same one as this message of the backup."""
+        parsed = parse_source(message.header)
+        if parsed is None:
+            return False
+        sequences, sums = self._copies.get(parsed[0], ((), ()))
+        at = bisect.bisect_left(sequences, parsed[1].sequence)
+        if at == len(sequences):
+            self.coming += self._behind
+            return False
+        return sequences[at] == parsed[1].sequence and sums[at] == _checksum(message)
+
+
+def _checksum(message: Message) -> int:
+    return zlib.crc32(message.payload or b"", zlib.crc32(message.subject.encode("utf-8", "surrogateescape")))
+
+
+async def read_copies(js: JetStream, info: StreamInfo, after: int) -> Recopied:
+    """Read the live messages behind a sequence. Raises RestoreError."""
+    found = Recopied(info, after)
+    try:
+        await read_tail(js, info, Before(info.created, {}), found.add, consumers=False, limits=_LIMITS)
+    except TailError as exc:
+        raise RestoreError(
+            f"stream {info.name} is not merged: it may have copied messages of its backup a second time, and its"
+            f" messages cannot be read: {exc.reason} The stream is untouched.",
+            error=exc.error,
+        ) from exc
+    return found

@@ -1,0 +1,73 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Finds the merges that a killed run left between the deletion of a stream and the end of its restore.
+
+The live messages are then only in the safety backup. Every restore of the stream puts them back first.
+"""
+
+from __future__ import annotations
+
+import os
+
+from ..._nats.api import JetStream
+from ..._nats.model import StreamInfo
+from ..._repository.checks.compare import DIFFERED
+from ..._repository.errors import RestoreError
+from ..._repository.local import safety
+from ..._repository.local.safety import SafetyDirectory
+from ..live.marker import RestoreLock, marker_of
+from ..model import Target
+from ..preflight.relax import probe_name
+
+#: Metadata of a reservation during a merge: `<host>:<path>` of the safety backup.
+MERGING = "natsops.merging"
+
+
+def place_of(js: JetStream) -> str:
+    """Names the JetStream that a note is about. A server without a name gets a new one at each start."""
+    info = js.connection.info
+    named = info.get("server_name") if info.get("server_name") != info.get("server_id") else None
+    return js.domain or str(
+        info.get("domain") or info.get("cluster") or named or js.connection.options.safe_servers()[0]
+    )
+
+
+async def unfinished_merges(
+    js: JetStream, directory: SafetyDirectory, name: str, target: Target, *, check: bool
+) -> list[safety.Note]:
+    """The notes of safety backups to put back, the newest first. Raises RestoreError if one is on another host."""
+    host, _colon, path = str(target.reserved.get(name, {}).get(MERGING, "")).partition(":")
+    notes = [one for one in directory.merges() if one.cluster == place_of(js) or _same(one.path, path)]
+    if not notes and not path:
+        return []
+    async with RestoreLock(js, name):
+        info = await js.find_stream(name)
+        if path and (info is None or marker_of(info)) and not any(_same(one.path, path) for one in notes):
+            raise RestoreError(
+                f"stream {name}: a merge deleted it, and did not finish. Its newest messages are only in the safety"
+                f" backup {path} on the host {host}. Nothing was changed. Run again on that host with the same"
+                f" safety_path, or copy that directory and the file beside it to {directory.directory}. To give these"
+                f" messages up, delete the stream {probe_name(name)}.",
+                error="merge_unfinished",
+            )
+        while notes and (phase := _ended(notes[0], info)):
+            note = notes.pop(0)
+            if not check:
+                directory.end(note, phase)
+    return notes
+
+
+def _same(one: str, other: str) -> bool:
+    return os.path.basename(one) == os.path.basename(other)
+
+
+def _ended(note: safety.Note, info: StreamInfo | None) -> str:
+    """How the merge of a note has ended; empty if it has not."""
+    if info is None or marker_of(info):
+        return ""
+    if note.phase == safety.MERGING:
+        return safety.KEPT if info.created == note.created and info.last_seq >= note.lost.get("last_seq", 0) else ""
+    whole = info.last_seq >= note.lost.get("merged_seq", 0) and DIFFERED not in (info.config.get("metadata") or {})
+    return safety.REPLACED if whole else ""

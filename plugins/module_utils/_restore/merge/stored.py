@@ -1,0 +1,68 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Opens a backup for a merge: the one whose messages return, or the safety backup of the live stream."""
+
+from __future__ import annotations
+
+import dataclasses
+import typing as t
+
+from ..._repository.checks.backup import Backup
+from ..._repository.errors import RestoreError
+from ..._repository.local.chain import chained, open_backup, selection_in
+from ..._repository.local.consumer_states import completed
+from ..._snapshot.check.engine import choose
+from ..._snapshot.ranges import Ranges
+from ..._snapshot.reader import Consumer, Snapshot, open_snapshot
+from ..._snapshot.rewrite.selection import Selection
+from ..._snapshot.v2.reader import Message
+from ..verify.missing import stated_sequences
+
+Stop = t.Callable[[], bool]
+
+
+class Stored:
+    """A backup as of the moment that `selection` names. Use it in a thread. Raises FormatError and OSError.
+
+    `data`: the path of its data file. `consumers`: all, with their whole states. `stated`: the sequences of its
+    messages, if they are known without reading these.
+    """
+
+    def __init__(self, backup: Backup, data: str, selection: Selection, stop: Stop) -> None:
+        self.backup = backup
+        self.stated: Ranges | None = None
+        self.snapshot: Snapshot
+        if chained(backup):
+            chain = self.snapshot = open_backup(backup, data, selection.until_ns, stop)
+            self.stated = chain.before.held if chain.exact and chain.before else None
+        else:
+            self.snapshot = open_snapshot(data, stop, backup.known_bytes)
+            # Without a manifest, nobody has compared the state with the messages.
+            if backup.manifest is not None and backup.exact and backup.manifest.suspect is None:
+                self.stated = stated_sequences(backup)
+        if not self.snapshot.knows_deleted:
+            raise RestoreError(
+                f"The backup {backup.path} has no index, so it is unknown which of its messages were deleted. It cannot"
+                " be merged. Use another backup.",
+                error="index_unreadable",
+            )
+        self.selection = selection_in(self.snapshot, selection)
+        self.consumers: tuple[Consumer, ...] = tuple(
+            one for some in completed(self.snapshot, backup, stop) for one in some
+        )
+
+    def for_reading(self) -> Snapshot:
+        """The snapshot with the fastest decoder. That is compiled only when a message is read."""
+        return dataclasses.replace(self.snapshot, decode=lambda frame: choose(self.backup.known_bytes).decode(frame))
+
+    def messages(self, stop: Stop, *, among: Ranges | None = None, payloads: bool = False) -> t.Iterator[Message]:
+        """Its messages, or those with the sequences `among`."""
+        if among is not None and not among:
+            return
+        for message in self.for_reading().messages(payloads, stop):
+            if among is None or message.sequence in among:
+                yield message
+            elif message.sequence > among.last:
+                return

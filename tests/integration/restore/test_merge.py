@@ -1,0 +1,477 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""`on_conflict: merge` brings back what a stream lost, and keeps what came since. A plain client judges."""
+
+from __future__ import annotations
+
+import dataclasses
+import hashlib
+import json
+import time
+from pathlib import Path
+
+import pytest
+
+from integration import rounds
+from integration.expect import fails, untouched, works
+from integration.rounds import ask, create_consumers, create_stream, publish
+from integration.traffic import Publisher
+from servers import Cluster, Options, Server, oracle, wait_for
+
+RESTORE = "jetstream_stream_restore"
+V1_LINE = "2.12.15"
+
+
+class Scene:
+    """An account without streams, and places for backups."""
+
+    def __init__(self, endpoint, home: Path):
+        self.endpoint, self.home = endpoint, home
+        self.replicas = 3 if isinstance(endpoint, Cluster) else 1
+
+    def create(self, name="S", **config):
+        create_stream(self.endpoint, name, **{"num_replicas": self.replicas, **config})
+
+    def send(self, count, subject="S.a", word="m", **more):
+        publish(self.endpoint, subject, *(f"{word}{number}".encode() for number in range(count)), **more)
+
+    def back_up(self, name="S", **more):
+        args = {**self.endpoint.connection(), "stream": name, "path": str(self.home / name), **more}
+        works("jetstream_stream_backup", args)
+        return self.messages(name)
+
+    def messages(self, name="S"):
+        return oracle.fetch(self.endpoint, name)
+
+    def purge(self, name="S", **request):
+        ask(self.endpoint, f"STREAM.PURGE.{name}", request or None)
+
+    def recreate(self, name="S", **config):
+        rounds.delete(self.endpoint, [name])
+        self.create(name, **config)
+
+    def args(self, name="S", **more):
+        places = {"path": str(self.home / name), "safety_path": str(self.home / "safety")}
+        return {**self.endpoint.connection(), **places, "on_conflict": "merge", "settle_timeout": 10, **more}
+
+    def merge(self, name="S", **more):
+        """The plan, which changes nothing; the merge, which does as planned; and a second one."""
+        with untouched(self.home, endpoint=self.endpoint):
+            plan = works(RESTORE, self.args(name, **more), check=True)
+        done = works(RESTORE, self.args(name, **more))
+        assert (plan["status"], done["status"]) == ("would_merge", "merged")
+        same = ("history", "returned", "sequences", "kept", "removed", "replaced", "jobs_again", "renumbered")
+        assert [plan["merge"].get(key) for key in same] == [done["merge"].get(key) for key in same]
+        self.assert_unchanged(name, **more)
+        return done
+
+    def assert_unchanged(self, name="S", **more):
+        before = oracle.stream_info(self.endpoint, name)["created"], self.messages(name)
+        with untouched(self.home):
+            again = works(RESTORE, self.args(name, **more))
+        assert (again["status"], again["changed"]) == ("unchanged", False)
+        assert (oracle.stream_info(self.endpoint, name)["created"], self.messages(name)) == before
+        return again
+
+    def refuses(self, error, *words, name="S", **more):
+        for check in (True, False):
+            with untouched(self.home, endpoint=self.endpoint):
+                found = fails(RESTORE, self.args(name, **more), error, *words, check=check)
+        return found
+
+    def take(self, consumer, count, name="S", **more):
+        return [sequence for sequence, _delivery in rounds.take(self.endpoint, name, consumer, count, **more)]
+
+    def drain(self, consumer, name="S"):
+        """All that a worker still gets, until the server says that nothing is left."""
+        got = []
+
+        def finished():
+            info = ask(self.endpoint, f"CONSUMER.INFO.{name}.{consumer}")
+            left = info["num_pending"] + info["num_ack_pending"]
+            got.extend(self.take(consumer, left, name) if left else ())
+            return not left
+
+        wait_for(finished, 30, f"consumer {consumer} to finish")
+        return sorted(got)
+
+
+def moved(messages, offset):
+    return [dataclasses.replace(one, seq=one.seq + offset) for one in messages]
+
+
+def assert_acknowledged(publisher, found):
+    """Each acknowledged message is there, in their order. One whose answer was lost can be there twice."""
+    stored = [one.sha256 for one in found if one.subject == "S.a"]
+    sent = [hashlib.sha256(payload).hexdigest() for _sequence, payload, _time in publisher.log]
+    assert list(dict.fromkeys(stored))[: len(sent)] == sent
+
+
+PLACES = [
+    "V2",
+    "V1",
+    *(pytest.param(one, marks=pytest.mark.slow) for one in ("V2 cluster", "V1 cluster", "2.10.29", "2.14.10")),
+]
+
+
+@pytest.fixture(scope="module", params=PLACES)
+def endpoint(request, server_version):
+    word, _space, cluster = request.param.partition(" ")
+    options = Options(version={"V2": server_version, "V1": V1_LINE}.get(word, word))
+    with Cluster(options) if cluster else Server(options) as found:
+        yield found
+
+
+@pytest.fixture
+def scene(endpoint, tmp_path):
+    yield Scene(endpoint, tmp_path)
+    rounds.delete_all(endpoint)
+
+
+def test_a_purged_stream_has_both_parts_and_its_consumers_stay(scene):
+    scene.create()
+    create_consumers(scene.endpoint, "S", ["W"])
+    scene.send(10, headers={"Kind": "old"})
+    scene.take("W", 4)
+    old = scene.back_up()
+    scene.send(2, word="never backed up")
+    scene.purge()
+    scene.send(5, "S.b", headers={"Kind": "new"})
+    assert scene.take("W", 2) == [13, 14]
+    ask(scene.endpoint, "STREAM.UPDATE.S", {**oracle.stream_info(scene.endpoint, "S")["config"], "description": "live"})
+    new = scene.messages()
+
+    done = scene.merge()
+
+    assert scene.messages() == old + new
+    assert (done["merge"]["history"], done["merge"]["sequences"], done["merge"]["kept"]) == ("same", [[1, 10]], 5)
+    assert 0 < done["merge"]["held_seconds"] < done["duration"]
+    assert "deleted_messages_back" in done["warning_kinds"]
+    config = oracle.stream_info(scene.endpoint, "S")["config"]
+    assert (config["description"], config["subjects"]) == ("live", ["S.>"])
+    assert oracle.stream_names(scene.endpoint) == ["S"]
+    scene.send(1)
+    assert scene.drain("W") == [15, 16, 17, 18]
+
+
+@pytest.mark.parametrize(
+    "accident",
+    [{"seq": 7}, {"filter": "S.b"}, {"keep": 3}, {}],
+    ids=["up to a sequence", "a subject", "all but the last", "all, and nothing came"],
+)
+def test_every_kind_of_purge(scene, accident):
+    scene.create()
+    for _round in range(3):
+        scene.send(2, "S.a")
+        scene.send(2, "S.b")
+    whole = scene.back_up()
+    scene.purge(**accident)
+    scene.merge()
+    assert scene.messages() == whole
+    scene.purge(**accident)
+    scene.send(2)
+    new = scene.messages()[-2:]
+    assert scene.merge()["merge"]["history"] == "same"
+    assert scene.messages() == whole + new
+
+
+def test_redeliver_sends_the_returned_messages_and_no_finished_live_one(scene):
+    scene.create()
+    create_consumers(scene.endpoint, "S", ["ALL"])
+    create_consumers(scene.endpoint, "S", ["B"], filter_subject="S.b")
+    create_consumers(scene.endpoint, "S", ["ONCE"], max_deliver=1)
+    scene.send(3, "S.a")
+    scene.send(2, "S.b")
+    scene.back_up()
+    scene.purge()
+    scene.send(4, "S.b")
+    for name in ("ALL", "B", "ONCE"):
+        assert scene.take(name, 3) == [6, 7, 8]
+
+    done = scene.merge(redeliver=True)
+
+    assert scene.drain("ALL") == [1, 2, 3, 4, 5, 9]
+    assert scene.drain("B") == [4, 5, 9]
+    assert scene.drain("ONCE") == list(range(1, 10))
+    said = {one["name"]: (one["returned"], one["repeated"]) for one in done["merge"]["consumers"]}
+    assert said == {"ALL": (5, 0), "B": (2, 0), "ONCE": (5, 3)}
+
+
+def test_the_options_say_which_messages_return_and_an_erased_one_stays_out(scene):
+    scene.create()
+    scene.send(5, "S.a")
+    scene.send(2, "S.secret")
+    old = scene.back_up()
+    scene.purge()
+    scene.send(2)
+    new = scene.messages()
+    scene.refuses("nothing_selected", "select none", subjects=["S.typo"])
+    scene.merge(until="2")
+    assert scene.messages() == old[:2] + new
+    scene.merge(since="4", exclude_subjects=["S.secret"])
+    assert scene.messages() == old[:2] + old[3:5] + new
+
+
+def test_a_moment_of_a_backup_that_went_on_after_the_purge(scene):
+    scene.create()
+    scene.send(3)
+    scene.back_up()
+    scene.send(3)
+    old = scene.back_up(mode="incremental")
+    moment = json.loads((scene.home / "S" / "manifest.json").read_text())["finished_at"]
+    scene.purge()
+    scene.send(2)
+    new = scene.back_up(mode="incremental")
+    scene.assert_unchanged()
+    scene.merge(until=moment)
+    assert scene.messages() == old + new
+
+
+@pytest.mark.parametrize("live", [0, 5, 15])
+def test_a_stream_that_was_created_again(scene, live):
+    scene.create()
+    create_consumers(scene.endpoint, "S", ["W", "LOST"])
+    scene.send(10, headers={"Kind": "old"})
+    scene.take("W", 6)
+    scene.take("LOST", 8)
+    old = scene.back_up()
+    scene.recreate()
+    create_consumers(scene.endpoint, "S", ["W", "NEW"])
+    scene.send(live, word="new", headers={"Kind": "new"})
+    taken = len(scene.take("W", 3)) if live else 0
+    new = scene.messages()
+
+    done = scene.merge()
+
+    assert scene.messages() == old + moved(new, 10)
+    mapping = {"first_seq": 1, "last_seq": live, "new_first_seq": 11, "new_last_seq": 10 + live, "offset": 10}
+    assert (done["merge"]["history"], done["merge"].get("renumbered")) == ("created_again", mapping if live else None)
+    assert done["consumers_created"] == ["LOST"]
+    assert scene.drain("W") == [7, 8, 9, 10, *range(11 + taken, 11 + live)]
+    assert scene.drain("LOST") == list(range(9, 11 + live))
+    assert scene.drain("NEW") == list(range(1, 11 + live))
+
+
+def test_a_pending_live_message_and_the_unfinished_old_ones_all_come(scene):
+    scene.create()
+    create_consumers(scene.endpoint, "S", ["W"], ack_wait=10**9)
+    scene.send(4)
+    scene.take("W", 1)
+    scene.back_up()
+    scene.recreate()
+    create_consumers(scene.endpoint, "S", ["W"], ack_wait=10**9)
+    scene.send(3)
+    assert (scene.take("W", 1), scene.take("W", 1, ack=False)) == ([1], [2])
+    done = scene.merge()
+    # Its acknowledgement of the live message 2 would now mean the old one.
+    assert "position_unproven" in done["warning_kinds"]
+    assert scene.drain("W") == [2, 3, 4, 6, 7]
+
+
+def test_a_stream_that_was_set_back_and_used(scene):
+    scene.create()
+    scene.send(3)
+    scene.back_up(path=str(scene.home / "older"))
+    scene.send(4)
+    old = scene.back_up()
+    works(RESTORE, scene.args("older", on_conflict="replace"))
+    scene.send(6, word="new")
+    new = scene.messages()[3:]
+    assert scene.merge()["merge"]["history"] == "set_back"
+    assert scene.messages() == old + moved(new, 4)
+
+
+def bucket(scene, history):
+    config = {"subjects": ["$KV.B.>"], "max_msgs_per_subject": history, "allow_rollup_hdrs": True, "deny_delete": True}
+    scene.create("KV_B", **config, discard="new", allow_direct=True)
+
+
+@pytest.mark.parametrize("history", [1, 3])
+def test_a_bucket_keeps_the_newest_value_of_each_key(scene, history):
+    bucket(scene, history)
+    for key in ("kept", "rewritten", "purged"):
+        scene.send(3, f"$KV.B.{key}", "old")
+    old = scene.back_up("KV_B")
+    rounds.delete(scene.endpoint, ["KV_B"])
+    bucket(scene, history)
+    scene.send(1, "$KV.B.rewritten", "new")
+    publish(scene.endpoint, "$KV.B.purged", b"", headers={"KV-Operation": "PURGE", "Nats-Rollup": "sub"})
+    new = scene.messages("KV_B")
+
+    done = scene.merge("KV_B")
+
+    kept = [one for one in old if one.subject.endswith("kept")]
+    earlier = [one for one in old if one.subject.endswith("rewritten")][1:]
+    assert scene.messages("KV_B") == kept + earlier + moved(new, 9)
+    assert (done["merge"]["removed"], done["merge"]["replaced"]) == ({}, history + 1)
+
+
+@pytest.mark.parametrize("retention", ["workqueue", "interest"])
+@pytest.mark.parametrize("again", [False, True], ids=["purged", "created again"])
+def test_the_jobs_of_a_queue_come_back_once(scene, retention, again):
+    scene.create(retention=retention)
+    create_consumers(scene.endpoint, "S", ["W"])
+    scene.send(8)
+    scene.take("W", 3)
+    wait_for(lambda: rounds.messages(scene.endpoint, "S") == 5, 10, "finished jobs to go")
+    scene.back_up()
+    if again:
+        scene.recreate(retention=retention)
+        create_consumers(scene.endpoint, "S", ["W"])
+    else:
+        scene.purge()
+    scene.send(4)
+    scene.take("W", 2)
+    wait_for(lambda: rounds.messages(scene.endpoint, "S") == 2, 10, "finished jobs to go")
+
+    done = scene.merge()
+
+    assert done["merge"]["jobs_again"] == 5
+    assert scene.drain("W") == [4, 5, 6, 7, 8, 11, 12]
+    wait_for(lambda: not rounds.messages(scene.endpoint, "S"), 10, "the queue to drain")
+    assert scene.assert_unchanged()["warning_kinds"] == ["messages_gone"]
+
+
+@pytest.mark.parametrize("discard", ["old", "new"])
+@pytest.mark.parametrize("limit", ["max_msgs", "max_bytes", "max_msgs_per_subject"])
+def test_limits_that_keep_messages_out_need_consent(scene, limit, discard):
+    scene.create()
+    scene.send(6)
+    old = scene.back_up()
+    scene.purge()
+    scene.send(3)
+    new, info = scene.messages(), oracle.stream_info(scene.endpoint, "S")
+    room = 5 * info["state"]["bytes"] // 3 if limit == "max_bytes" else 5
+    ask(scene.endpoint, "STREAM.UPDATE.S", {**info["config"], limit: room, "discard": discard})
+
+    refused = scene.refuses("would_lose_messages", f"no place for 4 messages ({limit}: 4)", "allow_data_loss")
+    assert refused["merge"]["removed"] == {limit: 4}
+    scene.merge(allow_data_loss=True)
+
+    assert scene.messages() == old[4:] + new
+    assert scene.assert_unchanged()["warning_kinds"] == ["limit_exceeded"]
+    scene.merge(config={limit: -1})
+    assert scene.messages() == old + new
+
+
+def test_messages_that_are_too_old_need_consent(scene):
+    scene.create()
+    scene.send(2)
+    time.sleep(4)
+    scene.send(3)
+    old = scene.back_up()
+    scene.recreate(max_age=time.time_ns() - old[1].time_ns, duplicate_window=10**9)
+    found = fails(RESTORE, scene.args(), "would_lose_messages", "max_age: 2")
+    assert found["merge"]["returned"] == 3
+
+
+def test_bad_input_is_refused_before_anything_is_touched(scene):
+    scene.create()
+    scene.create("OTHER", subjects=["S2.>"])
+    scene.send(2, "S2.a")
+    scene.send(3)
+    scene.back_up()
+    scene.purge()
+    scene.refuses("other_stream", "is of another stream, S", stream="OTHER")
+    scene.refuses("invalid_options", "safety_backup", safety_backup=False)
+    scene.refuses("invalid_options", "redeliver is an option of a merge", on_conflict="replace", redeliver=True)
+    scene.refuses("stream_exists", "set on_conflict to merge", on_conflict="fail")
+    ask(scene.endpoint, "STREAM.UPDATE.S", {**oracle.stream_info(scene.endpoint, "S")["config"], "sealed": True})
+    scene.refuses("stream_sealed", "is sealed", "another name")
+
+
+def test_the_backup_of_a_namesake_elsewhere_is_refused(scene, server):
+    scene.create()
+    scene.send(5)
+    elsewhere = Scene(server, scene.home)
+    elsewhere.create()
+    elsewhere.send(3)
+    elsewhere.back_up()
+    scene.refuses("other_stream", "different messages at the same sequences")
+
+
+def test_a_missing_stream_is_restored_and_a_lost_consumer_created(scene):
+    scene.create()
+    create_consumers(scene.endpoint, "S", ["W"])
+    scene.send(4)
+    scene.take("W", 1)
+    old = scene.back_up()
+    rounds.delete_all(scene.endpoint)
+    assert works(RESTORE, scene.args())["status"] == "created"
+    assert scene.messages() == old
+    ask(scene.endpoint, "CONSUMER.DELETE.S.W")
+    assert works(RESTORE, scene.args())["status"] == "finished"
+    assert scene.drain("W") == [2, 3, 4]
+    scene.assert_unchanged()
+
+
+@pytest.mark.slow
+def test_copies_of_a_merged_stream_go_on_without_a_gap_or_a_double(scene):
+    scene.create()
+    scene.create("MIRROR", mirror={"name": "S"})
+    scene.create("ALL", sources=[{"name": "S"}])
+    scene.send(5)
+    scene.back_up()
+    wait_for(lambda: [rounds.messages(scene.endpoint, one) for one in ("MIRROR", "ALL")] == [5, 5], 30, "the copies")
+    scene.purge()
+    scene.send(2, word="new")
+    wait_for(lambda: [rounds.messages(scene.endpoint, one) for one in ("MIRROR", "ALL")] == [7, 7], 30, "the copies")
+    scene.merge()
+    scene.send(1, word="later")
+    for name in ("MIRROR", "ALL"):
+        rounds.wait_messages(scene.endpoint, name, 8)
+        assert [one.sha256 for one in scene.messages(name)] == [one.sha256 for one in scene.messages()]
+
+
+@pytest.mark.parametrize("copy", [{"mirror": {"name": "S"}}, {"sources": [{"name": "S"}]}], ids=["mirror", "source"])
+@pytest.mark.parametrize("again", [False, True], ids=["purged", "created again"])
+def test_a_copy_gets_back_what_its_origin_no_longer_has(scene, copy, again):
+    scene.create()
+    scene.create("C", **copy)
+    scene.send(6)
+    wanted = [one.sha256 for one in scene.messages()]
+    wait_for(lambda: rounds.messages(scene.endpoint, "C") == 6, 30, "the copy")
+    scene.back_up("C")
+    scene.purge(seq=5)
+    scene.recreate("C", **copy) if again else scene.purge("C")
+    scene.send(2, word="new")
+    wait_for(lambda: rounds.messages(scene.endpoint, "C") == (4 if again else 2), 30, "the copy")
+
+    scene.merge("C")
+
+    scene.send(1, word="later")
+    wanted += [one.sha256 for one in scene.messages()[-3:]]
+    wait_for(lambda: scene.messages("C")[-1].sha256 == wanted[-1], 30, "the next copy")
+    assert [one.sha256 for one in scene.messages("C")] == wanted
+
+
+def test_a_copy_of_a_queue_needs_consent(scene):
+    scene.create(retention="interest")
+    create_consumers(scene.endpoint, "S", ["W"])
+    scene.create("C", sources=[{"name": "S"}])
+    scene.send(3)
+    wait_for(lambda: rounds.messages(scene.endpoint, "C") == 3, 30, "the copy")
+    scene.back_up("C")
+    scene.purge("C")
+    fails(RESTORE, scene.args("C"), "would_lose_messages", "it copies from S", "allow_data_loss")
+
+
+@pytest.mark.parametrize("again", [False, True], ids=["purged", "created again"])
+@pytest.mark.parametrize("size", [0, 150], ids=["small", "large"])
+def test_no_acknowledged_message_is_lost_while_publishers_go_on(scene, again, size):
+    scene.create()
+    publish(scene.endpoint, "S.large", *(bytes([number]) * 100_000 for number in range(size or 3)))
+    old = scene.back_up()
+    scene.recreate() if again else scene.purge()
+    publish(scene.endpoint, "S.large", *(bytes([number]) * 99_000 for number in range(size)))
+    live = scene.messages()
+    with Publisher(scene.endpoint, "S.a", pause=0.002) as publisher:
+        publisher.wait()
+        done = works(RESTORE, scene.args())
+        publisher.wait()
+    found = oracle.dump(scene.endpoint, "S")
+    assert found[: len(old) + len(live)] == old + moved(live, len(old) * again)
+    assert_acknowledged(publisher, found)
+    assert done["safety_backup"]["messages"] == done["merge"]["kept"] > len(live)
