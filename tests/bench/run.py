@@ -29,7 +29,7 @@ from typing import Any
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 
 from bench import cluster as large
-from bench import continuous, copies, playbook
+from bench import continuous, copies, playbook, undo
 from bench.accounts import account_restore, small_rows
 from bench.measuring import ENGINE, HIDING, MIB, Bench, Figure, Row, Side, heading, line, measure, rounds
 from bench.streams import SMALL_STREAMS, fill, fill_small
@@ -167,6 +167,9 @@ def measured(only: set[str], count: int, size: int, without: str) -> Iterator[Ro
         if only & {"backup", "progress", "restore", "far", "drill", "verify"}:
             with Server(Options()) as server:
                 yield from big_rows(Bench(server, directory), count, only, size)
+        if "undo" in only:
+            with Server(Options()) as server:
+                yield from undo.rows(Bench(server, directory), count, size)
         if only & {"copy", "encrypted"}:
             with Server(Options()) as server, ObjectStore() as store:
                 yield from copies.large_rows(Bench(server, directory), store, count, only, size)
@@ -195,7 +198,7 @@ def measured(only: set[str], count: int, size: int, without: str) -> Iterator[Ro
 def main() -> None:
     """Measure what is asked for; print each row when it is known."""
     every = ["backup", "progress", "restore", "far", "drill", "verify", "copy", "encrypted", "fetch", "account"]
-    every += ["again", "single", "cluster", "look", "places", "follow", "playbook", *sorted(continuous.ROWS)]
+    every += ["again", "single", "cluster", "look", "places", "follow", "playbook", "undo", *sorted(continuous.ROWS)]
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--only", default=",".join(every), help=f"rows to measure: {', '.join(every)}")

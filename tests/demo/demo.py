@@ -10,8 +10,8 @@ means that everything is as it should be; everything that was started is stopped
 A runbook watches a silent server for a while before it takes it for dead. So in the whole story, the three losses
 happen at the same time, each to a cluster of its own. They are told one after the other.
 
-usage: demo.py [VERB]      one of: backup, assess, node_loss, quorum_loss, cluster_loss, offsite, continuous, site;
-                           without, the whole story without the last three
+usage: demo.py [VERB]      one of: backup, assess, node_loss, quorum_loss, cluster_loss, offsite, continuous, undo,
+                           site; without, the whole story without the last four
 """
 
 from __future__ import annotations
@@ -33,6 +33,7 @@ from demo.offsite import offsite
 from demo.runs import PlaybookError, Playbooks
 from demo.site import SITE, site
 from demo.teller import DemoError, Teller, expect
+from demo.undo import undo
 from servers import BinaryError, Cluster, Options, ServerError, nats_server, process
 from servers.ansible import CHECKOUT
 
@@ -42,7 +43,7 @@ SINCE = 25
 # The chapters that need nothing of the others, and how long they may take. Their clusters have three servers.
 BESIDE, BESIDE_TIMEOUT = ("quorum_loss", "cluster_loss"), 900.0
 # The chapters that are told only when they are asked for.
-ALONE = ("offsite", "continuous")
+ALONE = ("offsite", "continuous", "undo")
 
 
 class Story(Teller):
@@ -183,6 +184,7 @@ CHAPTERS: dict[str, tuple[Callable[[Story], None], tuple[str, ...]]] = {
     "cluster_loss": (cluster_loss, ()),
     "offsite": (offsite, ()),
     "continuous": (continuous, ()),
+    "undo": (undo, ()),
 }
 
 

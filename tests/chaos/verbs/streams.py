@@ -5,12 +5,17 @@
 
 from __future__ import annotations
 
+import contextlib
+import dataclasses
+import json
 from functools import partial
 from typing import Any
 
+import nats
+
 from chaos.driver import Result
-from chaos.scenes import STREAMS, Scene, Stage, content, restored_stream, same
-from integration import faults
+from chaos.scenes import STREAMS, Scene, Stage, consume, content, restored_stream, run, same
+from integration import faults, rounds
 from servers import Options, Server, oracle
 
 
@@ -33,6 +38,70 @@ def restore(stage: Stage, size: int = 1, *, replace: bool = False, mode: str = "
         assert not replace or any('"last_seq":17,' in text for text in kept), "the replaced messages were not kept"
 
     return Scene("account_restore", options, done, None, endpoint)
+
+
+def merge(stage: Stage, size: int = 1, *, again: bool = False) -> Scene:
+    """A was purged, or created again, and has new messages. After a fault, its application writes wherever it can."""
+    endpoint, wanted = stage.sets(1, size)
+    old, config = wanted["A"]["messages"], oracle.stream_info(endpoint, "A")["config"]
+    oracle.ask(endpoint, "STREAM.DELETE.A" if again else "STREAM.PURGE.A")
+    if again:
+        oracle.ask(endpoint, "STREAM.CREATE.A", config)
+        rounds.create_consumers(endpoint, "A", ["one"])
+    faults.publish(endpoint, "A", 5, 60_000, "new")
+    consume(endpoint, "A", "one", 2)
+    live = [dataclasses.replace(one, seq=one.seq + len(old) * again) for one in oracle.fetch(endpoint, "A")]
+    late: list[bytes] = []
+
+    def write() -> None:
+        with contextlib.suppress(oracle.OracleError):
+            oracle.request(endpoint, "STREAM.CREATE.A", config, timeout=2)
+        with contextlib.suppress(nats.errors.Error, oracle.OracleError):
+            if "seq" in json.loads(oracle.run(_request(endpoint, "A.late", b"late"))):
+                late.append(b"late")
+
+    def done() -> None:
+        found = content(endpoint)
+        since = [one for one in found.get("A", {}).get("messages", ()) if one.subject == "A.late"]
+        assert len(since) == len(late), f"{len(late)} later messages were acknowledged, and {len(since)} are there"
+        # A consumer of the stream that was created again still needs what it had not finished of the backup.
+        left = {"one": 3 + (len(old) - 4) * again, "two": 5 + len(old) * again}
+        left = {name: count + len(late) for name, count in left.items()}
+        same(found, {**wanted, "A": {**wanted["A"], "messages": [*old, *live, *since], "left": left}})
+
+    options = {**endpoint.connection(), "path": str(stage.account), "set": "latest", "stall_timeout": 5, "timeout": 30}
+    options |= {"on_conflict": "merge", "safety_path": f"{stage.root}/kept"}
+    return Scene("account_restore", options, done, write, endpoint)
+
+
+async def _request(endpoint: Any, subject: str, data: bytes) -> bytes:
+    client = await oracle.connect(endpoint)
+    try:
+        return (await client.request(subject, data, timeout=2)).data
+    finally:
+        await client.close()
+
+
+def keys(stage: Stage) -> Scene:
+    """Of three keys, one was overwritten and one deleted. A fourth is new. No key may be written twice."""
+    server = stage.enter_context(Server(Options(version=stage.version)))
+
+    async def write(values: dict[str, bytes | None]) -> dict[str, list[bytes]]:
+        """Returns the history of each key."""
+        client = await oracle.connect(server)
+        made = await client.jetstream().create_key_value(bucket="b", history=10)
+        for key, value in values.items():
+            await (made.delete(key) if value is None else made.put(key, value))
+        found = {key: [one.value or b"" for one in await made.history(key)] for key in values or "abcd"}
+        await client.close()
+        return found
+
+    oracle.run(write({"a": b"1", "b": b"2", "c": b"3"}))
+    run("account_backup", **server.connection(), path=stage.account, sets=True)
+    oracle.run(write({"a": b"wrong", "b": None, "d": b"new"}))
+    wanted = {"a": [b"1", b"wrong", b"1"], "b": [b"2", b"", b"2"], "c": [b"3"], "d": [b"new", b""]}
+    options = {**server.connection(), "path": str(stage.account), "set": "latest", "bucket": "b", "keys": [">"]}
+    return Scene("kv_restore", {**options, "prune": True}, lambda: same(oracle.run(write({})), wanted), None, server)
 
 
 def recreate(stage: Stage, *, consumer: bool = False) -> Scene:
