@@ -22,7 +22,9 @@ class Account:
         self._random, self._line, self._servers = random, line, servers
         self.streams, self.bucket_options = [], set()
         shapes = (
-            (self._plain,) * 4 + (self._sourced,) * 3 + (self._mirrored, self._buckets, self._buckets, self._objects)
+            (self._plain,) * 4
+            + (self._sourced,) * 3
+            + (self._mirrored, self.add_buckets, self.add_buckets, self._objects)
         )
         for _number in range(random.choice((1, 1, 2, 2, 3))):
             random.choice(shapes)()
@@ -176,7 +178,7 @@ class Account:
         config |= {"mirror_direct": True} if "mirror" in options else {"subjects": [f"$KV.{config['name'][3:]}.>"]}
         return config
 
-    def _buckets(self):
+    def add_buckets(self):
         copy = self._random.choice(("", "", "mirror", "sources"))
         limits = self._some(0.2, max_bucket_size=[600, 1 << 20], limit_marker_ttl=[HOUR])
         origin = self._kv(**limits, **({} if copy else self._some(0.2, max_value_size=[200])))

@@ -17,6 +17,8 @@ from .draw import Story
 from .sites.story import SiteStory
 from .sites.twins import SiteTwins
 from .twins import Twins
+from .undo.story import UndoStory
+from .undo.twins import UndoTwins
 
 
 class Family(NamedTuple):
@@ -30,6 +32,7 @@ FAMILIES = {
     "apply": Family(ApplyStory, ApplyTwins),
     "backups": Family(Story, Twins),
     "sites": Family(SiteStory, SiteTwins),
+    "undo": Family(UndoStory, UndoTwins),
 }
 
 

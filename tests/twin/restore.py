@@ -291,7 +291,7 @@ class Verdict:
             if (
                 as_stored(self.now.messages[seq]) != as_stored(one)
                 if seq in self.now.messages
-                else not _pushed_out(one, seen, self.now)
+                else not pushed_out(one, seen, self.now)
             )
         ]
 
@@ -351,7 +351,7 @@ def _over_limit(message, others, config):
     )
 
 
-def _pushed_out(message, seen, picture):
+def pushed_out(message, seen, picture):
     later = [one for one in seen if one.seq > message.seq]
     return _rolled_up(message, later) or _over_limit(message, later, picture.config) or _outdated(message, later)
 

@@ -59,7 +59,9 @@ class Run:
                 seed = next(self._seeds, None)
             if seed is None or len(self.faults) >= options.most:
                 return
-            self.one(draw(seed, options.version, options.servers, options.family), f"--seed {seed}")
+            case = draw(seed, options.version, options.servers, options.family)
+            if options.verb in (None, case.verb["do"]):
+                self.one(case, f"--seed {seed}")
 
     def one(self, case, words):
         twins, error = play(case, self._collections)
@@ -97,6 +99,8 @@ def parse(words=None):
     add("--first", type=int, help="count seeds from this one, instead of from a fresh one")
     add("--case", type=Path, help="play the case in this file")
     add("--family", choices=sorted(FAMILIES), help="of verbs; by default the seed chooses")
+    verbs = sorted(name for family in FAMILIES.values() for name in family.story.verbs)
+    add("--verb", choices=verbs, help="skip the seeds that draw another one")
     add("--version", help="of nats-server; by default the seed chooses")
     add("--cluster", dest="servers", action="store_const", const=3, help="three servers; by default the seed chooses")
     add("--single", dest="servers", action="store_const", const=1, help="one server")

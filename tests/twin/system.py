@@ -51,6 +51,8 @@ async def until(condition, kind, what):
 
 
 class System:
+    """`hidden`: streams that are never at rest. They are in no pictures."""
+
     def __init__(self, name, version, servers):
         self.name = name
         self.endpoint = self.client = self.js = self._reader = None
@@ -58,6 +60,7 @@ class System:
         self._servers = servers
         self._read = {}
         self._refused = set()
+        self.hidden = set()
 
     @property
     def nodes(self):
@@ -136,7 +139,7 @@ class System:
         return await self._reader.names()
 
     async def pictures(self):
-        names = await self.names()
+        names = [name for name in await self.names() if name not in self.hidden]
         return dict(zip(names, await asyncio.gather(*map(self.picture, names))))
 
     async def picture(self, stream):
@@ -186,7 +189,8 @@ class System:
         path = "/jsz?acc=APP&streams=true&consumers=true&direct-consumers=true&config=true"
         answers = await asyncio.gather(*(asyncio.to_thread(node.monitor, path, PATIENCE) for node in self.nodes))
         accounts = (account for answer in answers for account in answer.get("account_details") or ())
-        return [stream for account in accounts for stream in account.get("stream_detail") or ()]
+        streams = (stream for account in accounts for stream in account.get("stream_detail") or ())
+        return [stream for stream in streams if stream["name"] not in self.hidden]
 
     async def readers(self):
         """For each stream, how many copies are connected to it and have been sent all that it has."""

@@ -103,7 +103,7 @@ class Twins:
     async def _create(self, app):
         for config in self.case.streams:
             for entry in origins(config):
-                await _create_reader(app, entry)
+                await create_reader(app, entry)
             answer = await app.system.ask(f"STREAM.CREATE.{config['name']}", config)
             if "error" in answer:
                 raise Refused(f"{config['name']}: {answer['error']}")
@@ -155,9 +155,10 @@ class Twins:
             self.log.append(f"    {one['stream']} {one['status']} {one.get('reason', '')} {one.get('warnings') or ''}")
         return result
 
-    async def backup(self, mode):
+    async def backup(self, mode, **more):
         ticked = frozenset(name for name, one in self.second.pictures.items() if one.ticking)
-        result = await self.module("jetstream_account_backup", {"path": self.repository, "sets": True, "mode": mode})
+        options = {"path": self.repository, "sets": True, "mode": mode, **more}
+        result = await self.module("jetstream_account_backup", options)
         if result.get("failed"):
             raise Fault("backup_red", result["msg"])
         moment = dataclasses.replace(await self.moment(), result=result, ticked=ticked)
@@ -194,7 +195,7 @@ class Twins:
             for kind, lines in (
                 ("messages_differ", message_differences(wanted, found)),
                 ("configs_differ", differences("field", declared(wanted.config), declared(found.config))),
-                ("consumers_differ", differences("consumer", _consumers(wanted), _consumers(found))),
+                ("consumers_differ", differences("consumer", consumers_of(wanted), consumers_of(found))),
             ):
                 if lines:
                     raise Fault(kind, f"{name}: {'; '.join(lines[:6])}")
@@ -211,7 +212,7 @@ class Twins:
         await self.each(lambda app: app.rest(app.pictures))
         self.compare()
 
-    async def _drain_first(self, stream, consumer):
+    async def drain_first(self, stream, consumer):
         try:
             return await self.first.drain(stream, consumer, lambda seq: True)
         except (Fault, OracleError) as error:
@@ -220,7 +221,7 @@ class Twins:
     async def _drain(self, stream, consumer):
         first = self.first.memories[stream, consumer]
         had, held = set(self.second.memories[stream, consumer].seen), self.second.pictures[stream].messages
-        wanted = await self._drain_first(stream, consumer)
+        wanted = await self.drain_first(stream, consumer)
         # A job that comes again ends as it did before. So the twins are equal again afterwards.
         found = await self.second.drain(stream, consumer, lambda seq: seq in first.finished or seq not in first.seen)
         self.log.append(f"drained {stream} > {consumer}: {[one.seq for one in found]}")
@@ -252,7 +253,7 @@ class Twins:
         return {key: value for key, value in step.items() if key != "message_id"} if forgot else step
 
 
-async def _create_reader(app, entry):
+async def create_reader(app, entry):
     """A copy can read through a consumer that the user has made for it."""
     if own := entry.get("consumer"):
         config = {"durable_name": own["name"], "deliver_subject": own["deliver_subject"], **READER}
@@ -262,7 +263,7 @@ async def _create_reader(app, entry):
             raise Refused(f"{own['name']}: {answer['error']}")
 
 
-def _consumers(picture):
+def consumers_of(picture):
     """Without their starts, and without pauses that are over."""
     return {
         name: {

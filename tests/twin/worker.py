@@ -19,7 +19,7 @@ _WORDS = {"ack": b"+ACK", "nak": b"-NAK", "term": b"+TERM"}
 class Memory:
     """Sequences that a worker has `seen`, still `holds`, or has `finished`. Its consumer began behind `start`.
 
-    `fresh`: those that it has finished since the last rest.
+    `fresh`: those that it has finished since the last rest. `counts`: how often each was delivered.
     """
 
     start: int = 0
@@ -27,6 +27,7 @@ class Memory:
     holds: set = field(default_factory=set)
     finished: set = field(default_factory=set)
     fresh: set = field(default_factory=set)
+    counts: dict = field(default_factory=dict)
 
 
 @dataclass(frozen=True)
@@ -95,6 +96,7 @@ class Worker:
         if delivery:
             self.memory.seen.add(delivery.message.seq)
             self.memory.holds.add(delivery.message.seq)
+            self.memory.counts[delivery.message.seq] = delivery.count
         return delivery
 
     async def answer(self, delivery, word):

@@ -153,7 +153,7 @@ class SiteTwins(Twins):
         first, numbering = self.first.memories[stream, consumer], self.numbering[stream]
         had = set(map(numbering.first, self.second.memories[stream, consumer].seen))
         had |= _replaced(self.first.pictures[stream], consumer)
-        wanted = await self._drain_first(stream, consumer)
+        wanted = await self.drain_first(stream, consumer)
         # A job that comes again ends as it did before. So the twins are equal again afterwards.
         given_up = first.seen - first.finished
         found = await self.second.drain(stream, consumer, lambda seq: numbering.first(seq) not in given_up)

@@ -1,0 +1,300 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Runs a merge in check mode and twice for real, and judges the messages of each stream."""
+
+from __future__ import annotations
+
+import time
+from dataclasses import dataclass, replace
+
+from ..case import Fault
+from ..picture import Picture, as_stored, declared, differences, matches, message_differences, origins
+from ..restore import pushed_out
+from ..system import NotYet, until
+from ..twins import consumers_of
+from .work import Work
+
+_MODULE = "jetstream_account_restore"
+_PLANNED = ("history", "returned", "sequences", "kept", "removed", "replaced", "jobs_again", "renumbered")
+
+
+async def merge_account(twins, backup, options):
+    second = twins.second
+    if not set(options.get("streams", backup.saved)) <= set(backup.saved) or not backup.saved:
+        options = {key: value for key, value in options.items() if key != "streams"}
+    if not backup.saved:
+        _leave(twins, backup.pictures)
+        return
+    options = {"path": twins.repository, "safety_path": twins.safety, "set": "latest", **options}
+    options["on_conflict"] = "merge"
+    unsettled, live = set(second.apart), await second.look()
+    plan = _entries(await twins.module(_MODULE, options, check=True))
+    await _require_untouched(second, live, unsettled, "check_mode")
+    options["allow_data_loss"] = any(one.get("error") == "would_lose_messages" for one in plan.values())
+    live = second.pictures
+    result = await twins.module(_MODULE, options)
+    if result.get("error") == "selection_empty" and not any(_selected(options, backup)):
+        _leave(twins, backup.pictures)
+        return
+    second.restored_at = time.monotonic()
+    entries = _entries(result)
+    if set(entries) != set(options.get("streams", backup.saved)):
+        raise Fault("merge_red", result["msg"])
+    if bool(result.get("failed")) != any(one["status"] == "failed" for one in entries.values()):
+        raise Fault("merge_untrue", result["msg"])
+    second.system.forget()
+    second.history.clear()
+    await second.look()
+    merges = {}
+    for name, picture in backup.pictures.items():
+        entry = entries.get(name, {"status": "skipped"})
+        twins.log.append(f"    {name}: {entry.get('merge')}")
+        twins.named[name] = set(entry.get("warning_kinds") or ())
+        one = merges[name] = Merge(name, twins, entry, options, picture, live[name], name in unsettled)
+        twins.outcomes.append(f"merge: {entry.get('error') or entry['status']}")
+        twins.outcomes += [f"history: {one.said['history']}"] if entry["status"] == "merged" else []
+    await _reconnect(twins, merges, result)
+    for name, one in merges.items():
+        one.judge(plan.get(name, {}))
+    await _again(twins, options, merges)
+    await _finish(twins, merges)
+
+
+def _entries(result):
+    return {one["stream"]: one for one in result.get("streams", ())}
+
+
+def _takes(options, subject):
+    excluded = options.get("exclude_subjects")
+    return matches(options.get("subjects", ()), subject) and not (excluded and matches(excluded, subject))
+
+
+def _selected(options, backup):
+    names = options.get("streams", backup.saved)
+    return (_takes(options, one.subject) for name in names for one in backup.pictures[name].messages.values())
+
+
+def _leave(twins, names):
+    twins.second.set_apart(set(names), twins.second.pictures)
+    twins.first.apart = twins.second.apart
+
+
+async def _require_untouched(app, before, unsettled, kind):
+    app.system.forget()
+    for name, now in (await app.look()).items():
+        lines = [] if name in unsettled else message_differences(before[name], now, as_stored)
+        if lines or now.created != before[name].created or set(now.consumers) != set(before[name].consumers):
+            raise Fault(kind, f"{name} has changed: {'; '.join(lines[:6])}")
+
+
+async def _reconnect(twins, merges, result):
+    """Copies go on, unless the result names them, or the merge has left out their origin."""
+    texts = [
+        text
+        for one in result["streams"]
+        if "origin_went_back" in one.get("warning_kinds", ())
+        for text in one["warnings"]
+    ]
+    left = {name for name, one in merges.items() if one.left and name in twins.reborn}
+    left |= {name for name, one in merges.items() if one.unsettled and any(f"stream {name}:" in text for text in texts)}
+    left |= {name for name, one in merges.items() if one.entry.get("error") == "stream_is_mirror"}
+    twins.second.apart.clear()
+    _leave(twins, left)
+    await twins.second.connect_copies()
+    await twins.second.wait_for_timers(rest=False)
+
+
+async def _again(twins, options, merges):
+    before = twins.second.pictures
+    result = await twins.module(_MODULE, options)
+    for name, entry in _entries(result).items():
+        first = merges[name].entry
+        wanted = (first["status"], first.get("error")) if merges[name].left else ("unchanged", None)
+        if (entry["status"], entry.get("error")) != wanted and name not in twins.second.apart:
+            raise Fault("second_run", f"{name} was {first['status']}, and is {entry['status']}: {entry.get('reason')}")
+    moving = twins.second.apart | {name for name, one in merges.items() if one.unsettled or one.live.queue}
+    before = {name: twins.second.pictures[name] for name in before}
+    await _require_untouched_but(twins.second, before, moving)
+
+
+async def _require_untouched_but(app, before, moving):
+    app.system.forget()
+    for name, now in (await app.look()).items():
+        if name not in moving and (lines := message_differences(before[name], now, as_stored)):
+            raise Fault("second_run", f"{name} has changed: {'; '.join(lines[:6])}")
+
+
+async def _finish(twins, merges):
+    """The workers take all that there is. After that, only a reason lets a stream differ from its twin."""
+    first, second = twins.first, twins.second
+    used = {name: one for name, one in merges.items() if name not in second.apart}
+    for one in used.values():
+        await Work(one).judge()
+    await twins.each(lambda app: app.rest(app.pictures))
+    excused = twins.with_copies(twins.parted | {name for name, one in used.items() if one.excuses})
+    for name, one in used.items():
+
+        async def copied(name=name):
+            found = (await second.look())[name].last_seq
+            return found >= first.pictures[name].last_seq or NotYet(f"It ends at {found}")
+
+        if one.unsettled and name not in excused:
+            await until(copied, "copy_cut_off", f"{name} copies the live messages of its merged origin")
+        if name in excused and (
+            message_differences(first.pictures[name], second.pictures[name]) or not twins.same_shape(name)
+        ):
+            twins.loose |= twins.with_copies([name])
+            twins.loose |= {entry["name"] for entry in origins(one.live.config) if first.pictures[entry["name"]].queue}
+    twins.compare()
+
+
+@dataclass
+class Merge:
+    """One stream: in the `backup`, `live` before the merge, and `now`. `unsettled`: a copy that moves by itself."""
+
+    name: str
+    twins: object
+    entry: dict
+    options: dict
+    backup: Picture
+    live: Picture
+    unsettled: bool
+
+    def __post_init__(self):
+        self.now = self.twins.second.pictures.get(self.name)
+        self.said = self.entry.get("merge") or {}
+        self.reborn = self.name in self.twins.reborn
+        self.left = self.entry["status"] in ("failed", "skipped")
+        self.offset = self.said.get("renumbered", {}).get("offset", 0)
+        if not self.now:
+            raise self.fault("merge_lost", "it does not exist")
+        self.kept = {self.moved(seq): replace(one, seq=self.moved(seq)) for seq, one in self.live.messages.items()}
+        self.returned = {
+            seq: one
+            for seq, one in self.backup.messages.items()
+            if self.now.messages.get(seq) == one != self.kept.get(seq)
+        }
+
+    def moved(self, seq):
+        return seq + self.offset if seq >= self.said.get("renumbered", {}).get("first_seq", 0) else seq
+
+    def fault(self, kind, text):
+        return Fault(kind, f"{self.name} is {self.entry['status']}, with {self.said}: {text}")
+
+    @property
+    def excuses(self):
+        """Whether the result gives a reason why it is not as if nothing had happened."""
+        part = "subjects" in self.options or "exclude_subjects" in self.options
+        elsewhere = self.reborn and self.now.last_seq != self.twins.first.pictures[self.name].last_seq
+        elsewhere = elsewhere and (
+            self.entry["status"] != "merged" or self.offset != self.backup.last_seq or "first_seq" in self.live.config
+        )
+        # A queue with other jobs has other room, and its workers give up others.
+        return (
+            self.left
+            or part
+            or elsewhere
+            or self.said["removed"]
+            or (self.live.queue and (self.reborn or self.said["jobs_again"]))
+        )
+
+    def judge(self, plan):
+        if lines := differences("field", declared(self.live.config), declared(self.now.config)):
+            raise self.fault("configs_differ", "; ".join(lines))
+        wanted, found = consumers_of(self.live), consumers_of(self.now)
+        if lines := differences("consumer", wanted, {name: found[name] for name in found if name in wanted}):
+            raise self.fault("consumers_differ", "; ".join(lines))
+        self._judge_live()
+        if self.left:
+            self._judge_refusal()
+            return
+        self._judge_plan(plan)
+        self._judge_numbers()
+        self._judge_missing()
+        lost = set(self.backup.consumers) - set(self.live.consumers) if self.reborn else set()
+        if self.live.config["retention"] != "workqueue" or not self.live.consumers:
+            if lost - set(self.now.consumers):
+                raise self.fault("consumers_differ", f"it lacks {sorted(lost - set(self.now.consumers))}")
+        if set(found) - set(wanted) != set(self.entry.get("consumers_created") or ()) & (set(found) - set(wanted)):
+            raise self.fault("merge_untrue", f"it has the consumers {sorted(found)}")
+        if set(found) != set(wanted) and not self.reborn:
+            self.twins.parted.add(self.name)
+
+    def _judge_live(self):
+        """No live message is lost or changed, and no message is invented."""
+        now, end = self.now.messages, self.live.last_seq + self.offset
+        gone = [one for seq, one in self.kept.items() if now.get(seq) != one]
+        counted = self.said.get("removed") or self.said.get("replaced") or self.unsettled
+        if gone := [one for one in gone if not (counted and pushed_out(one, now.values(), self.now))]:
+            raise self.fault("merge_lost", f"it lacks the live messages {gone[:6]}")
+        others = [one for seq, one in now.items() if seq not in self.kept and seq not in self.returned]
+        if others := [one for one in others if not (self.unsettled and one.seq > end)]:
+            raise self.fault("merge_invented", f"neither the backup nor the stream had {others[:6]}")
+        if self.now.last_seq < end:
+            raise self.fault("merge_lost", f"it gives out the sequences after {self.now.last_seq} again")
+        own = [seq for seq, one in self.kept.items() if one != self.backup.messages.get(seq)]
+        if self.reborn and own and self.returned and min(own) < max(self.returned) and "mirror" not in self.live.config:
+            raise self.fault("merge_order", f"the live message {min(own)} is before {max(self.returned)} of the backup")
+
+    def _judge_refusal(self):
+        error, config = self.entry.get("error"), self.live.config
+        reason = {
+            None: True,
+            "stream_sealed": config["sealed"],
+            "stream_is_mirror": "mirror" in config and self.name in self.twins.with_copies(self.twins.reborn),
+        }
+        if not reason.get(error):
+            raise self.fault("merge_red", self.entry.get("reason") or self.entry)
+        if self.now.created != self.live.created or self.returned:
+            raise self.fault("changed_without_consent", "it is not the stream that was there")
+
+    def _judge_plan(self, plan):
+        refused, pictures = plan.get("error") == "would_lose_messages", self.twins.second.pictures
+        needs = self.said["removed"] or any(pictures[entry["name"]].queue for entry in origins(self.live.config))
+        if self.unsettled:
+            return
+        if refused and not needs or (needs and self.entry["status"] == "merged" and not refused):
+            raise self.fault("merge_consent", f"without consent it is {plan.get('status')}: {plan.get('reason')}")
+        planned = plan.get("merge")
+        if not refused and (not planned or any(planned.get(key) != self.said.get(key) for key in _PLANNED)):
+            raise self.fault("check_mode", f"the plan was {planned or plan}")
+
+    def _judge_numbers(self):
+        said, named = self.said, self.twins.named[self.name]
+        listed = [seq for first, last in said["sequences"] for seq in range(first, last + 1)]
+        found = (sorted(self.returned), len(self.returned), len(self.kept))
+        if (listed, said["returned"], said["kept"]) != found and not self.unsettled:
+            raise self.fault("merge_untrue", f"{found[0]} have returned to {found[2]} live messages")
+        if said["history"] != "same" and not self.reborn:
+            raise self.fault("merge_untrue", "it is the same stream")
+        if self.returned and (self.entry["status"] != "merged" or "deleted_messages_back" not in named):
+            raise self.fault("merge_untrue", f"it does not say that {sorted(self.returned)} are back")
+        if unwanted := [one for one in self.returned.values() if not _takes(self.options, one.subject)]:
+            raise self.fault("merge_invented", f"the options leave out {unwanted[:6]}")
+
+    def _judge_missing(self):
+        """Each message of the backup that stays out has a reason of its own, and the result counts it."""
+        now, work = self.now.messages, Work(self)
+        missing = [one for seq, one in self.backup.messages.items() if now.get(seq) != one]
+        missing = [one for one in missing if _takes(self.options, one.subject) and work.waits_for(one)]
+        # Every live message of a new life is later than the backup, also if nothing has moved it.
+        shift = self.backup.last_seq if self.reborn and self.entry["status"] != "merged" else 0
+        later = [replace(one, seq=one.seq + shift) for one in (*now.values(), *self.kept.values())]
+        later = list({one.seq: one for one in (*missing, *later)}.values())
+        copies = {_copy_of(one) for one in self.kept.values()} - {None}
+        for one in missing:
+            # The limits may have no place because of older live messages.
+            crowd = [replace(other, seq=one.seq + 1) for other in now.values() if not other.header("Nats-Rollup")]
+            full = (self.said["removed"] or self.said["replaced"]) and pushed_out(
+                one, crowd + [one for one in later if one.header("Nats-Rollup")], self.now
+            )
+            if not (full or pushed_out(one, later, self.now) or _copy_of(one) in copies):
+                raise self.fault("merge_lost", f"it lacks {one} of the backup")
+        if len(missing) > sum(self.said["removed"].values()) + self.said["replaced"] and not self.unsettled:
+            raise self.fault("merge_untrue", f"it does not count {missing[:6]}, which stay out")
+
+
+def _copy_of(message):
+    mark = message.header("Nats-Stream-Source")
+    return (*mark.split(" ")[:2], message.data) if mark else None
