@@ -46,9 +46,12 @@ def _nothing_selected(results: t.Sequence[RestoreResult], selection: Selection) 
     if not selects_messages(selection):
         return None
     count = sum(part["of_messages"] for part in parts)
+    remedy = "The streams now exist, but are empty. Correct the options, and set on_conflict to replace."
+    if any(result.merge is not None for result in results):
+        remedy = "The live messages are untouched. Correct the options."
     return RestoreError(
         f"No message was restored: subjects, exclude_subjects, since and until select none of the {count} messages in"
-        " the backups. The streams now exist, but are empty. Correct the options, and set on_conflict to replace.",
+        f" the backups. {remedy}",
         error="nothing_selected",
     )
 

@@ -475,3 +475,13 @@ def test_no_acknowledged_message_is_lost_while_publishers_go_on(scene, again, si
     assert found[: len(old) + len(live)] == old + moved(live, len(old) * again)
     assert_acknowledged(publisher, found)
     assert done["safety_backup"]["messages"] == done["merge"]["kept"] > len(live)
+
+
+def test_options_that_select_nothing_of_an_account_do_not_advise_to_replace(scene):
+    scene.create()
+    scene.send(2)
+    scene.back_up()
+    args = {**scene.args(subjects=["S.typo"]), "path": str(scene.home)}
+    del args["safety_path"]
+    found = fails("jetstream_account_restore", args, "nothing_selected", "select none")
+    assert "replace" not in found["msg"] and "empty" not in found["msg"]
