@@ -298,6 +298,10 @@ vanished:
     since: {description: When a run first missed them. RFC 3339., type: str}
     exists: {description: Whether the account has a stream of this name., type: bool}
     others: {description: Sets with messages that it lost later., type: list, elements: str}
+    on_conflict:
+      description: If the stream exists, the value that its restore needs, V(merge) or V(replace).
+      type: str
+      version_added: 1.1.0
 warning_kinds:
   description: Kinds of the warnings of this run, as words that never change. The page docs/errors.md explains them.
   type: list

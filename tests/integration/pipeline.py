@@ -82,7 +82,7 @@ class Pipeline(Traffic):
     def lost(self, endpoint: Endpoint) -> list[str]:
         """What a restored account lacks although it counts a later acknowledgement. This uses up its messages."""
         names = {*self._stored, *(one.stream for one in self._stages)}
-        ends = {name: oracle.stream_info(endpoint, name)["state"]["last_seq"] for name in sorted(names)}
+        ends = {name: _end(endpoint, name) for name in sorted(names)}
         found = []
         for one, done in self.done.items():
             passed = ask(endpoint, f"CONSUMER.INFO.{one.stream}.{one.consumer}")["delivered"]["stream_seq"]
@@ -93,6 +93,14 @@ class Pipeline(Traffic):
                 if jobs := [job for job in counted if done[job].get(name, 0) > end]:
                     found.append(f"{one.stream} counts {len(jobs)} jobs as done that came after the end of {name}")
         return found
+
+
+def _end(endpoint: Endpoint, stream: str) -> int:
+    """How far a restored stream goes. A V1 snapshot can have the last sequences without their messages."""
+    info = oracle.stream_info(endpoint, stream)
+    if info["config"]["retention"] != "limits":
+        return int(info["state"]["last_seq"])
+    return max((one.seq for one in oracle.fetch(endpoint, stream)), default=0)
 
 
 async def _coming(endpoint: Endpoint, one: Stage, end: int) -> set[int]:

@@ -120,7 +120,7 @@ async def _back_up(context: Context, path: str, make: t.Callable[[Session], Acco
                 "finished_at": run.about.finished_at,
                 "checked": run.about.checked or run.about.finished_at,
             }
-        values["vanished"] = vanished_json(run.vanished)
+        values["vanished"] = vanished_json(run.vanished, run.advice)
         values["with_increments"] = run.with_increments(results)
     return Outcome(
         changed=run.changed or any(result.changed for result in results),

@@ -547,7 +547,7 @@ class Known:
         if track.seen and track.seen[0] == info.created and info.state["last_seq"] >= track.seen[2]["last_seq"]:
             return False
         manifest = self.manifest(info.name)
-        return manifest is not None and went_back(manifest, info.state)
+        return manifest is not None and went_back(manifest, info.state, info.config)
 
     def is_earlier(self, info: StreamInfo) -> bool:
         """Whether a stream begins with the same message as before: somebody restored an earlier moment on purpose."""

@@ -47,6 +47,8 @@ from .tail.read import read_tail
 _CLOCK = 600_000_000_000
 # There is no other way to this backup, so it may cost more than an increment.
 _LIMITS = Limits(gone=1_000_000, singly=True)
+# A busy queue has a moment now and then whose messages all wait long enough.
+_PATIENT = dataclasses.replace(_LIMITS, patience=2.0)
 _EMPTY = {"messages": 0, "bytes": 0, "first_seq": 0, "last_seq": 0, "consumer_count": 0}
 # Bytes of a stream. For a larger one, each increment would cost too much.
 _SMALL = 8 << 20
@@ -209,23 +211,14 @@ def _empty_backup(js: JetStream, source: Source, directory: str) -> Backup:
 
 
 # ------------------------------------------------------------
-# Brings the snapshot of a busy queue to one moment.
-#
-# A snapshot ends at the last sequence of its start, and lacks the jobs that were finished while it ran. The jobs that
-# these have made in the same queue are then in no backup.
+# Brings the snapshot of a stream that changed meanwhile to one moment.
 
 
 async def at_one_moment(
     js: JetStream, source: Source, result: StreamResult, stage: str, worker: Worker
 ) -> StreamResult:
-    """The full backup in `stage`, merged with an increment if its queue both got and lost messages meanwhile."""
+    """The full backup in `stage`, merged with an increment. If none can be taken, `torn` of the result says why."""
     manifest = t.cast("Manifest", result.manifest)
-    if manifest.format == "V2" and manifest.exact:
-        return result
-    info = await js.stream_info(source.info.name)
-    new = info.last_seq - int(manifest.state["last_seq"])
-    if not new or int(info.state["messages"]) - int(manifest.state["messages"]) == new:
-        return result
     directory = os.path.join(stage, "snapshot")
     names = [MANIFEST, *(file.name for file in manifest.files)]
 
@@ -235,7 +228,7 @@ async def at_one_moment(
         return inspect(directory, "none")
 
     before = await worker.call(put_aside)
-    added = await take_increment(js, dataclasses.replace(source, info=info), before, stage, worker)
+    added = await take_increment(js, source, before, stage, worker, limits=_PATIENT)
     if isinstance(added, str):
         await worker.call(lambda: _move(names, directory, stage))
     await worker.call(lambda: remove_path(directory))

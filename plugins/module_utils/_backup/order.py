@@ -26,9 +26,9 @@ from .._base.text import listing
 from .._nats.errors import ConnectionLostError, NatsError
 from .._nats.model import ConsumerInfo, Json, StreamInfo, is_queue
 from .._nats.session import Session
-from .._repository.checks.compare import keeps_position
 from .._repository.manifest import Manifest
 from .._repository.results import StreamResult
+from .positions import is_overtaken
 
 Positions = tuple[ConsumerInfo, ...]
 # How often streams are taken again. Small queues that are seldom used soon have a quiet round.
@@ -238,33 +238,25 @@ class Order:
             if result.changed and manifest.with_consumers and self.positions(info) is None:
                 self._doubts[name] = "a consumer did not answer. Run again"
             elif result.torn:
-                self._doubts[name] = f"it changed during its snapshot, and could not be read again: {result.torn}"
+                self._doubts[name] = (
+                    "its snapshot can lack keys that were overwritten meanwhile, or jobs that its own workers have"
+                    f" added. These could not be read: {result.torn.rstrip('.')}. Run again when it is quiet"
+                )
 
     async def _overtaken(self, manifest: Manifest, count: Count) -> bool:
         first = self._first.get(manifest.stream)
         if first is not None and first.created == count.created and count.first <= max(first.first, 1):
             return False
-        behind = {
-            one.name: one
-            for one in manifest.consumers
-            if keeps_position(one.config) and one.position["stream_seq"] < count.first - 1
-        }
         try:
-            now = await self._consumers(manifest.stream) if behind else ()
-        except ConnectionLostError:
+            return await self._session.run(lambda js: is_overtaken(js, manifest, count.first))
+        except NatsError:
             return True
-        return now is None or any(
-            (one.delivered.get("consumer_seq"), one.num_ack_pending)
-            != (behind[one.name].delivered["consumer_seq"], behind[one.name].num_ack_pending)
-            for one in now
-            if one.name in behind
-        )
 
     def doubts(self) -> list[Note]:
         """Why the backups that this run took or found current may not fit together; empty if they do."""
         short = self.rounds.short()
         notes = [
-            not_consistent(f"stream {name}: {text.rstrip('.')}.")
+            not_consistent(f"stream {name}: {text}.")
             for name, text in sorted(self._doubts.items())
             if name in self.rounds.taken
         ]

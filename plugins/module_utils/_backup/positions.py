@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Puts the consumers in a new snapshot back to positions that were read before it. Its messages stay as they are."""
+"""Holds a new snapshot to positions of consumers that were read before it, and finds where that is not enough."""
 
 from __future__ import annotations
 
@@ -11,10 +11,11 @@ import time
 import typing as t
 
 from .._base.files import DATA, create_file, open_file
-from .._nats.model import is_queue
+from .._nats.api import JetStream
+from .._nats.model import StreamInfo, is_queue
 from .._repository.checks.compare import keeps_position
 from .._repository.errors import VerificationError
-from .._repository.manifest import ConsumerRecord, sequences
+from .._repository.manifest import ConsumerRecord, Manifest, sequences
 from .._snapshot.check.quick import QuickCheck
 from .._snapshot.errors import FormatError
 from .._snapshot.report import SnapshotConsumer, SnapshotReport
@@ -87,3 +88,52 @@ def _pieces(path: str, edits: t.Sequence[Edit]) -> t.Iterator[bytes]:
             file.seek(offset + length)
         while piece := file.read(_PIECE):
             yield piece
+
+
+# ------------------------------------------------------------
+# Finds what no position can put back: messages that are gone.
+
+
+async def is_overtaken(js: JetStream, manifest: Manifest, first: int) -> bool:
+    """Whether a stream that begins at `first` has lost messages that a consumer of the backup has worked on since."""
+    behind = {
+        one.name: one
+        for one in manifest.consumers
+        if keeps_position(one.config) and one.position["stream_seq"] < first - 1
+    }
+    if not behind:
+        return False
+    now = await js.consumers(manifest.stream)
+    resting = {
+        one.name
+        for one in now.items
+        if (was := behind.get(one.name))
+        and (one.delivered.get("consumer_seq"), one.num_ack_pending)
+        == (was.delivered["consumer_seq"], was.num_ack_pending)
+    }
+    return resting != behind.keys()
+
+
+async def torn_stream(js: JetStream, source: Source, manifest: Manifest) -> StreamInfo | None:
+    """The stream as it is now, if its snapshot may lack both a message and what has taken its place.
+
+    A snapshot ends at the last message of its start, and lacks what was removed while it ran. So it can have neither
+    the old nor the new value of a key, and neither a finished job nor the next one in the same queue.
+    """
+    if manifest.exact or manifest.kept_all:
+        return None
+    config, state, info = manifest.config, manifest.state, await js.stream_info(source.info.name)
+    new, first = info.last_seq - int(state["last_seq"]), int(info.state["first_seq"])
+    removed = int(state["messages"]) + new - int(info.state["messages"])
+    if is_queue(config):
+        # The index of V1 is written last. A job that only the index has would look finished.
+        torn = new > 0 and (removed > 0 or manifest.format == "V1")
+    elif (
+        new > 0
+        and removed > 0
+        and (int(config.get("max_msgs_per_subject") or 0) > 0 or config.get("allow_rollup_hdrs"))
+    ):
+        torn = True
+    else:
+        torn = first > max(int(state["first_seq"]), 1) and await is_overtaken(js, manifest, first)
+    return info if torn else None

@@ -72,7 +72,7 @@ async def read_stream(
                 " messages. Set consumers to true.",
                 error="consumers_required",
             )
-        return Source(info, None, account)
+        return Source(info, None, account, held=positions is not None)
     if positions is not None:
         return Source(info, await _held(js, info, positions), account, held=True)
     if not info.state.get("consumer_count"):

@@ -198,7 +198,8 @@ class PlaceBackup(SetBackup):
             raise BackupError(f"The set {name} cannot be compared. {exc.message} {go_on}", error=exc.error)
         states = {info.name: info for info in listing.items if info.name in self._manifests}
         same = any(
-            not went_back(before, info.state) and (before.created == info.created or reaches_back(info.state, before))
+            not went_back(before, info.state, info.config)
+            and (before.created == info.created or reaches_back(info.state, info.config, before))
             for info, before in ((info, self._manifests[stream]) for stream, info in states.items())
         )
         unknown = held.keys() & {*listing.missing, *listing.offline}

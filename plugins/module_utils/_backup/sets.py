@@ -17,8 +17,10 @@ from .._base.notes import Note
 from .._base.threads import Worker
 from .._base.times import now
 from .._nats.errors import NatsError
+from .._nats.metadata import merged_at
 from .._nats.model import Json, Listing, StreamInfo
 from .._nats.session import Session
+from .._repository.checks.compare import advised, went_back
 from .._repository.local.damage import loss_warnings, move_latest_aside
 from .._repository.local.directory import Staging, has_increments, os_errors
 from .._repository.local.new_set import clear_unfinished, link_stream, link_verified, point_latest, publish_set
@@ -56,6 +58,8 @@ class SetBackup(AccountBackup):
         self._given_up = given_up
         self._vanished: dict[str, Vanished] = {}
         self._recovered: set[str] = set()
+        #: For the vanished streams that exist: the value of on_conflict that brings their messages back.
+        self.advice: dict[str, str] = {}
         self._sets: list[BackupSet] | None = None
         self._previous: BackupSet | None = None
         self.set = ""
@@ -181,7 +185,11 @@ class SetBackup(AccountBackup):
         self.changed |= self._previous is None and useful
 
     async def _note_recovered(self, listing: Listing[StreamInfo]) -> None:
-        self._recovered = await recovered_streams(self._session, self._path, self._previous, self._existing(listing))
+        self._recovered = await recovered_streams(self._session, self._path, self._previous, self._listed(listing))
+
+    def _listed(self, listing: Listing[StreamInfo]) -> dict[str, StreamInfo]:
+        existing = self._existing(listing)
+        return {info.name: info for info in listing.items if info.name in existing}
 
     def _note_deleted(self, listing: Listing[StreamInfo], results: t.Sequence[StreamResult] = ()) -> list[Note]:
         """Note streams that are gone or went back. Every run warns about them until somebody gives them up."""
@@ -191,14 +199,18 @@ class SetBackup(AccountBackup):
         self._require_streams(existing, f"its newest set {self._newest()}", len(gone))
         self.changed |= bool(gone)
         live: dict[str, Json | None] = dict.fromkeys(existing)
-        live.update({info.name: info.state for info in listing.items if info.name in existing})
+        listed = self._listed(listing)
+        live.update({name: info.state for name, info in listed.items()})
         # A stream that is as it was has not gone back. So its backup need not be read for that.
         noted = self._previous.about.vanished if self._previous and self._previous.about else {}
         live.update({one.stream: None for one in results if one.status == "unchanged" and one.stream not in noted})
         # A stream can go back between the list and its transfer. Then the new backup shows it.
-        live.update({one.stream: one.manifest.state for one in results if one.changed and one.manifest})
+        new = {one.stream: one.manifest for one in results if one.changed and one.manifest}
+        live.update({name: one.state for name, one in new.items()})
+        configs = {name: one.config for some in (listed, new) for name, one in some.items()}
         given_up = ("*",) if self._allow_empty and self._is_empty(existing) else self._given_up
-        self._vanished = vanished_streams(self._all_sets(), self._previous, live, given_up, self._recovered)
+        self._vanished = vanished_streams(self._all_sets(), self._previous, live, given_up, self._recovered, configs)
+        self.advice = {name: advised(listed[name].state, configs[name]) for name in self.vanished if name in listed}
         return loss_notes(self.vanished)
 
     async def _confirm(self, previous: BackupSet, results: list[StreamResult]) -> None:
@@ -289,12 +301,13 @@ class SetBackup(AccountBackup):
 
 
 async def recovered_streams(
-    session: Session, path: str, previous: BackupSet | None, existing: t.Container[str]
+    session: Session, path: str, previous: BackupSet | None, existing: t.Mapping[str, StreamInfo]
 ) -> set[str]:
     """Those of the streams that the set `previous` notes as vanished.
 
     The last message of the lost backup has to be there, with its time. The state of a stream does not say that: new
-    messages soon have the same sequences.
+    messages soon have the same sequences. After a merge it may also be gone: a queue deletes a finished job, and a
+    bucket keeps the newer value of a key.
     """
     found = set()
     for name, gone in (previous.about.vanished if previous and previous.about else {}).items():
@@ -303,13 +316,17 @@ async def recovered_streams(
         # If nobody knows, the set with the backup stays.
         with contextlib.suppress(NatsError):
             manifest = load_manifest(os.path.join(path, gone.set, name))
-            if manifest and await _has_last(session, name, manifest.state):
+            if manifest is None:
+                continue
+            info = existing[name]
+            merged = merged_at(info.config) > time_ns(gone.since) and not went_back(manifest, info.state, info.config)
+            if await _has_last(session, name, manifest.state, if_gone=merged):
                 found.add(name)
     return found
 
 
-async def _has_last(session: Session, name: str, lost: Json) -> bool:
+async def _has_last(session: Session, name: str, lost: Json, *, if_gone: bool) -> bool:
     if not lost.get("messages"):
         return True
     message = await session.run(lambda js: js.message(name, int(lost["last_seq"]), payload=False))
-    return message is not None and time_ns(message.time) == time_ns(lost.get("last_ts"))
+    return if_gone if message is None else time_ns(message.time) == time_ns(lost.get("last_ts"))

@@ -24,7 +24,7 @@ from .._nats.session import Session
 from .._nats.subjects import check_stream_name
 from .._repository.checks import compare
 from .._repository.checks.backup import Backup, inspect
-from .._repository.checks.compare import consumers_back, unchanged_since, went_back
+from .._repository.checks.compare import consumers_back, merged_since, unchanged_since, went_back
 from .._repository.checks.records import last_check, last_drill, save_check, why_suspect
 from .._repository.errors import (
     BackupError,
@@ -166,7 +166,7 @@ def _compared(source: Source, before: Manifest, path: str, options: BackupOption
     Raises BackupError if the new backup would replace messages that the stream no longer has.
     """
     name = source.info.name
-    if went_back(before, source.info.state):
+    if went_back(before, source.info.state, source.info.config):
         if options.replaces and not options.force:
             raise BackupError(
                 f"stream {name} went back: its backup {path} has messages that it no longer has, up to sequence"
@@ -175,6 +175,8 @@ def _compared(source: Source, before: Manifest, path: str, options: BackupOption
                 error="stream_went_back",
             )
         return source
+    if merged_since(before, source.info.config):
+        return source  # the merge has said which consumers get messages again
     back = consumers_back(before.consumers, source.consumers or ())
     notes = [Note("consumer_went_back", f"stream {name}: {text}. It gets messages again.") for text in back]
     return dataclasses.replace(source, notes=(*source.notes, *notes))
@@ -410,6 +412,8 @@ def why_full(source: Source, before: Backup | None, why: Reason, mode: str) -> s
         return "increments need a good backup before them"
     if manifest.suspect is not None:
         return "the earlier backup may lack messages"
+    if merged_since(manifest, source.info.config):
+        return "a backup was merged into the stream"
     checked = last_check(before) if before else None
     if checked is not None and not checked.valid:
         return f"a full check on {checked.time} found that the earlier backup is damaged"

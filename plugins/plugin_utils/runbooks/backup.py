@@ -368,14 +368,16 @@ def conclude(facts: Facts) -> Draft:
     evidence: list[str] = []
     bad: list[str] = []
     gone: dict[str, str] = {}
-    back: list[str] = []
+    # Those of them that exist, each with the value of on_conflict for its restore.
+    back: dict[str, str] = {}
     changed = False
     for run in facts.get("runs") or ():
         name, done, pruned = run["account"], run["backup"], ran(run.get("pruned"))
         changed |= bool(done.get("changed")) or bool(pruned.get("changed"))
         for one in done.get("vanished") or ():
             gone[f"{name} > {one['stream']}"] = f"{done['path']}/{one['set']}/{one['stream']}"
-            back += [f"{name} > {one['stream']}"] if one.get("exists") else []
+            if one.get("exists"):
+                back[f"{name} > {one['stream']}"] = one.get("on_conflict", "replace")
         failed = [one for one in done.get("streams") or () if one["status"] == "failed"]
         results.append(
             result_entry("back up", name, "failed" if has_failed(done) else _status(done), _backup_detail(done), done)
@@ -401,8 +403,8 @@ def conclude(facts: Facts) -> Draft:
     old = facts.get("old_copies") or ()
     at_places: list[CopyRun | PruneRun] = [*sent, *old]
     warnings += [text for one in at_places for text in texts(one["result"].get("warnings"))]
-    for label, path, exists in _inherited(sent):
-        back += [label] if exists and label not in gone else []
+    for label, path, how in _inherited(sent):
+        back.update({label: how} if how and label not in gone else {})
         gone.setdefault(label, path)
     results += [*_copy_results(sent, check=check), *_old_copy_results(old, check=check)]
     seen = [one for each in (facts.get("seen") or {}).get("results") or () for one in each.get("sets") or ()]
@@ -425,18 +427,18 @@ def conclude(facts: Facts) -> Draft:
         text = f"Not backed up: {names}. A server has messages that clients do not get. Earlier backups are kept."
         failure = facts.get("failure") or (_failure(bad, len(facts["runs"])) if bad else "")
         report.update({"failure": f"{text} {failure}".strip(), "acted": True})
-        report["next"] = [*saves, *_after_loss(gone), commands.run("backup", {})]
+        report["next"] = [*saves, *_after_loss(gone, back), commands.run("backup", {})]
         return report
     if facts.get("failure") or bad:
         report["failure"] = facts.get("failure") or _failure(bad, len(facts.get("runs") or ()))
         report["acted"] = bool(facts.get("runs")) and (changed or not bad)
         # What was refused is not the next step: its sentence says what to correct.
-        report["next"] = [*([commands.run("backup", {})] if bad else []), *_after_loss(gone)]
+        report["next"] = [*([commands.run("backup", {})] if bad else []), *_after_loss(gone, back)]
         return report
     report["sentence"] = _sentence(facts.get("runs") or (), check, changed) + _copied_sentence(sent, check=check)
     report.update(_late(report["sentence"], _places_behind(sent, old), _to_correct(at_places)))
     if gone:
-        report["next"] = [*report.get("next", ()), *_after_loss(gone)]
+        report["next"] = [*report.get("next", ()), *_after_loss(gone, back)]
         missing = [one for one in gone if one not in back]
         vanished = f"{listing(missing)} {is_or_are(len(missing))} gone since an earlier backup"
         went_back = f"{listing(back)} lost messages that an earlier backup has"
@@ -458,10 +460,11 @@ def _of_sets(newest: t.Sequence[BackupSet], runs: t.Sequence[AccountRun]) -> Jso
     }
 
 
-def _after_loss(gone: t.Mapping[str, str]) -> list[str]:
+def _after_loss(gone: t.Mapping[str, str], back: t.Mapping[str, str]) -> list[str]:
     """The commands that restore streams, and the one that gives them up. `gone`: the last backup of each."""
     again = commands.run("backup", {"backup_given_up": list(gone)})
-    return [*commands.replace_from(gone.values()), f"# If that was done on purpose: {again}"] if gone else []
+    restores = commands.restore_from({path: back.get(label, "") for label, path in gone.items()})
+    return [*restores, f"# If that was done on purpose: {again}"] if gone else []
 
 
 def _late(sentence: str, behind: str, to_correct: str) -> Draft:
@@ -543,13 +546,14 @@ def _copy_results(copies: t.Iterable[CopyRun], *, check: bool) -> list[ResultEnt
     return steps
 
 
-def _inherited(copies: t.Iterable[CopyRun]) -> t.Iterator[tuple[str, str, bool]]:
-    """The streams that only sets of an earlier host have in full: label, path of the backup, whether it exists."""
+def _inherited(copies: t.Iterable[CopyRun]) -> t.Iterator[tuple[str, str, str]]:
+    """The streams that only sets of an earlier host have in full: label, path of the backup, on_conflict if it exists."""
     for one in copies:
         for account in one["result"].get("accounts") or ():
             for gone in account.get("vanished") or ():
                 path = f"{account['source']}/{gone['set']}/{gone['stream']}"
-                yield f"{account['account']} > {gone['stream']}", path, gone["exists"]
+                how = gone.get("on_conflict", "replace") if gone["exists"] else ""
+                yield f"{account['account']} > {gone['stream']}", path, how
 
 
 def _copied_sentence(copies: t.Sequence[CopyRun], *, check: bool) -> str:

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import contextlib
 import json
+import random
 from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any, NamedTuple
@@ -55,6 +56,8 @@ SHAPES = {
 QUICK = ("chain", "through a queue")
 TWO_QUEUES = Shape({"A": {}, "B": QUEUE, "Z": QUEUE}, ["Z.job"], [stage("Z", "B"), stage("B", "A")])
 SNAPSHOT = "$JS.API.STREAM.SNAPSHOT."
+ACK = "$JS.SNAPSHOT.ACK."
+SMALL_WINDOW = {"window_size": 65536, "chunk_size": 32768}
 slow = pytest.mark.slow
 
 
@@ -143,13 +146,26 @@ def test_a_queue_that_feeds_itself_during_its_snapshot(server: Server, tmp_path:
     work = start(server, SHAPES["own queue"])
     faults.publish(server, "Z", 200, 64 * 1024)
     # The server has fixed the end of the snapshot, and has not come to the jobs yet.
-    with work, before_requests(server, once("$JS.SNAPSHOT.ACK.Z", work.wait)) as way:
+    with work, before_requests(server, once(f"{ACK}Z", work.wait)) as way:
         work.wait()
-        small = {"window_size": 65536, "chunk_size": 32768}
-        result = backup_account(server, tmp_path / "APP", consistent=True, **small, **way)
+        result = backup_account(server, tmp_path / "APP", consistent=True, **SMALL_WINDOW, **way)
     assert lost_by_module(server, work, tmp_path / "APP") == []
     assert lost_by_command_line(server, work, tmp_path / "APP", nats_cli) == []
-    assert (result["consistent"], rounds.info(tmp_path / "APP", "full")["valid"]) == (True, True)
+    assert (warnings(result), result["consistent"], rounds.info(tmp_path / "APP", "full")["valid"]) == ([], True, True)
+
+
+def test_a_key_that_is_overwritten_during_the_snapshot(server: Server, tmp_path: Path, nats_cli: Cli) -> None:
+    one_job(server)
+    create_stream(server, "KV_R", **BUCKET)
+    for number in range(12):
+        rounds.publish(server, f"$KV.R.{number}", random.Random(number).randbytes(1_000_000))
+    rounds.publish(server, "$KV.R.sum", b"1")
+    with before_requests(server, once(f"{ACK}KV_R", lambda: rounds.publish(server, "$KV.R.sum", b"2"))) as way:
+        result = backup_account(server, tmp_path / "APP", consistent=True, **SMALL_WINDOW, **way)
+    delete_all(server)
+    nats_cli.run(server, "account", "restore", tmp_path / "APP")
+    assert [one.seq for one in oracle.fetch(server, "KV_R") if one.subject == "$KV.R.sum"] == [14]
+    assert (result["consistent"], warnings(result)) == (True, [])
 
 
 @pytest.mark.parametrize(

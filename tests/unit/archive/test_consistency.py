@@ -95,6 +95,13 @@ def test_a_v1_stream_may_move_on_while_it_is_written(change):
     assert compare(EVERY["2.14.9-gaps"][0], changed("2.14.9-gaps", change)) == []
 
 
+def test_an_empty_v1_stream_may_get_messages_while_it_is_written():
+    report = EVERY["2.14.9-gaps"][0]
+    first = report.state["first_seq"]
+    empty = {"messages": 0, "bytes": 0, "first_seq": first, "last_seq": first - 1, "first_ts": "0001-01-01T00:00:00Z"}
+    assert compare(report, changed("2.14.9-gaps", empty)) == []
+
+
 def test_a_v2_state_is_one_state():
     report = EVERY["2.15.2-gaps"][0]
     for change in ({"messages": 35}, {"bytes": 1}, {"first_seq": 2}, {"last_seq": 39}):

@@ -95,6 +95,7 @@ class Limits:
 
     - `gone`: deleted sequences that one answer may list. The server needs about a second for a million.
     - `moments`: how often to try another moment, if messages of the last one were deleted too early.
+    - `patience`: seconds in which more moments than that are tried.
     - `stall`: seconds without anything new.
     - `singly`: if the server refuses a consumer, ask for each message. Otherwise a snapshot is cheaper.
     """
@@ -103,3 +104,4 @@ class Limits:
     moments: int = 20
     stall: float = 30.0
     singly: bool = False
+    patience: float = 0.0

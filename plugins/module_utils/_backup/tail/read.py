@@ -7,6 +7,7 @@
 from __future__ import annotations
 
 import asyncio
+import itertools
 import time
 import typing as t
 
@@ -100,7 +101,10 @@ async def _read(
     limits: Limits,
 ) -> Head:
     await reader.reach(intake.limit)
-    for moment in range(limits.moments):
+    end = time.monotonic() + limits.patience
+    for moment in itertools.count():
+        if moment >= limits.moments and time.monotonic() >= end:
+            break
         # After a failure, read at the moment itself.
         more = reader.more if moment else None
         head = await take_head(js, info, limits, consumers=consumers, more=more)

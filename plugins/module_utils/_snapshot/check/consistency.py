@@ -151,7 +151,9 @@ def _v1_state(snapshot: dict[str, Any], state: dict[str, Any]) -> list[Problem]:
     same = same_first and same_last and snapshot["messages"] == state.get("messages", 0)
     if same and snapshot["bytes"] != state.get("bytes", 0):
         problems.append(_differs("bytes", snapshot["bytes"], state.get("bytes", 0)))
-    for key, comparable in (("first_ts", same_first), ("last_ts", same_last)):
+    # An empty stream has no first time, and keeps its first sequence when the next message comes.
+    had_first = same_first and (bool(state.get("messages")) or not grown)
+    for key, comparable in (("first_ts", had_first), ("last_ts", same_last)):
         if comparable and _time(snapshot, key) != _time(state, key):
             problems.append(_differs(key, snapshot[key], state.get(key)))
     return problems
