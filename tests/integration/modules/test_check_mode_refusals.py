@@ -199,6 +199,15 @@ def diverged(world: World) -> str:
     return path
 
 
+def overwritten(world: World) -> dict[str, Any]:
+    """A key has another value than in the backup."""
+    world.run("jetstream_kv_bucket", bucket="settings")
+    publish(world.server, "$KV.settings.a", b"good")
+    path = str(world.backup)
+    publish(world.server, "$KV.settings.a", b"bad")
+    return {"path": path, "bucket": "settings"}
+
+
 def remade(world: World) -> str:
     """An application made its stream anew, and it is empty."""
     path = without(world, "ONE")
@@ -480,6 +489,10 @@ CASES: dict[str, dict[str, Case]] = {
     "jetstream_kv_bucket": {
         "a new one": Case(lambda w: {"bucket": "settings", "history": 5}, changed=True),
         "too much history": Case(lambda w: {"bucket": "settings", "history": 65}, word="invalid_options"),
+    },
+    "jetstream_kv_restore": {
+        "an overwritten key": Case(overwritten, changed=True),
+        "no such key": Case(lambda w: {**overwritten(w), "keys": ["b"]}, word="nothing_selected"),
     },
     "jetstream_object_bucket": {
         "a new one": Case(lambda w: {"bucket": "files"}, changed=True),

@@ -88,10 +88,10 @@ def test_a_connection_that_is_lost_while_the_bucket_is_read(make_server, tmp_pat
 @pytest.mark.parametrize("end", ["killed", pytest.param("cut off", marks=pytest.mark.slow)])
 def test_a_run_that_ends_half_way_is_finished_by_the_next(make_server, tmp_path, end):
     server = make_server()
-    bucket, then = spoilt(server, tmp_path, 1000, size=100)
+    bucket, then = spoilt(server, tmp_path, 600, size=100)
     (tmp_path / "temp").mkdir()
     with Proxy(server.port) as proxy:
-        proxy.stall_after(100_000, "up")
+        proxy.stall_after(70_000, "up")  # in the second of three windows
         arguments = bucket.arguments(servers=[proxy.url], temp_path=tmp_path / "temp", connect_timeout=1)
         process = ModuleProcess(MODULE, arguments)
         wait_for(lambda: proxy.stalled, 30, "some writes")
@@ -101,11 +101,11 @@ def test_a_run_that_ends_half_way_is_finished_by_the_next(make_server, tmp_path,
         if end == "cut off":
             failed = process.wait(60)
             assert (failed["error"], failed["changed"]) == ("connection_lost", True)
-            assert 0 < failed["summary"]["restored"] <= bucket.last_seq - 2000
+            assert 0 < failed["summary"]["restored"] <= bucket.last_seq - 1200
             assert Path(failed["safety_backup"]["path"]).is_dir()
     assert not list((tmp_path / "temp").iterdir())
-    assert 0 < bucket.restore()["summary"]["restored"] < 1000
-    assert (bucket.raw(), bucket.last_seq) == (then, 3000)
+    assert 0 < bucket.restore()["summary"]["restored"] < 600
+    assert (bucket.raw(), bucket.last_seq) == (then, 1800)
 
 
 def test_another_listener_that_answers_is_not_taken_for_the_server(make_server, tmp_path):
@@ -168,7 +168,9 @@ def test_the_leader_dies_during_the_writes(make_cluster, tmp_path, connected):
     assert (bucket.raw(), bucket.last_seq) == (then, 60_000)
 
 
-@pytest.mark.parametrize("own", [True, False], ids=["with a bucket of that name", "without JetStream"])
+@pytest.mark.parametrize(
+    "own", [True, pytest.param(False, marks=pytest.mark.slow)], ids=["with a bucket of that name", "without JetStream"]
+)
 def test_a_bucket_in_another_domain(make_server, tmp_path, own):
     (port,) = free_ports(1)
     hub = make_server(domain="hub", extra={"leafnodes": {"listen": f"127.0.0.1:{port}"}})

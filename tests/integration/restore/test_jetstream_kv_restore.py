@@ -367,6 +367,7 @@ def test_a_time_to_live_begins_again_and_a_limit_marker_is_a_deletion(make, rece
     assert b"Nats-TTL" not in plain.newest("long").headers
 
 
+@pytest.mark.slow
 def test_a_key_that_had_expired_at_the_moment_stays_away(make):
     bucket = make(max_age=SECOND, duplicate_window=SECOND)
     bucket.put(a="1")
