@@ -35,7 +35,7 @@ from .._snapshot.check.quick import settle_end
 from .._snapshot.ranges import Ranges
 from .._snapshot.report import SnapshotReport
 from .._snapshot.v2.reader import read_entries
-from .positions import hold_positions
+from .positions import early_edits, hold_positions
 from .preflight import Source, read_sources, server_of
 from .receive import Received, Receiver, Transfer
 
@@ -112,7 +112,8 @@ async def _receive(
 
     async def receive(*, consumers: bool) -> Received:
         receiver = Receiver(js, source.info.name, options.transfer, worker)
-        return await receiver.receive(data, consumers=consumers, health_check=options.health_check)
+        amend = functools.partial(early_edits, source) if source.held and source.consumers else None
+        return await receiver.receive(data, consumers=consumers, health_check=options.health_check, amend=amend)
 
     try:
         return await receive(consumers=options.consumers), [*source.notes]

@@ -33,27 +33,47 @@ def hold_positions(path: str, report: SnapshotReport, source: Source, known: int
     Later consumers are left out. `report`: of its quick check; the one after the change is returned. `known`: the bytes
     of the stream. Raises VerificationError and OSError.
     """
-    records = {one.name: ConsumerRecord.of(one, in_archive=True) for one in source.consumers or ()}
-    ahead = {one.name for one in report.consumers if _is_ahead(one, records.get(one.name))}
-    if not ahead:
+    if not _ahead(report.consumers, source):
         return report
-    # An idle account would spend a tenth of its run on loading these.
-    from .._repository.local.consumer_states import as_recorded  # noqa: PLC0415
-    from .._snapshot.reader import open_snapshot  # noqa: PLC0415
-    from .._snapshot.rewrite.consumers import with_consumers  # noqa: PLC0415
-
     try:
-        snapshot = open_snapshot(path, known=known)
-        moved = [records[name] for name in sorted(ahead) if name in records]
-        consumers = [one for one in snapshot.consumers if one.name not in ahead]
-        consumers += as_recorded(snapshot, moved, queue=is_queue(source.info.config))
-        return _edit(path, with_consumers(path, snapshot, consumers, report.snapshot_time or time.time_ns()))
+        return _edit(path, _edits(source, path, known))
     except FormatError as exc:
         raise VerificationError(
             f"stream {source.info.name}: the server sent a damaged or incomplete backup: {exc.error} ({exc.place}):"
             f" {exc.message}. It was not kept; an earlier backup is untouched. Look at the server's log, then run"
             " again."
         ) from exc
+
+
+def early_edits(source: Source, path: str) -> list[Edit]:
+    """What `hold_positions` would change, from a snapshot that may be unfinished. Nothing if that cannot be seen yet."""
+    try:
+        return _edits(source, path, source.info.bytes)
+    except FormatError:
+        return []
+
+
+def _edits(source: Source, path: str, known: int) -> list[Edit]:
+    """Raises FormatError and OSError."""
+    # An idle account would spend a tenth of its run on loading these.
+    from .._repository.local.chain import summed  # noqa: PLC0415
+    from .._repository.local.consumer_states import as_recorded  # noqa: PLC0415
+    from .._snapshot.reader import open_snapshot  # noqa: PLC0415
+    from .._snapshot.rewrite.consumers import with_consumers  # noqa: PLC0415
+
+    snapshot = open_snapshot(path, known=known)
+    ahead = _ahead((SnapshotConsumer(one.name, one.config, summed(one.state)) for one in snapshot.consumers), source)
+    if not ahead:
+        return []
+    consumers = [one for one in snapshot.consumers if one.name not in ahead]
+    consumers += as_recorded(snapshot, [one for one in ahead.values() if one], queue=is_queue(source.info.config))
+    return with_consumers(path, snapshot, consumers, time.time_ns())
+
+
+def _ahead(consumers: t.Iterable[SnapshotConsumer], source: Source) -> dict[str, ConsumerRecord | None]:
+    """The consumers that have to go back, with where to; `None` for those that came later."""
+    records = {one.name: ConsumerRecord.of(one, in_archive=True) for one in source.consumers or ()}
+    return {one.name: records.get(one.name) for one in consumers if _is_ahead(one, records.get(one.name))}
 
 
 def _is_ahead(consumer: SnapshotConsumer, record: ConsumerRecord | None) -> bool:

@@ -55,6 +55,10 @@ _MOST_BLOCKS = 10_000
 _OF_CONSUMER = 1 << 20
 _MOST_CONSUMERS = 10_000
 _SYNC_EVERY = 8 << 20
+# Bytes at the end of the file that can still be amended, because the check has not seen them.
+_OPEN = 4 << 20
+#: Gets the path of a snapshot, or of its beginning. Returns what to replace, in rising order: offset, length, new bytes.
+Amend = t.Callable[[str], t.Sequence[tuple[int, int, bytes]]]
 
 
 @dataclasses.dataclass(frozen=True)
@@ -98,14 +102,14 @@ class Receiver:
         self._writer: DataWriter | None = None
         self._acks: set[asyncio.Task[None]] = set()
 
-    async def receive(self, path: str, *, consumers: bool, health_check: bool) -> Received:
-        """Write the snapshot into the new file `path`.
+    async def receive(self, path: str, *, consumers: bool, health_check: bool, amend: Amend | None = None) -> Received:
+        """Write the snapshot into the new file `path`. `amend`: see DataWriter.
 
         Raises SnapshotError if the server ends it or chunks are lost, StalledError, OSError if the disk fails, and the
         errors of the connection.
         """
         connection = self._js.connection
-        self._writer = DataWriter(self._worker, path, self._release, self._fail)
+        self._writer = DataWriter(self._worker, path, self._release, self._fail, amend)
         inbox = connection.new_inbox()
         self._order = ChunkOrder(self._stream, inbox)
         unwatch = connection.watch(self._on_connection)
@@ -326,6 +330,8 @@ class DataWriter:
 
     `pending`: bytes that are not written yet. The event loop calls `on_written` after each chunk, and `on_error`
     with the first error. Chunks after an error are dropped.
+
+    `amend` may change the beginning and the end of a large file before they are checked. That spares a second pass.
     """
 
     def __init__(
@@ -334,7 +340,11 @@ class DataWriter:
         path: str,
         on_written: t.Callable[[], None],
         on_error: t.Callable[[Exception], None],
+        amend: Amend | None = None,
     ) -> None:
+        self._amend = amend
+        self._unchecked: collections.deque[bytes] = collections.deque()
+        self._open = 0
         self._worker = worker
         self._loop = asyncio.get_running_loop()
         self._on_written = on_written
@@ -360,14 +370,37 @@ class DataWriter:
             if self._descriptor is None:
                 self._descriptor = create(self._path)
             write_all(self._descriptor, chunk)
-            self._check.feed(chunk)
-            if self._check.size % _SYNC_EVERY < len(chunk):
-                begin_sync(self._descriptor)
+            self._unchecked.append(chunk)
+            self._open += len(chunk)
+            if self._amend and not self._check.size and self._open - len(self._unchecked[0]) >= _OPEN:
+                self._amend_open(self._amend, self._descriptor)
+            self._check_up_to(_OPEN if self._amend else 0)
         except Exception as exc:  # the event loop ends the snapshot with this error
             self._failed, self._error = True, exc
             self._tell(self._on_error, exc)
         else:
             self._tell(self._written, len(chunk))
+
+    def _check_up_to(self, left: int) -> None:
+        """Check what was written, without the last `left` bytes."""
+        while self._unchecked and self._open - len(self._unchecked[0]) >= left:
+            chunk = self._unchecked.popleft()
+            self._open -= len(chunk)
+            self._check.feed(chunk)
+            if self._descriptor is not None and self._check.size % _SYNC_EVERY < len(chunk):
+                begin_sync(self._descriptor)
+
+    def _amend_open(self, amend: Amend, descriptor: int) -> None:
+        edits, begin = amend(self._path), self._check.size
+        if not edits or edits[0][0] < begin:
+            return
+        data = bytearray().join(self._unchecked)
+        for offset, length, new in reversed(edits):
+            data[offset - begin : offset - begin + length] = new
+        os.ftruncate(descriptor, os.lseek(descriptor, begin, os.SEEK_SET))
+        write_all(descriptor, bytes(data))
+        self._unchecked = collections.deque(bytes(data[at : at + _CHUNK]) for at in range(0, len(data), _CHUNK))
+        self._open = len(data)
 
     def _tell(self, function: t.Callable[..., None], *args: t.Any) -> None:
         if not self._loop.is_closed():
@@ -382,7 +415,12 @@ class DataWriter:
 
         Raises the first error of the writes.
         """
-        self._close()
+        try:
+            if self._amend and self._check.size and self._descriptor is not None and self._error is None:
+                self._amend_open(self._amend, self._descriptor)
+            self._check_up_to(0)
+        finally:
+            self._close()
         if self._error is not None:
             raise self._error
         return self._check.finish()

@@ -141,6 +141,15 @@ def test_in_a_cluster(make_cluster: MakeCluster, tmp_path: Path, nats_cli: Cli, 
     no_work_is_lost(make_cluster(), tmp_path / "APP", nats_cli, SHAPES[shape], num_replicas=3)
 
 
+def test_a_large_stream(server: Server, tmp_path: Path, nats_cli: Cli) -> None:
+    work = start(server, SHAPES["chain"])
+    faults.publish(server, "Z", 12, 1_000_000)
+    with work, between_steps(server, work) as way:
+        backup_account(server, tmp_path / "APP", consistent=True, verify="full", parallel=1, **way)
+    assert rounds.info(tmp_path / "APP")["valid"]
+    assert lost_by_command_line(server, work, tmp_path / "APP", nats_cli) == []
+
+
 @slow
 def test_a_queue_that_feeds_itself_during_its_snapshot(server: Server, tmp_path: Path, nats_cli: Cli) -> None:
     work = start(server, SHAPES["own queue"])
