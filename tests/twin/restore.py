@@ -43,7 +43,8 @@ async def restore(twins, moment, on_conflict, **which):
             twins.loose.add(name)
     second.set_apart({name for name in verdicts if _ahead(name, second, history, result)}, moment.pictures)
     second.set_apart(
-        {name for name, verdict in verdicts.items() if verdict.keeps_jobs or verdict.copies_again}, moment.pictures
+        {name for name, verdict in verdicts.items() if keeps_jobs(verdict.entry) or verdict.copies_again},
+        moment.pictures,
     )
     await _again(twins, options, verdicts, flowed)
     await _catch_up(twins, verdicts)
@@ -51,6 +52,12 @@ async def restore(twins, moment, on_conflict, **which):
 
 def _fate(entry):
     return {"created": RESTORED, "replaced": RESTORED, "unchanged": KEPT, "finished": KEPT}.get(entry["status"], LEFT)
+
+
+def keeps_jobs(entry):
+    """Whether the result says that a stream drops no jobs of consumers without acknowledgements until a restart."""
+    named = "restart_needed" in (entry.get("warning_kinds") or ())
+    return named and any("without acknowledgements" in one for one in entry["warnings"])
 
 
 def _entries(result, moment):
@@ -154,13 +161,6 @@ class Verdict:
     def uncertain(self):
         """Whether the backups cannot know the moment, and it may differ from the increment before."""
         return bool(self.moment.earlier) and not _same(self.moment.earlier.pictures[self.name], self.wanted)
-
-    @property
-    def keeps_jobs(self):
-        """Whether the result says that it drops no jobs of consumers without acknowledgements until a restart."""
-        return "restart_needed" in self.named and any(
-            "without acknowledgements" in one for one in self.entry["warnings"]
-        )
 
     @property
     def copies_again(self):

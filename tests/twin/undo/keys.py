@@ -65,19 +65,27 @@ async def _require_untouched(app, name, before, kind):
         raise Fault(kind, f"{name} has changed: {'; '.join(lines[:6])}")
 
 
+def _tight(bucket):
+    return 0 < bucket.config["max_bytes"] < 1000
+
+
 def _judge_refusal(twins, name, options, result):
     wanted, live = twins.first.pictures[name], twins.second.pictures[name]
     known = {*values(wanted.messages), *values(live.messages)}
     unmatched = not any(matches(options["keys"], key) for key in known)
-    reason = {"stream_sealed": live.config["sealed"], "stream_is_mirror": "mirror" in live.config}
-    if not reason.get(result.get("error"), unmatched and result.get("error") == "selection_empty"):
+    reason = {
+        "bucket_not_writable": live.config["sealed"] or "mirror" in live.config,
+        "bucket_full": _tight(live),
+        "nothing_selected": unmatched,
+    }
+    if not reason.get(result.get("error")):
         raise Fault("keys_red", f"{result.get('error')}: {result.get('msg')}")
 
 
 def _judge_values(twins, name, earlier, options, result, live):
     then, had, found = (values(one.messages) for one in (twins.first.pictures[name], live, twins.second.pictures[name]))
     failed = {one["key"] for one in result["changes"] if one["status"] in ("failed", "conflict")}
-    if bool(failed) != bool(result.get("failed")) or (failed and not 0 < live.config["max_bytes"] < 1000):
+    if bool(failed) != bool(result.get("failed")) or (failed and not _tight(live)):
         raise Fault("keys_red", f"{result.get('msg')}: {result['changes']}")
     between = not result["moment"]["exact"] and "moment_between" in result["warning_kinds"]
     saved = earlier.pictures[name]
@@ -122,7 +130,7 @@ async def _judge_watchers(twins, name, written):
 async def _catch_up(twins, name):
     """The first twin gets the values that the restore was not asked to undo. Then both must keep equal values."""
     live = twins.second.pictures[name]
-    if 0 < live.config["max_bytes"] < 1000 or "sources" in live.config:
+    if _tight(live) or "sources" in live.config:
         return
     wanted, found = values(live.messages), values(twins.first.pictures[name].messages)
     for key in sorted({*wanted, *found}):

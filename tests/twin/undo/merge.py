@@ -10,7 +10,7 @@ from dataclasses import dataclass, replace
 
 from ..case import Fault
 from ..picture import Picture, as_stored, declared, differences, matches, message_differences, origins
-from ..restore import pushed_out
+from ..restore import keeps_jobs, pushed_out
 from ..system import NotYet, until
 from ..twins import consumers_of
 from .work import Work
@@ -34,24 +34,24 @@ async def merge_account(twins, backup, options):
     options["allow_data_loss"] = any(one.get("error") == "would_lose_messages" for one in plan.values())
     live = second.pictures
     result = await twins.module(_MODULE, options)
-    if result.get("error") == "selection_empty" and not any(_selected(options, backup)):
+    if result.get("error") == "nothing_selected" and not any(_selected(options, backup)):
         _leave(twins, backup.pictures)
         return
     second.restored_at = time.monotonic()
-    entries = _entries(result)
+    entries = {name: one for name, one in _entries(result).items() if name in backup.saved}
     if set(entries) != set(options.get("streams", backup.saved)):
         raise Fault("merge_red", result["msg"])
     if bool(result.get("failed")) != any(one["status"] == "failed" for one in entries.values()):
         raise Fault("merge_untrue", result["msg"])
     second.system.forget()
-    second.history.clear()
+    seen = {name: second.history.pop(name) for name in list(second.history)}
     await second.look()
     merges = {}
     for name, picture in backup.pictures.items():
         entry = entries.get(name, {"status": "skipped"})
         twins.log.append(f"    {name}: {entry.get('merge')}")
         twins.named[name] = set(entry.get("warning_kinds") or ())
-        one = merges[name] = Merge(name, twins, entry, options, picture, live[name], name in unsettled)
+        one = merges[name] = Merge(name, twins, entry, options, picture, live[name], seen[name], name in unsettled)
         twins.outcomes.append(f"merge: {entry.get('error') or entry['status']}")
         twins.outcomes += [f"history: {one.said['history']}"] if entry["status"] == "merged" else []
     await _reconnect(twins, merges, result)
@@ -99,6 +99,7 @@ async def _reconnect(twins, merges, result):
     left = {name for name, one in merges.items() if one.left and name in twins.reborn}
     left |= {name for name, one in merges.items() if one.unsettled and any(f"stream {name}:" in text for text in texts)}
     left |= {name for name, one in merges.items() if one.entry.get("error") == "stream_is_mirror"}
+    left |= {name for name, one in merges.items() if keeps_jobs(one.entry)}
     twins.second.apart.clear()
     _leave(twins, left)
     await twins.second.connect_copies()
@@ -113,16 +114,8 @@ async def _again(twins, options, merges):
         wanted = (first["status"], first.get("error")) if merges[name].left else ("unchanged", None)
         if (entry["status"], entry.get("error")) != wanted and name not in twins.second.apart:
             raise Fault("second_run", f"{name} was {first['status']}, and is {entry['status']}: {entry.get('reason')}")
-    moving = twins.second.apart | {name for name, one in merges.items() if one.unsettled or one.live.queue}
-    before = {name: twins.second.pictures[name] for name in before}
-    await _require_untouched_but(twins.second, before, moving)
-
-
-async def _require_untouched_but(app, before, moving):
-    app.system.forget()
-    for name, now in (await app.look()).items():
-        if name not in moving and (lines := message_differences(before[name], now, as_stored)):
-            raise Fault("second_run", f"{name} has changed: {'; '.join(lines[:6])}")
+    moving = twins.second.apart | {name for name, one in merges.items() if one.unsettled}
+    await _require_untouched(twins.second, before, moving, "second_run")
 
 
 async def _finish(twins, merges):
@@ -151,7 +144,10 @@ async def _finish(twins, merges):
 
 @dataclass
 class Merge:
-    """One stream: in the `backup`, `live` before the merge, and `now`. `unsettled`: a copy that moves by itself."""
+    """One stream: in the `backup`, `live` before the merge, and `now`.
+
+    `seen`: all that the live stream has ever had. `unsettled`: it is a copy that moves by itself.
+    """
 
     name: str
     twins: object
@@ -159,6 +155,7 @@ class Merge:
     options: dict
     backup: Picture
     live: Picture
+    seen: dict
     unsettled: bool
 
     def __post_init__(self):
@@ -280,7 +277,8 @@ class Merge:
         missing = [one for one in missing if _takes(self.options, one.subject) and work.waits_for(one)]
         # Every live message of a new life is later than the backup, also if nothing has moved it.
         shift = self.backup.last_seq if self.reborn and self.entry["status"] != "merged" else 0
-        later = [replace(one, seq=one.seq + shift) for one in (*now.values(), *self.kept.values())]
+        later = [replace(one, seq=self.moved(seq) + shift) for seq, one in self.seen.items()]
+        later += [replace(one, seq=seq + shift) for seq, one in now.items()]
         later = list({one.seq: one for one in (*missing, *later)}.values())
         copies = {_copy_of(one) for one in self.kept.values()} - {None}
         for one in missing:

@@ -63,7 +63,7 @@ class UndoStory(Story):
         def writes(keys, least, most):
             return [self._write(written, random.choice(keys)) for _number in range(random.randint(least, most))]
 
-        keys = (*KEYS, "d.a", "d.b")
+        keys = (*KEYS, "d.x", "d.y")
         return {
             "early": case.early + writes(keys, 2, 6),
             "middle": case.middle + writes(keys, 0, 4),
