@@ -16,5 +16,7 @@
         streams: "{{ natsops_streams | default(omit) }}"
         exclude: "{{ natsops_exclude | default(omit) }}"
         on_conflict: "{{ natsops_on_conflict | default(omit) }}"
+        redeliver: "{{ natsops_redeliver | default(omit) }}"
+        allow_data_loss: "{{ natsops_allow_data_loss | default(omit) }}"
         replicas: "{{ natsops_replicas | default(omit) }}"
         placement: "{{ natsops_placement | default(omit) }}"

@@ -123,6 +123,16 @@ streams:
     reason:
       description: Why the module left the stream alone, or why it failed.
       type: str
+    backup:
+      description: With C(behind) and C(other), the directory of the backup whose messages the stream lacks. Else empty.
+      type: str
+      version_added: 1.1.0
+    on_conflict:
+      description:
+        - The value that M(natsops.jetstream.jetstream_stream_restore) needs for that backup. It is V(merge) if the
+          stream has newer messages and can be merged, otherwise V(replace).
+      type: str
+      version_added: 1.1.0
 consumers:
   description: Consumers that the cluster recreated on streams that it still had.
   type: list

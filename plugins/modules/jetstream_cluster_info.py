@@ -160,6 +160,12 @@ findings:
     backup:
       description: Directory of the backup that has the lost data. Empty if there is none.
       type: str
+    on_conflict:
+      description:
+        - The value that a restore of that backup needs. It is V(merge) if the stream has newer messages and can be
+          merged, otherwise V(replace). Empty without a backup, or if the stream does not exist.
+      type: str
+      version_added: 1.1.0
 trusted:
   description: Whether the module looked for long enough.
   returned: with system credentials
@@ -217,6 +223,7 @@ streams:
   description:
     - Every stream with a live copy. Each has C(leader), C(live_replicas), C(needed), C(has_quorum), C(whole),
       C(consumers) and its replicas. Each replica has its own C(last_seq) and C(messages).
+    - If a backup was merged into a stream, C(merged_at) says when.
   returned: success
   type: list
   elements: dict

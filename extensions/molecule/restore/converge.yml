@@ -9,4 +9,13 @@
         name: natsops.jetstream.restore
       vars:
         restore_account: APP
+        restore_exclude: [CLICKS]
         restore_on_conflict: replace_empty
+
+    - name: Merge the backup into the stream that has new messages
+      ansible.builtin.import_role:
+        name: natsops.jetstream.restore
+      vars:
+        restore_account: APP
+        restore_streams: [CLICKS]
+        restore_on_conflict: merge

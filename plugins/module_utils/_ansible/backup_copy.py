@@ -146,7 +146,7 @@ def _copy(context: Context) -> Outcome:
         {
             **_behind(path, str(store.place), newest[path]),
             "waits_for": waits.get(path, []),
-            "vanished": vanished_json(heirs[path].vanished),
+            "vanished": vanished_json(heirs[path].vanished, heirs[path].advice),
         }
         for path in paths
     ]

@@ -62,18 +62,22 @@ def in_set(path: str) -> bool:
     return bool(_SET.fullmatch(os.path.basename(os.path.dirname(path))))
 
 
-def replace_from(backups: t.Iterable[str]) -> list[str]:
-    """The commands that replace streams with their backups: one for each set, or directory of backups."""
-    sets: dict[str, list[str]] = {}
-    for path in backups:
+def restore_from(backups: t.Mapping[str, str]) -> list[str]:
+    """The commands that bring streams back: one for each set, or directory of backups, and value of on_conflict.
+
+    `backups`: that value by the path of each backup. It is empty for a missing stream, which either command restores.
+    """
+    merging = {os.path.dirname(path) for path, how in backups.items() if how == "merge"}
+    sets: dict[tuple[str, str], list[str]] = {}
+    for path, how in backups.items():
         place, stream = os.path.split(path)
-        sets.setdefault(place, []).append(stream)
+        sets.setdefault((place, how or ("merge" if place in merging else "replace")), []).append(stream)
     commands = []
-    for place, streams in sorted(sets.items()):
+    for (place, how), streams in sorted(sets.items()):
         directory, name = os.path.split(place)
         repository, account = os.path.dirname(directory), account_of(os.path.basename(directory))
         if not _SET.fullmatch(name):
-            options = {"path": place, "streams": sorted(streams), "on_conflict": "replace"}
+            options = {"path": place, "streams": sorted(streams), "on_conflict": how}
             commands.append(module("jetstream_account_restore", options))
             continue
         variables = {
@@ -81,7 +85,7 @@ def replace_from(backups: t.Iterable[str]) -> list[str]:
             "restore_account": account,
             "restore_set": name,
             "restore_streams": sorted(streams),
-            "restore_on_conflict": "replace",
+            "restore_on_conflict": how,
             "restore_replace_confirm": [f"{account} > {stream}" for stream in sorted(streams)],
         }
         commands.append(run("restore", variables))

@@ -4,7 +4,8 @@
 
 """How far a stream is, or was, and whether it still has the messages that it had; pure.
 
-The first and the last sequence of a stream never go back, and a sequence keeps its time.
+The first and the last sequence of a stream never go back, and a sequence keeps its time. Only a merge puts older
+messages before the first one.
 """
 
 from __future__ import annotations
@@ -13,10 +14,25 @@ import dataclasses
 import typing as t
 
 from .._base.times import parse_ns
+from .._nats.metadata import merged_at
+from .._nats.model import Json, is_queue
 
 #: Clocks of servers that led a stream one after the other may differ by this much.
 _CLOCKS_NS = 2_000_000_000
 Key = tuple[str, str]
+
+
+class Traits(t.NamedTuple):
+    """What a configuration says about merges. `merged`: the time of the last one. `mergeable`: one is possible."""
+
+    merged: int = 0
+    mergeable: bool = True
+    queue: bool = False
+
+
+def traits_of(config: Json) -> Traits:
+    """A mirror must have the sequences of its origin, and a sealed stream must not change."""
+    return Traits(merged_at(config), not (config.get("mirror") or config.get("sealed")), is_queue(config))
 
 
 @dataclasses.dataclass(frozen=True)
@@ -35,6 +51,7 @@ class State:
     last_ts: int = 0
     consumers: t.Mapping[str, int] = dataclasses.field(default_factory=dict)
     created: int = 0
+    traits: Traits = Traits()  # noqa: RUF009  it cannot change
 
     @property
     def key(self) -> Key:
@@ -54,7 +71,12 @@ def time_ns(text: t.Any) -> int:
 
 
 def of_backup(
-    account: str, stream: str, state: t.Mapping[str, t.Any], consumers: t.Mapping[str, int], created: str = ""
+    account: str,
+    stream: str,
+    state: t.Mapping[str, t.Any],
+    consumers: t.Mapping[str, int],
+    created: str = "",
+    config: Json | None = None,
 ) -> State:
     """From the state in a backup, as servers write it, and the acknowledged positions of its durable consumers."""
     return State(
@@ -67,15 +89,35 @@ def of_backup(
         time_ns(state.get("last_ts")),
         consumers,
         time_ns(created),
+        traits_of(config or {}),
     )
+
+
+def is_merged(now: State, before: State) -> bool:
+    """Whether a backup was merged into the stream since its state `before`."""
+    return now.traits.merged > before.traits.merged
 
 
 def is_recreated(now: State, before: State) -> bool:
     """Whether sequences that were in use hold other messages."""
     if not now.messages or not before.last_seq or not now.first_ts:
         return False
+    # A stream that comes back empty keeps the note of its merge. But its first message is then a younger one.
+    if is_merged(now, before) and now.first_ts <= ((before.messages and before.first_ts) or now.traits.merged):
+        return False
     if now.first_seq < before.first_seq:
         return True
     if now.first_seq == before.first_seq and before.messages and before.first_ts:
         return now.first_ts != before.first_ts
     return now.first_seq <= before.last_seq and bool(before.last_ts) and now.first_ts > before.last_ts + _CLOCKS_NS
+
+
+def on_conflict_for(now: State, backup: State | None = None) -> str:
+    """How a stream that lost messages gets them back: `merge` keeps its newer ones, `replace` is for the others."""
+    if not (now.last_seq and now.traits.mergeable):
+        return "replace"
+    if backup is None:
+        return "merge"
+    # It went back to a life before that of the backup. A merge refuses these as different streams.
+    earlier = now.messages and now.first_seq == backup.first_seq and now.first_ts < backup.first_ts
+    return "replace" if earlier or 0 < now.last_ts <= backup.last_ts else "merge"

@@ -15,7 +15,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.shapes imp
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import count, listing
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.values import entries
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.commands import PLAYBOOK, replace_from, run
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.commands import PLAYBOOK, run
 from ansible_collections.natsops.jetstream.plugins.module_utils._render.overview import TRENDS
 from ansible_collections.natsops.jetstream.plugins.module_utils._render.report import NO_OBJECT
 
@@ -427,7 +427,7 @@ def _next(facts: Facts, found: t.Sequence[Finding], picture: Picture) -> list[st
         return go_on
     if any(one["id"] == _QUORUM_LOST for one in found):
         return [*_before_repair(facts, picture), cluster.quorum_command(picture)]
-    commands = replace_from(str(one["backup"]) for one in found if one.get("backup"))
+    commands = comparison.restores_for(found)
     for one in found:
         known = _NEXT.get(str(one["id"]))
         if one["id"] == "member_dead":

@@ -30,6 +30,7 @@ from .shared.runbook import Runbook
 
 class Variables(RestoreVariables, total=False):
     confirm: str
+    safety_path: str
 
 
 class Facts(RestoreFacts, total=False):
@@ -52,7 +53,9 @@ def look(ask: Ask, own: Variables, facts: Facts) -> RestoreDecision:
     if newer := too_new(facts["picture"], picture, "schema"):
         raise InputError(newer)
     facts["cluster"] = ask(CLUSTER_INFO, {"given_up": own["given_up"]})
-    return restoring.preview(ask, own, facts, decide, own["options"])
+    # An empty value would hide the environment variable of the module.
+    options = {"safety_path": own["safety_path"]} if own.get("safety_path") else {}
+    return restoring.preview(ask, own, facts, decide, {**options, **own["options"]})
 
 
 def decide(facts: Facts) -> RestoreDecision:
@@ -226,31 +229,28 @@ def conclude(facts: Facts) -> Draft:
             f" done. Correct this, and run again: {failures[0][0]}: {failures[0][1]}"
         )
         return report
-    number = len(rows)
+    number, merges = len(rows), restoring.describe_merges(shown)
     count = text.count(number, "stream")
     if not plan and shown:
         lacking = restoring.lacking(shown)
         same = number - len(lacking)
-        report.update(
-            {
-                "outcome": "nothing_to_do",
-                "changed": False,
-                "sentence": f"{text.count(same, 'stream')} {text.is_or_are(same)} there as in the backups."
-                f"{restoring.describe_lacking(lacking)}",
-            }
-        )
+        sentence = f"{text.count(same, 'stream')} {text.is_or_are(same)} there as in the backups."
+        if facts.get("on_conflict") == "merge":
+            sentence = restoring.nothing_to_merge(number)
+        sentence += restoring.describe_lacking(lacking)
+        report.update({"outcome": "nothing_to_do", "changed": False, "sentence": sentence})
     elif not decision.get("confirmed"):
         report.update(
             {
                 "outcome": "planned",
                 "changed": False,
                 "sentence": f"{text.count(len(plan), 'stream')} would be restored into {decision.get('target')}."
-                " Nothing was done yet. To restore them, run the command under next.",
+                f"{merges} Nothing was done yet. To restore them, run the command under next.",
                 "next": [commands.run("cluster_loss", again)],
             }
         )
     elif check:
-        sentence = f"{text.count(len(plan), 'stream')} would be restored into {decision.get('target')}."
+        sentence = f"{text.count(len(plan), 'stream')} would be restored into {decision.get('target')}.{merges}"
         report.update({"outcome": "planned" if report["changed"] else "nothing_to_do", "sentence": sentence})
     else:
         messages = sum(int(row["messages"] or 0) for row in rows)
@@ -258,7 +258,7 @@ def conclude(facts: Facts) -> Draft:
         held = text.count(messages, "message") + (f" and {text.count(consumers, 'consumer')}" if consumers else "")
         report["sentence"] = (
             f"{count} with {held} {text.is_or_are(number)} back in {decision['target']}, and"
-            f" compared with the backups. Messages of the last {time_span(rpo)} may not be in the backups."
+            f" compared with the backups. Messages of the last {time_span(rpo)} may not be in the backups.{merges}"
         )
         report["outcome"] = "done" if report["changed"] else "nothing_to_do"
     return comparison.add_to_report(facts, report, again)

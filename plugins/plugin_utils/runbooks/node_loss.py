@@ -315,7 +315,7 @@ def _fate(stream: Holding, facts: Facts) -> str:
     key, last = (stream["account"], stream["stream"]), stream.get("last_seq")
     older = only_older(facts).get(key)
     if older:
-        return f"comes back empty. Set {older['set']} has it: {commands.replace_from([older['path']])[0]}"
+        return f"comes back empty. Set {older['set']} has it: {commands.restore_from({older['path']: ''})[0]}"
     backup = newest_backups(facts).get(key) or loss.by_stream(loss.recoveries(facts, "previews_held")).get(key)
     if backup is None:
         return "NO BACKUP: comes back empty" + (f"; the last picture saw sequence {last}" if last else "")

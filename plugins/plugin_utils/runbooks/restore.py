@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The runbook restore: brings streams back from a repository, and replaces only what was confirmed."""
+"""The runbook restore: brings streams back from a repository, and replaces or repeats only what was confirmed."""
 
 from __future__ import annotations
 
@@ -11,6 +11,7 @@ import typing as t
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError, one_of
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import and_more, count, is_or_are, listing
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.model import is_queue
 
 from .report import Draft, Json
 from .shared import restoring, strays
@@ -133,9 +134,28 @@ def _judge(facts: Facts, backups: t.Sequence[SourceBackup]) -> RestoreDecision:
     # Replacing a stream that never had a message loses nothing.
     replaces = facts.get("on_conflict") != "replace_empty"
     replaced = [step["object"] for step in plan if step["step"] == "replace" and replaces]
+    repeating = _repeating(facts, backups) if facts.get("on_conflict") == "merge" else []
     known = [restoring.label(run, one) for run in previews for one in restoring.streams_of(run)]
-    missing = sorted(set(replaced) - set(_confirmed(facts, known)))
+    missing = sorted({*replaced, *repeating} - set(_confirmed(facts, known)))
     return {"plan": plan, "missing": missing, "confirmed": not missing, "warnings": restoring.warnings_of(previews)}
+
+
+def _repeating(facts: Facts, backups: t.Sequence[SourceBackup]) -> list[str]:
+    """The queues in which a merge may bring finished jobs back.
+
+    One that only lacks a consumer counts too: jobs that are finished between the plan and the run would return.
+    """
+    previews = facts["previews"]
+    queues = {one["path"] for one in backups if one.get("messages") and is_queue(one.get("config") or {})}
+    return [
+        *(name for name, merge in restoring.merges_of(previews).items() if merge["jobs_again"]),
+        *(
+            restoring.label(run, one)
+            for run in previews
+            for one in restoring.streams_of(run)
+            if one["status"] == "would_finish" and one.get("path") in queues
+        ),
+    ]
 
 
 def conclude(facts: Facts) -> Draft:
@@ -167,22 +187,28 @@ def conclude(facts: Facts) -> Draft:
         report.update({"outcome": "nothing_to_do", "changed": False, "sentence": _nothing_to_restore(facts, rows)})
     elif not decision.get("confirmed"):
         names = decision["missing"]
+        what, verb = (
+            f"{count(len(names), 'stream')} would be deleted and replaced: {listing(names, 4)}.",
+            "replace them",
+        )
+        if facts.get("on_conflict") == "merge":
+            what, verb = f"A merge may bring finished jobs back into {listing(names, 4)}: see the plan.", "merge"
         report.update(
             {
                 "outcome": "planned",
                 "changed": False,
-                "sentence": f"{count(len(names), 'stream')} would be deleted and replaced:"
-                f" {listing(names, 4)}. Nothing was done yet. To replace them, run the command under next.",
+                "sentence": f"{what} Nothing was done yet. To {verb}, run the command under next.",
                 "next": [commands.run("restore", {**again, "restore_replace_confirm": names})],
             }
         )
     elif check:
-        report["sentence"] = f"{count(len(plan), 'stream')} would be restored."
+        report["sentence"] = f"{count(len(plan), 'stream')} would be restored.{restoring.describe_merges(shown)}"
     else:
         messages = sum(int(row["messages"] or 0) for row in rows if row["status"] in restoring.CHANGED)
         same = len(rows) - len(plan)
         rest = f"; {same} others were intact or left out" if same > 0 else ""
         report["sentence"] = f"{count(len(plan), 'stream')} restored and compared ({count(messages, 'message')}){rest}."
+        report["sentence"] += restoring.describe_merges(runs)
     return report
 
 
@@ -192,6 +218,8 @@ def _nothing_to_restore(facts: Facts, rows: t.Sequence[Row]) -> str:
     lacking = restoring.lacking(facts.get("runs") or facts.get("previews") or [])
     same = len(rows) - len(skipped) - len(lacking)
     text = f"Nothing to restore: {count(same, 'stream')} {is_or_are(same)} as in the backup."
+    if facts.get("on_conflict") == "merge":
+        text = restoring.nothing_to_merge(same + len(lacking))
     text += restoring.describe_lacking(lacking)
     if skipped:
         text += f" Skipped: {listing(skipped, 4)}."

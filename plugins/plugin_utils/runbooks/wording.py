@@ -18,7 +18,7 @@ _SERVERS = ("node_loss", "quorum_loss", "salvage")
 #: Options that these have as variables of their own.
 _OWN = ("placement", "accept_stale", "last_picture", "wait_timeout")
 _NAMES = "|".join(sorted({*restoring.OPTIONS, *_OWN, "on_conflict"}))
-_ASKED = re.compile(rf"\b([Ss]et|[Gg]ive|[Ss]ay|where) ({_NAMES})\b")
+_ASKED = re.compile(rf"\b([Ss]et|[Gg]ive|[Ss]ay|where) ({_NAMES})\b( to merge\b)?")
 # These are for tasks that somebody writes: a runbook has no such variable, and needs none.
 _WITHOUT = (
     (re.compile(r"then set fenced\. Or set frozen_timeout to 130: "), "then run this again: "),
@@ -53,13 +53,15 @@ def on_kubernetes(value: t.Any) -> t.Any:
     )
 
 
-def _variable(verb: str, option: str) -> str:
+def _variable(verb: str, option: str, *, merges: bool) -> str:
     if verb not in _RESTORING:
         return f"{verb}_{option}" if verb in _SERVERS and option in _OWN else option
     if option == "on_conflict":
-        # Only this one replaces streams.
-        return "restore_on_conflict" if verb == "restore" else "restore_on_conflict, of natsops.jetstream.restore,"
-    return f"{verb}_{option}" if option.startswith("safety_") else f"{verb}_options.{option}"
+        # Only restore replaces streams.
+        own = verb == "restore" or merges
+        return f"{verb}_on_conflict" if own else "restore_on_conflict, of natsops.jetstream.restore,"
+    own = option == "safety_path" or (verb, option) == ("restore", "safety_backup")
+    return f"{verb}_{option}" if own else f"{verb}_options.{option}"
 
 
 def in_runbook(verb: str, value: t.Any) -> t.Any:
@@ -68,7 +70,9 @@ def in_runbook(verb: str, value: t.Any) -> t.Any:
         for phrase, instead in _WITHOUT:
             value = phrase.sub(instead, value)
         value = _NAMED.sub(lambda found: _MODULES[found[0]], value)
-        return _ASKED.sub(lambda found: f"{found[1]} {_variable(verb, found[2])}", value)
+        return _ASKED.sub(
+            lambda found: f"{found[1]} {_variable(verb, found[2], merges=bool(found[3]))}{found[3] or ''}", value
+        )
     if isinstance(value, dict):
         return {key: in_runbook(verb, one) for key, one in value.items()}
     return [in_runbook(verb, one) for one in value] if isinstance(value, list) else value

@@ -8,6 +8,7 @@ cluster_loss_before: ""
 cluster_loss_streams: ["*"]
 cluster_loss_exclude: []
 cluster_loss_on_conflict: fail
+cluster_loss_safety_path: "{{ jetstream_safety_path | default('') }}"
 cluster_loss_options: {}
 cluster_loss_given_up: []
 cluster_loss_store: "{{ jetstream_store | default({}) }}"

@@ -61,13 +61,22 @@ argument_specs:
             alone.
           - V(replace_empty) replaces streams that never had a message. Applications create such streams when they
             start. This role never replaces other streams. Use the runbook restore for that.
+          - V(merge) is for applications that already write into the new cluster. Their messages follow those of the
+            backup, with new sequences.
         type: str
-        choices: [fail, skip, replace_empty]
+        choices: [fail, skip, replace_empty, merge]
         default: fail
+      cluster_loss_safety_path:
+        description:
+          - Directory for the safety backups that a merge takes of live streams. It must be outside of all other
+            backups. Empty means the default of M(natsops.jetstream.jetstream_account_restore).
+        type: str
+        default: "{{ jetstream_safety_path | default('') }}"
+        version_added: 1.1.0
       cluster_loss_options:
         description:
           - More options of M(natsops.jetstream.jetstream_account_restore), such as C(replicas),
-            C(placement) or C(verify).
+            C(placement) or C(verify). A merge also takes C(redeliver) and C(allow_data_loss).
         type: dict
         default: {}
       cluster_loss_given_up:

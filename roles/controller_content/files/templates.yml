@@ -510,6 +510,8 @@ controller_templates:
         - question_name: On conflict
           question_description: What to do if a stream exists and differs from its backup. fail refuses, skip leaves the stream alone. replace deletes the
             stream first, and needs restore_replace_confirm. replace_empty does the same only for streams that never had a message, and needs no confirmation.
+            merge returns the messages that the stream lacks, and keeps the live ones. It needs a confirmation only for a work queue or an interest stream,
+            where finished jobs may come again.
           variable: restore_on_conflict
           required: false
           type: multiplechoice
@@ -518,10 +520,11 @@ controller_templates:
             - skip
             - replace
             - replace_empty
+            - merge
           default: fail
         - question_name: Replace confirm
-          question_description: Names of the streams that the run may delete and replace, each as account > stream. The account can be a name or an id.
-            If a stream needs this and is not named, the run ends after the plan. One per line.
+          question_description: Names of the streams that the run may delete and replace, or in which a merge may bring finished jobs back. Write each as
+            account > stream. The account can be a name or an id. If a stream needs this and is not named, the run ends after the plan. One per line.
           variable: restore_replace_confirm_text
           required: false
           type: textarea
@@ -530,6 +533,7 @@ controller_templates:
           default: ""
         - question_name: Safety backup
           question_description: Whether to back up a stream before it is replaced. If the restore fails, the run puts the old stream back from this backup.
+            A merge always needs it.
           variable: restore_safety_backup_text
           required: false
           type: multiplechoice
@@ -661,6 +665,8 @@ controller_templates:
         - question_name: On conflict
           question_description: What to do if a stream exists and differs from its backup. fail refuses, skip leaves the stream alone. replace deletes the
             stream first, and needs restore_replace_confirm. replace_empty does the same only for streams that never had a message, and needs no confirmation.
+            merge returns the messages that the stream lacks, and keeps the live ones. It needs a confirmation only for a work queue or an interest stream,
+            where finished jobs may come again.
           variable: restore_on_conflict
           required: false
           type: multiplechoice
@@ -669,10 +675,11 @@ controller_templates:
             - skip
             - replace
             - replace_empty
+            - merge
           default: fail
         - question_name: Replace confirm
-          question_description: Names of the streams that the run may delete and replace, each as account > stream. The account can be a name or an id.
-            If a stream needs this and is not named, the run ends after the plan. One per line.
+          question_description: Names of the streams that the run may delete and replace, or in which a merge may bring finished jobs back. Write each as
+            account > stream. The account can be a name or an id. If a stream needs this and is not named, the run ends after the plan. One per line.
           variable: restore_replace_confirm_text
           required: false
           type: textarea
@@ -681,6 +688,7 @@ controller_templates:
           default: ""
         - question_name: Safety backup
           question_description: Whether to back up a stream before it is replaced. If the restore fails, the run puts the old stream back from this backup.
+            A merge always needs it.
           variable: restore_safety_backup_text
           required: false
           type: multiplechoice
@@ -1170,7 +1178,7 @@ controller_templates:
         - question_name: On conflict
           question_description: What to do if a stream exists and differs from its backup. fail refuses, skip leaves the stream alone. replace_empty replaces
             streams that never had a message. Applications create such streams when they start. This role never replaces other streams. Use the runbook
-            restore for that.
+            restore for that. merge is for applications that already write into the new cluster. Their messages follow those of the backup, with new sequences.
           variable: cluster_loss_on_conflict
           required: false
           type: multiplechoice
@@ -1178,6 +1186,7 @@ controller_templates:
             - fail
             - skip
             - replace_empty
+            - merge
           default: fail
         - question_name: Given up
           question_description: Streams that were deleted on purpose, or whose loss you accept, each as ACCOUNT > STREAM. The newest backups or the last
@@ -1275,7 +1284,7 @@ controller_templates:
         - question_name: On conflict
           question_description: What to do if a stream exists and differs from its backup. fail refuses, skip leaves the stream alone. replace_empty replaces
             streams that never had a message. Applications create such streams when they start. This role never replaces other streams. Use the runbook
-            restore for that.
+            restore for that. merge is for applications that already write into the new cluster. Their messages follow those of the backup, with new sequences.
           variable: cluster_loss_on_conflict
           required: false
           type: multiplechoice
@@ -1283,6 +1292,7 @@ controller_templates:
             - fail
             - skip
             - replace_empty
+            - merge
           default: fail
         - question_name: Given up
           question_description: Streams that were deleted on purpose, or whose loss you accept, each as ACCOUNT > STREAM. The newest backups or the last

@@ -78,20 +78,23 @@ argument_specs:
             alone.
           - V(replace) deletes the stream first, and needs O(restore_replace_confirm). V(replace_empty) does the same
             only for streams that never had a message, and needs no confirmation.
+          - V(merge) returns the messages that the stream lacks, and keeps the live ones. It needs a confirmation only
+            for a work queue or an interest stream, where finished jobs may come again.
         type: str
-        choices: [fail, skip, replace, replace_empty]
+        choices: [fail, skip, replace, replace_empty, merge]
         default: fail
       restore_replace_confirm:
         description:
-          - Names of the streams that the run may delete and replace, each as C(account > stream). The account can be
-            a name or an id. If a stream needs this and is not named, the run ends after the plan.
+          - Names of the streams that the run may delete and replace, or in which a merge may bring finished jobs back.
+            Write each as C(account > stream). The account can be a name or an id.
+          - If a stream needs this and is not named, the run ends after the plan.
         type: list
         elements: str
         default: []
       restore_safety_backup:
         description:
           - Whether to back up a stream before it is replaced. If the restore fails, the run puts the old stream back
-            from this backup.
+            from this backup. A merge always needs it.
         type: bool
         default: true
       restore_safety_path:
@@ -115,7 +118,7 @@ argument_specs:
       restore_options:
         description:
           - More options of M(natsops.jetstream.jetstream_account_restore), such as C(replicas),
-            C(placement), C(until), C(subjects) or C(verify).
+            C(placement), C(until), C(subjects) or C(verify). A merge also takes C(redeliver) and C(allow_data_loss).
         type: dict
         default: {}
       restore_store:

@@ -87,10 +87,10 @@ def test_a_disk_that_came_back_empty(make_cluster: Any, apps: list[kit.App], tmp
         module = kit.run("cluster_info", cluster, user, backups=[str(runbooks.repository)], sample_interval=0)
         assert LOSSES & kit.findings(module) == {"stream_recreated", "stream_lost"}, module["findings"]
 
-    # What it says to run brings back what the older set has.
+    # What it says to run brings back what the older set has, and keeps the new messages.
     follow(runbooks, used, "restore")
     state = app.api("STREAM.INFO.ONE")["state"]
-    assert (state["messages"], state["last_seq"]) == (50, 50)
+    assert (state["messages"], state["last_seq"]) == (110, 110)
     assert app.api("STREAM.INFO.GONE")["state"]["messages"] == 5
     # The report of the restore said what the backup could not bring back: all is well again, and this is remembered.
     after = runbooks.run("assess")

@@ -15,7 +15,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.finding
     Earlier,
     find_losses,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.states import State
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.states import State, Traits
 
 SECOND = 1_000_000_000
 WAS = State("APP", "S", messages=50, first_seq=1, last_seq=50, first_ts=100 * SECOND, last_ts=200 * SECOND)
@@ -57,6 +57,40 @@ def test_a_live_stream(live: State, word: str) -> None:
 def test_sequences_that_came_back() -> None:
     before = Earlier(now(messages=10, first_seq=41, first_ts=190 * SECOND), 1000.0, BACKUP.path)
     assert words(*find_losses([now()], [before], [])) == ["stream_recreated"]
+
+
+def test_a_merge_explains_only_older_messages_at_the_start() -> None:
+    between = Earlier(now(messages=10, first_seq=41, first_ts=190 * SECOND), 1000.0, BACKUP.path)
+    merged = Traits(merged=500 * SECOND)
+    assert not find_losses([now(traits=merged)], [between], [])
+    used_again = now(traits=merged, first_ts=600 * SECOND, last_ts=700 * SECOND)
+    assert words(*find_losses([used_again], [between], [])) == ["stream_recreated"]
+    after_it = dataclasses.replace(between, state=dataclasses.replace(between.state, traits=merged))
+    assert words(*find_losses([now(traits=merged)], [after_it], [])) == ["stream_recreated"]
+
+
+def test_a_restore_does_not_confirm_a_later_loss() -> None:
+    restored = [Accepted("APP", "S", 50, until=3000.0)]
+    assert not find_losses([now()], [BACKUP], [PICTURE], accepted=restored)
+    again = now(messages=70, last_seq=70, first_ts=4000 * SECOND, last_ts=4100 * SECOND)
+    assert words(*find_losses([again], [BACKUP], [PICTURE], accepted=restored)) == ["stream_recreated"]
+
+
+@pytest.mark.parametrize(
+    ("live", "how"),
+    [
+        (now(first_ts=900 * SECOND, last_ts=950 * SECOND), "merge"),
+        (now(messages=40, last_seq=40, last_ts=950 * SECOND), "merge"),
+        (now(messages=40, last_seq=40, last_ts=190 * SECOND), "replace"),
+        (now(messages=0, first_seq=0, last_seq=0, first_ts=0, last_ts=0), "replace"),
+        (now(first_ts=900 * SECOND, last_ts=950 * SECOND, traits=Traits(mergeable=False)), "replace"),
+        (now(first_ts=50 * SECOND, last_ts=950 * SECOND), "replace"),
+    ],
+)
+def test_newer_messages_are_kept_where_that_is_possible(live: State, how: str) -> None:
+    (found,) = find_losses([live], [BACKUP], [])
+    assert found.on_conflict == how
+    assert f"-e restore_on_conflict={how} " in found.remedy
 
 
 def test_a_missing_stream() -> None:
@@ -110,7 +144,7 @@ def test_a_backup_that_was_taken_after_the_loss() -> None:
 
     (found,) = find_losses([other], [late], [PICTURE], older=older)
     assert (found.id, found.backup) == ("stream_recreated", BACKUP.path)
-    assert "This replaces the 70 messages" in found.remedy
+    assert "This keeps the 70 messages" in found.remedy
     # Restored from the older one: what the newest backup holds is no measure any more.
     (found,) = find_losses([now()], [late], [PICTURE], older=older)
     assert (found.id, found.backup) == ("stream_behind", "")

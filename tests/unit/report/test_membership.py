@@ -528,6 +528,11 @@ def test_a_backup_that_was_not_restored_comes_with_its_command() -> None:
     assert "-e restore_set=20261120T020000Z" in replace
     assert "-e restore_stream_name=BUSY_BACKUP" in beside
 
+    behind = recovery("BUSY", "behind")
+    behind["streams"][0].update(backup="/r/APP/20261121T020000Z/BUSY", on_conflict="merge")
+    _replace, merge = play("node_loss", host, {**done, "recovered": {"results": [behind]}}, **GONE)["next"]
+    assert "-e restore_set=20261121T020000Z -e restore_on_conflict=merge" in merge
+
 
 @pytest.mark.parametrize(
     ("error", "words"),

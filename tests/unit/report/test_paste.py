@@ -80,7 +80,7 @@ def test_a_name_is_not_a_template() -> None:
     call = Call("backup", "natsops.jetstream.backup", (), {"backup_repository": own})
     (command,) = next_of(call, commands.run("backup", {"backup_given_up": [name]}))
     assert json.loads(shlex.split(command)[-1]) == {"backup_repository": own, "backup_given_up": [marked]}
-    (module,) = commands.replace_from([f"/plain/{name}"])
+    (module,) = commands.restore_from({f"/plain/{name}": ""})
     assert json.loads(shlex.split(module)[-1])["streams"] == [marked]
     (answer,) = next_of(Call("backup", "", controller=True), commands.run("backup", {"backup_given_up": [name]}))
     assert answer.endswith(f"Given up: {name}")
@@ -175,7 +175,7 @@ def test_only_questions_of_the_survey_are_named() -> None:
     names = ("path", "account", "into", "set", "before", "streams", "exclude", "stream_name", "on_conflict")
     facts: dict[str, Any] = {**dict.fromkeys(names, "x"), "options": {"replicas": 1}}
     again = commands.run("restore", restoring.chosen_variables(facts, "restore"))
-    lines = next_of(Call("assess", "", controller=True), again, *commands.replace_from(["/r/APP/20261122T020000Z/S"]))
+    lines = next_of(Call("assess", "", controller=True), again, *commands.restore_from({"/r/APP/20261122T020000Z/S": ""}))
     asked = set(re.findall(r"(?:with|;) ([A-Z][a-z ]+):", " ".join(lines)))
     assert (
         {"Stream name", "Replace confirm"} <= asked <= {one.item["question_name"] for one in surveys.survey("restore")}

@@ -252,7 +252,7 @@ def _known(path: str, account: str) -> tuple[KnownBackup | None, str]:
         return None, "it has no manifest and is not in a repository, so its account is not known."
     taken = os.path.getmtime(os.path.join(path, "backup.json"))
     replicas, last_seq = int(config.get("num_replicas") or 1), int(state.get("last_seq") or 0)
-    was = of_backup(account, stream, state, {})
+    was = of_backup(account, stream, state, {}, config=config)
     return KnownBackup(account, stream, path, taken, replicas, last_seq, state=was), ""
 
 
@@ -271,7 +271,7 @@ def of_manifest(manifest: Manifest, path: str, account: str) -> KnownBackup:
         int(manifest.state.get("last_seq") or 0),
         consumers,
         frozenset(consumers.keys() - floors.keys()),
-        of_backup(account, stream, manifest.state, floors, manifest.created),
+        of_backup(account, stream, manifest.state, floors, manifest.created, manifest.config),
     )
 
 

@@ -16,7 +16,8 @@ SEVERITIES = (CRITICAL, WARNING, INFO)
 class Finding:
     """`id` is a stable word; `objects` are labels of servers, streams or consumers.
 
-    `backup` is the directory of the backup that brings back what is lost, or empty.
+    `backup` is the directory of the backup that brings back what is lost, or empty. `on_conflict`: `merge` or
+    `replace` for that restore; empty if the stream does not exist.
     """
 
     id: str
@@ -25,3 +26,4 @@ class Finding:
     detail: str
     remedy: str
     backup: str = ""
+    on_conflict: str = ""

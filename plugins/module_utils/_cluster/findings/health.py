@@ -481,9 +481,8 @@ def without_server(streams: t.Collection[Key], losses: t.Iterable[Finding]) -> t
         remedy = "Start a server that fits its placement: the stream comes back there, empty."
         if label in lost:
             detail += f" {lost[label].detail}"
-            remedy += (
-                f" Then restore it: {commands.replace_from([lost[label].backup])[0]}." if lost[label].backup else ""
-            )
+            if lost[label].backup:
+                remedy += f" Then restore it: {commands.restore_from({lost[label].backup: ''})[0]}."
         remedy += f" If it is not needed, delete it: nats stream rm --force {shlex.quote(stream)}"
         remedy += " (The command works, although it ends with a timeout.)"
         yield Finding("stream_missing", CRITICAL, (label,), detail, remedy)

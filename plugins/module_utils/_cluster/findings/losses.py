@@ -16,7 +16,7 @@ import typing as t
 
 from ..._base.paths import is_transient
 from ..._base.text import count
-from ..._snapshot.states import Key, State, is_recreated
+from ..._snapshot.states import Key, State, is_merged, is_recreated, on_conflict_for
 from .. import commands
 from ..picture.holdings import moment
 from .finding import CRITICAL, WARNING, Finding
@@ -158,8 +158,11 @@ def _covers(confirmed: Accepted, loss: _Loss, now: State | None) -> bool:
         return False
     if confirmed.last_seq is None:
         return True
-    # Restored up to there: an older backup also begins with an earlier sequence.
-    return loss.word != "stream_lost" and now is not None and now.last_seq >= confirmed.last_seq
+    if now is None or now.last_seq < confirmed.last_seq:
+        return False
+    # Restored up to there: an older backup also begins with an earlier sequence. But no message there is younger.
+    then = State(*now.key, last_seq=confirmed.last_seq, last_ts=int((confirmed.until or 0) * 1e9))
+    return not is_recreated(now, then)
 
 
 def _loss(now: State | None, earlier: Earlier) -> _Loss | None:
@@ -197,9 +200,15 @@ def _finding(
     detail += f" The backup {backup.path} has it up to sequence {backup.state.last_seq}."
     if end > backup.state.last_seq:
         detail += f" No backup has sequences {backup.state.last_seq + 1} to {end}, which came after it."
-    there = f" This replaces the {count(now.messages, 'message')} that it has now." if now and now.messages else ""
-    remedy = f"Restore it: {commands.replace_from([backup.path])[0]}.{there} {give_up}"
-    return Finding(worst.word, CRITICAL, (before.label,), detail, remedy, backup=backup.path)
+    how, there = on_conflict_for(now, backup.state) if now else "", ""
+    if now and now.messages:
+        there = (
+            f" This {'keeps' if how == 'merge' else 'replaces'} the {count(now.messages, 'message')} that it has now."
+        )
+    if now and now.traits.queue and how == "merge":
+        there += " Jobs that were finished after the backup come again."
+    remedy = f"Restore it: {commands.restore_from({backup.path: how})[0]}.{there} {give_up}"
+    return Finding(worst.word, CRITICAL, (before.label,), detail, remedy, backup.path, how)
 
 
 def _confirm_command(state: State, gone_since: t.Iterable[Earlier]) -> str:
@@ -216,7 +225,7 @@ def _consumers(now: State, earlier: t.Iterable[Earlier]) -> t.Iterator[Finding]:
         for name, floor in one.state.consumers.items():
             if name not in now.consumers:
                 back.setdefault(name, f"{name} is gone; {one.source} has it, acknowledged up to {floor}")
-            elif now.consumers[name] < floor:
+            elif now.consumers[name] < floor and not is_merged(now, one.state):
                 text = f"{name} has acknowledged up to {now.consumers[name]}; in {one.source} it was {floor}"
                 back.setdefault(name, text)
     if back:

@@ -198,4 +198,5 @@ def held_back(found: t.Iterable[Finding], strays: t.Iterable[Stray]) -> t.Iterat
         if stray is None:
             yield finding
         else:
-            yield dataclasses.replace(finding, remedy=_AS_ANOTHER.format(stray.stream.label, stray.word), backup="")
+            remedy = _AS_ANOTHER.format(stray.stream.label, stray.word)
+            yield dataclasses.replace(finding, remedy=remedy, backup="", on_conflict="")

@@ -242,6 +242,7 @@ class _Context:
             copies={peer: _copy(view) for peer, view in views.items()},
             ordered=best.ordered,
             declared=best.declared,
+            traits=best.traits,
         )
 
     def _consumer(self, account: str, stream: str, views: t.Mapping[str, ConsumerView]) -> Consumer:

@@ -11,7 +11,7 @@ import re
 import typing as t
 
 from ..._nats.release_lines import WAITING_FOR_CONSUMER, ServerText
-from ..._snapshot.states import State, time_ns
+from ..._snapshot.states import State, Traits, time_ns
 from ..quorum import Group, Meta
 from .views import Json, StreamView
 
@@ -188,6 +188,7 @@ class Stream:
     copies: t.Mapping[str, Copy] = dataclasses.field(default_factory=dict)
     ordered: bool = False
     declared: int = 0
+    traits: Traits = Traits()  # noqa: RUF009  it cannot change
 
     kind: t.ClassVar[str] = "stream"
 
@@ -219,6 +220,7 @@ def of_live(stream: Stream | StreamView) -> State:
         time_ns(stream.last_ts),
         {one.name: one.ack_floor for one in stream.consumers if one.durable},
         time_ns(stream.created),
+        stream.traits,
     )
 
 
@@ -235,4 +237,5 @@ def of_entry(stream: t.Mapping[str, t.Any]) -> State:
         consumers={
             one["consumer"]: int(one.get("ack_floor") or 0) for one in stream["consumers"] if one.get("durable", True)
         },
+        traits=Traits(time_ns(stream.get("merged_at"))),
     )

@@ -10,6 +10,7 @@ import dataclasses
 import typing as t
 
 from ..._base.text import needed
+from ..._base.times import format_ns
 from ..findings.finding import SEVERITIES, Finding
 from ..quorum import SURVIVES, Group, Meta
 from ..simulation import Effect, Simulation
@@ -127,6 +128,7 @@ def _stream(picture: Picture, stream: Stream) -> Json:
         "last_seq": stream.last_seq,
         "first_ts": stream.first_ts,
         "last_ts": stream.last_ts,
+        **({"merged_at": format_ns(stream.traits.merged)} if stream.traits.merged else {}),
         **_with_counts(_group(picture, stream.group), stream),
         "consumers": [_consumer(picture, consumer) for consumer in stream.consumers],
     }

@@ -10,6 +10,7 @@ import re
 import typing as t
 
 from ..._nats.release_lines import ServerText
+from ..._snapshot.states import Traits, traits_of
 
 Json = dict[str, t.Any]
 
@@ -73,6 +74,7 @@ class StreamView(t.NamedTuple):
     ordered: bool = False
     declared: int = 0
     raft_group: str = ""
+    traits: Traits = Traits()
 
 
 class Page(t.NamedTuple):
@@ -171,6 +173,7 @@ def stream_view(account: str, raw: Json) -> StreamView:
         config.get("retention", "limits") == "limits" and not any(config.get(name, 0) > 0 for name in _THINNING),
         _declared(config),
         str(raw.get("stream_raft_group") or ""),
+        traits_of(config),
     )
 
 

@@ -9,9 +9,9 @@ from __future__ import annotations
 import typing as t
 
 from ..._base.times import ZERO
-from ..._nats.metadata import MERGED
+from ..._nats.metadata import MERGED, merged_at
 from ..._nats.model import ConsumerInfo, Json, StreamInfo
-from ..._snapshot.states import is_recreated, of_backup
+from ..._snapshot.states import is_recreated, of_backup, on_conflict_for
 from ..manifest import ConsumerRecord, Manifest, sequences
 
 # Defaults that some servers write out and others leave out.
@@ -114,13 +114,25 @@ def unchanged_since(manifest: Manifest, info: StreamInfo, consumers: t.Sequence[
     return _positions(manifest.consumers) == _positions(consumers or ())
 
 
-def went_back(manifest: Manifest, state: Json) -> bool:
-    """Whether a stream in this state no longer has messages that its backup has.
+def went_back(manifest: Manifest, state: Json, config: Json | None = None) -> bool:
+    """Whether a stream with this state and configuration no longer has messages that its backup has.
 
     The last sequence of a stream never falls: neither a purge nor a limit changes it.
     """
-    before, now = (of_backup(manifest.account, manifest.stream, one, {}) for one in (manifest.state, state))
+    before = of_backup("", "", manifest.state, {}, config=manifest.config)
+    now = of_backup("", "", state, {}, config=config)
     return bool(before.messages) and (now.last_seq < before.last_seq or is_recreated(now, before))
+
+
+def merged_since(manifest: Manifest, config: Json) -> bool:
+    """Whether a stream with this configuration has had a merge since its backup."""
+    return merged_at(config) > merged_at(manifest.config)
+
+
+def advised(state: Json, config: Json, backup: Manifest | None = None) -> str:
+    """The value of on_conflict that brings back what a stream with this state and configuration has lost."""
+    before = of_backup("", "", backup.state, {}) if backup else None
+    return on_conflict_for(of_backup("", "", state, {}, config=config), before)
 
 
 def consumers_back(before: t.Iterable[ConsumerRecord], now: t.Iterable[ConsumerInfo]) -> list[str]:

@@ -28,12 +28,14 @@ def vanished_streams(
     live: t.Mapping[str, Json | None],
     given_up: t.Sequence[str],
     recovered: t.Container[str] = (),
+    configs: t.Mapping[str, Json] | None = None,
 ) -> dict[str, Vanished]:
     """The vanished streams to note in the next set, after the set `previous`.
 
     `live`: the states of the account's streams; `None` for one that did not answer. `recovered`: streams that have
     their lost messages again, so their entries go. `given_up`: globs of losses that a person confirmed; their entries
     go with the last set that has their backup. Until then, old pictures of the cluster can still name them.
+    `configs`: the configurations of the streams in `live`.
     """
     if previous is None or previous.about is None:
         return {}
@@ -46,7 +48,8 @@ def vanished_streams(
             continue
         if was:
             found[name] = dataclasses.replace(was, exists=exists)
-        if name not in kept or (exists and (state is None or not _lacks(previous, name, state))):
+        config = (configs or {}).get(name)
+        if name not in kept or (exists and (state is None or not _lacks(previous, name, state, config))):
             continue
         if was is None or was.given_up:
             found[name] = Vanished(previous.name, moment, exists=exists)
@@ -67,13 +70,13 @@ def _digest(one: BackupSet | None, stream: str) -> str:
     return member.digest if member else ""
 
 
-def _lacks(one: BackupSet, stream: str, state: Json) -> bool | None:
+def _lacks(one: BackupSet, stream: str, state: Json, config: Json | None) -> bool | None:
     """Whether a stream in this state lacks messages that its backup in a set has; `None` if that cannot be read."""
     try:
         manifest = load_manifest(directory_of(one.path, stream))
     except InvalidBackupError:
         return None
-    return went_back(manifest, state) if manifest else None
+    return went_back(manifest, state, config) if manifest else None
 
 
 def unconfirmed(one: BackupSet | None) -> dict[str, Vanished]:
@@ -82,10 +85,11 @@ def unconfirmed(one: BackupSet | None) -> dict[str, Vanished]:
     return {name: gone for name, gone in about.vanished.items() if not gone.given_up} if about else {}
 
 
-def vanished_json(vanished: t.Mapping[str, Vanished]) -> list[Json]:
-    """Those that nobody has given up, as results have them."""
+def vanished_json(vanished: t.Mapping[str, Vanished], advice: t.Mapping[str, str]) -> list[Json]:
+    """Those that nobody has given up, as results have them. `advice`: on_conflict for the streams that exist."""
     return [
         {"stream": name, "set": one.set, "since": one.since, "exists": one.exists, "others": list(one.others)}
+        | ({"on_conflict": advice[name]} if name in advice else {})
         for name, one in vanished.items()
         if not one.given_up
     ]

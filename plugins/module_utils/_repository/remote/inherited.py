@@ -16,10 +16,12 @@ import typing as t
 
 from ..._base.notes import Note
 from ..._base.times import now
+from ..._nats.metadata import merged_at
+from ..._nats.model import Json, is_queue
 from ..._snapshot.states import time_ns
 from ..._store.place import StoreError
 from ..._store.store import Store
-from ..checks.compare import went_back
+from ..checks.compare import advised, went_back
 from ..errors import BackupError, InvalidBackupError
 from ..local.set_file import Vanished
 from ..local.sets import BackupSet
@@ -47,6 +49,8 @@ class Heir:
     keys: t.Callable[[], list[t.Any]] = list
     given_up: t.Sequence[str] = ()
     vanished: dict[str, Vanished] = dataclasses.field(default_factory=dict)
+    #: For those of them that exist: the value of on_conflict that brings their messages back.
+    advice: dict[str, str] = dataclasses.field(default_factory=dict)
     notes: list[Note] = dataclasses.field(default_factory=list)
 
     @functools.cached_property
@@ -119,6 +123,8 @@ class Heir:
         for stream in (one for one in lost if not (one in newest and newest[one].suspect)):
             was = self.vanished.get(stream)
             gone = Vanished(name, now(), exists=stream in newest)
+            if stream in newest:
+                self.advice[stream] = advised(newest[stream].state, newest[stream].config)
             self.vanished[stream] = dataclasses.replace(was, others=(*was.others, name)) if was else gone
         return lost
 
@@ -144,13 +150,18 @@ def continues(before: Manifest, after: Manifest | None, *, proven: bool = False)
 
     `proven`: it must also have a message from then. New messages soon have the sequences of lost ones.
     """
-    if after is None or (after.suspect and not before.suspect) or went_back(before, after.state):
+    if after is None or (after.suspect and not before.suspect) or went_back(before, after.state, after.config):
         return False
-    return not (proven and before.state.get("messages")) or reaches_back(after.state, before)
+    return not (proven and before.state.get("messages")) or reaches_back(after.state, after.config, before)
 
 
-def reaches_back(state: t.Mapping[str, t.Any], before: Manifest) -> bool:
-    """Whether the oldest message of a stream is not younger than the last one of a backup."""
+def reaches_back(state: Json, config: Json, before: Manifest) -> bool:
+    """Whether the oldest message of a stream is not younger than the last one of a backup.
+
+    A queue deletes the jobs that a merge has returned. Then only the note of that merge shows it.
+    """
+    if is_queue(config) and merged_at(config) > time_ns(before.started_at):
+        return True
     return bool(state.get("messages")) and time_ns(state.get("first_ts")) <= time_ns(before.state.get("last_ts"))
 
 

@@ -263,6 +263,5 @@ class _Holding:
             await self._js.update_stream(theirs.config)
         raise ConflictError(
             f"stream {name} is not held: an application created it again, and has published to it. That stream is"
-            " untouched. To get the backup, restore it with on_conflict: replace. The new messages are then in the"
-            " safety backup."
+            " untouched. To have both its messages and those of the backup, restore it with on_conflict: merge."
         )

@@ -19,7 +19,7 @@ from ..._nats.errors import ApiError, NatsError, RequestTimeoutError
 from ..._nats.model import ConsumerInfo, Json, StreamInfo
 from ..._nats.pages import read_names
 from ..._nats.session import Session
-from ..._repository.checks.compare import DIFFERED, MARKER, recovery_unfinished
+from ..._repository.checks.compare import DIFFERED, MARKER, advised, merged_since, recovery_unfinished, went_back
 from ..._repository.errors import BackupError
 from ..._repository.local.held import CHANGED, DELETED, LEFT, RESTORED, Entry, Record, with_phase
 from ..._repository.manifest import ConsumerRecord, Manifest
@@ -49,6 +49,7 @@ _REASONS = {
     recreated.OTHER: "it is another stream of that name, created at another time, so it was not changed",
     recreated.ABSENT: "the stream no longer exists",
 }
+_MERGE = "To have both its messages and those of the backup, restore {} with on_conflict: merge"
 _PATIENCE = 15.0
 
 
@@ -58,7 +59,7 @@ class Recovered:
 
     `status`: `restored`, `would_restore`, `behind`, `other`, `absent`, `unreachable`, `released`, `failed`.
     `since`: when its backup began; `messages`, `last_seq`: of the backup; `live_seq`: last sequence of the live
-    stream.
+    stream. `backup`, `on_conflict`: how a stream that was left alone gets back what it has lost.
     """
 
     stream: str
@@ -69,6 +70,8 @@ class Recovered:
     live_seq: int | None = None
     reason: str = ""
     failure: Exception | None = None
+    backup: str = ""
+    on_conflict: str = ""
 
 
 class Recovery:
@@ -121,7 +124,9 @@ class Recovery:
                 self._recorded.close(name)
         moved = []
         for name, manifest in self._known.items():
-            if name in live and name not in empty and recreated.same_birth(manifest.created, live[name].created):
+            # A merge has placed the consumers itself, and the backup's positions can mean other messages now.
+            same = name in live and not merged_since(manifest, live[name].config)
+            if same and name not in empty and recreated.same_birth(manifest.created, live[name].created):
                 moved += await move_consumers(self._session.js, manifest, live[name], check=self._check)
         return sorted(results, key=lambda one: one.stream), moved
 
@@ -150,8 +155,17 @@ class Recovery:
             ):
                 empty.append(name)
             elif judged != recreated.INTACT:
-                results.append(self._of(name, judged, live, reason=_REASONS[judged]))
+                results.append(self._left(name, judged, live))
         return results, empty
+
+    def _left(self, name: str, status: str, live: t.Mapping[str, StreamInfo]) -> Recovered:
+        """The result for a stream that a person has to decide about."""
+        manifest, info, reason = self._known[name], live.get(name), _REASONS[status]
+        if info is None or not went_back(manifest, info.state, info.config):
+            return self._of(name, status, live, reason=reason)
+        backup, how = os.path.join(self._directory(name), name), advised(info.state, info.config, manifest)
+        reason += f". {_MERGE.format(backup)}" if how == "merge" else ""
+        return self._of(name, status, live, reason=reason, backup=backup, on_conflict=how)
 
     def _of(self, name: str, status: str, live: t.Mapping[str, StreamInfo], **more: t.Any) -> Recovered:
         manifest = self._known.get(name)
@@ -321,9 +335,11 @@ class HeldStreams:
             reason = f"it was restored, but differs from its backup. Delete it, then run again. {self._give_up(entry)}"
             return Decision("failed", manifest, path, reason=reason)
         if there < wanted or MARKER in metadata:
+            merges = MARKER not in metadata and advised(info.state, info.config, manifest) == "merge"
+            remedy = _MERGE.format(os.path.join(path, entry.stream)) if merges else "Delete the other stream"
             reason = (
                 f"it was held, but another stream of its name has new messages: that ends at sequence {there}, the"
-                f" backup at {wanted}. Delete the other stream, then run again. {self._give_up(entry)}"
+                f" backup at {wanted}. {remedy}, then run again. {self._give_up(entry)}"
             )
             return Decision("failed", manifest, path, reason=reason)
         if entry.phase == DELETED and not recreated.same_birth(manifest.created, info.created):

@@ -14,6 +14,7 @@ from __future__ import annotations
 import json
 
 from ..._base.times import parse_ns
+from ..._nats.metadata import merged_at
 from ..._nats.model import ConsumerInfo, Json, StreamInfo
 from ..._nats.subjects import Fence
 from ..._repository.checks.compare import HELD, went_back
@@ -42,9 +43,11 @@ def compare_with_backup(manifest: Manifest, live: StreamInfo | None) -> str:
     """What happened to a stream since its backup: one of the words above."""
     if live is None:
         return ABSENT
-    if not same_birth(manifest.created, live.created):
+    # The time of creation does not outlast a merge, but the merge's note shows that it is the same stream.
+    merged = merged_at(live.config) >= max(merged_at(manifest.config), 1)
+    if not (merged or same_birth(manifest.created, live.created)):
         return OTHER
-    if last_seq(live.state) >= last_seq(manifest.state) and not went_back(manifest, live.state):
+    if last_seq(live.state) >= last_seq(manifest.state) and not went_back(manifest, live.state, live.config):
         return INTACT
     return BEHIND if last_seq(live.state) else RECREATED
 

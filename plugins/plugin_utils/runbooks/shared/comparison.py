@@ -164,6 +164,11 @@ def add_to_report(facts: ClusterFacts, report: Draft, again: Json) -> Draft:
     return report
 
 
+def restores_for(found: t.Iterable[Finding]) -> list[str]:
+    """The commands that bring back what these findings call lost."""
+    return commands.restore_from({one["backup"]: one.get("on_conflict", "") for one in found if one.get("backup")})
+
+
 def _look(facts: ClusterFacts) -> Picture:
     return ran(ran(facts.get("compared")).get("look"))
 
@@ -179,7 +184,7 @@ def _fail(report: Draft, found: t.Sequence[Finding], compared: Comparison, verb:
         *(result_entry("compare", one["objects"][0], "failed", one["detail"]) for one in found),
     ]
     report["details"] = {**report.get("details", {}), "missing": labels}
-    restores = commands.replace_from(one["backup"] for one in found if one["id"] in _RESTORABLE and one.get("backup"))
+    restores = restores_for(one for one in found if one["id"] in _RESTORABLE)
     nowhere = [
         f"# Start a server that fits the placement of {one['objects'][0]}, then: {commands.run('assess', {})}"
         for one in found

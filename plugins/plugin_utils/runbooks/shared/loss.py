@@ -266,12 +266,12 @@ def remedies(
 ) -> list[str]:
     """Commands that restore what is still missing. `older`: backups that only older sets have."""
     streams = by_stream(recovered)
-    found = commands.replace_from(
-        older[one["account"], one["stream"]]["path"] for one in lost if (one["account"], one["stream"]) in older
-    )
-    for one in lost:
-        seen = streams.get((one["account"], one["stream"]))
-        if seen and seen["status"] == "behind":
+    keys = [(one["account"], one["stream"]) for one in lost]
+    backups = {older[key]["path"]: "" for key in keys if key in older}
+    merging = {key: streams[key] for key in keys if streams.get(key, {}).get("on_conflict") == "merge"}
+    found = commands.restore_from({**backups, **{one["backup"]: "merge" for one in merging.values()}})
+    for key, one in zip(keys, lost):
+        if streams.get(key, {}).get("status") == "behind" and key not in merging:
             beside = f"{one['stream']}_BACKUP"
             variables = {
                 "restore_repository": repository,

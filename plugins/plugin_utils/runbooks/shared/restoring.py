@@ -20,7 +20,7 @@ from . import given_up
 from .facts import BaseDecision, ClusterFacts, RestoreRun, Source
 from .modules import ACCOUNT_RESTORE, BACKUP_INFO, FIND, STREAM_RESTORE, Ask, checked, has_failed
 from .repository import fetch, store_options
-from .results import Backup, Backups, Moment, Restore, RestoredStream
+from .results import Backup, Backups, Merge, Moment, Restore, RestoredStream
 from .variables import ClusterVariables, connection_of
 
 if t.TYPE_CHECKING:
@@ -42,6 +42,8 @@ OPTIONS = (
     "subjects",
     "exclude_subjects",
     "consumers_ahead",
+    "redeliver",
+    "allow_data_loss",
     "temp_path",
     "parallel",
     "settle_timeout",
@@ -67,7 +69,8 @@ _MEANING: Json = {
 }
 #: The public key of an account, which is its id in operator mode.
 _ID = re.compile("A[A-Z2-7]{55}")
-CHANGED = ("created", "replaced", "finished", "would_create", "would_replace", "would_finish")
+_DONE = ("created", "replaced", "merged", "finished")
+CHANGED = (*_DONE, "would_create", "would_replace", "would_merge", "would_finish")
 
 
 class RestoreVariables(ClusterVariables, total=False):
@@ -88,7 +91,10 @@ class Infos(t.TypedDict, total=False):
 
 
 class RestoreCall(t.TypedDict, total=False):
-    """How the role restores a source. `intact`: streams that it leaves out, because they need nothing."""
+    """How the role restores a source. `intact`: streams that it leaves out, because they need nothing.
+
+    `kind`: `account`, `stream`, or `none` if all are left out.
+    """
 
     into: str
     kind: str
@@ -137,6 +143,10 @@ class Row(t.TypedDict, total=False):
     last_seq: int | None
     consumers: int | None
     as_of: str | None
+    #: Only of a merge.
+    returned: int
+    kept: int
+    held_seconds: float | None
 
 
 F = t.TypeVar("F", bound=RestoreFacts)
@@ -198,12 +208,14 @@ def _stored(ask: Ask, own: RestoreVariables, path: str, chosen: Json) -> Backups
 
 
 def _as_planned(call: RestoreCall, preview: Restore) -> RestoreCall:
-    """The call, so that it does not replace a stream that changes after the plan: nobody has confirmed that."""
+    """The call, so that it neither replaces nor merges a stream that changes after the plan: nobody confirmed that."""
     options, streams = call["options"], preview.get("streams") or [preview]
-    if options["on_conflict"] != "replace":
+    if options["on_conflict"] not in ("replace", "merge"):
         return call
-    if not any(one.get("status") == "would_replace" for one in streams):
+    if options["on_conflict"] == "replace" and not any(one.get("status") == "would_replace" for one in streams):
         return {**call, "options": {**options, "on_conflict": "fail"}}
+    if all(one.get("status") in ("unchanged", "skipped") for one in streams):
+        return {**call, "kind": "none", "intact": list(streams)}
     intact = [one for one in streams if one.get("status") == "unchanged"]
     exclude = [*(options.get("exclude") or ()), *(glob.escape(one["stream"]) for one in intact)]
     return {**call, "options": {**options, "exclude": exclude}, "intact": intact} if intact else call
@@ -240,7 +252,11 @@ def take_results(facts: RestoreFacts, done: Restored) -> None:
     """Add `runs`: the restore of each source."""
     decision = facts.get("decision") or {}
     facts["runs"] = []
-    for source, call, result in zip(decision.get("sources") or (), decision.get("restores") or (), done["restored"]):
+    results = iter(done["restored"])
+    for source, call in zip(decision.get("sources") or (), decision.get("restores") or ()):
+        result: Restore | None = {"streams": []} if call.get("kind") == "none" else next(results, None)
+        if result is None:
+            break
         if call.get("intact") and "streams" in result:
             result = {**result, "streams": sorted((*result["streams"], *call["intact"]), key=lambda one: one["stream"])}
         facts["runs"].append({"source": source, "result": result})
@@ -350,7 +366,9 @@ def plan_of(runs: t.Sequence[RestoreRun], backups: t.Sequence[Backup]) -> list[S
             effect = text.count(int((one.get("selected") or {}).get("messages", held)), "message")
             if backup.get("manifest") and backup["consumers"]:
                 effect += f", {text.count(len(backup['consumers']), 'consumer')}"
-            if lost:
+            if one["status"] == "would_merge":
+                effect = _merge_effect(one["merge"], done=False)
+            elif lost:
                 effect += f"; {text.count(lost.get('messages', 0), 'message')} of the live stream are deleted"
             kept = one.get("safety_backup") or {}
             if kept:
@@ -360,6 +378,56 @@ def plan_of(runs: t.Sequence[RestoreRun], backups: t.Sequence[Backup]) -> list[S
             where += f" of {source['account']}" if source["account"] != source["into"] else ""
             plan.append({"step": step, "object": label(run, one), "reason": where, "effect": effect})
     return plan
+
+
+def _merge_effect(merge: Merge, *, done: bool) -> str:
+    """What a merge does to its stream, or has done."""
+    parts = [f"{text.count(merge['returned'], 'message')} {'returned' if done else 'to return'}"]
+    parts[0] += f", {text.count(merge['kept'], 'live message')} kept"
+    if moved := merge.get("renumbered"):
+        old, new = (f"{moved[f'{word}first_seq']} to {moved[f'{word}last_seq']}" for word in ("", "new_"))
+        parts.append(f"the live sequences {old} {'are now' if done else 'become'} {new}")
+    if merge["jobs_again"]:
+        parts.append(f"up to {text.count(merge['jobs_again'], 'finished job')} may come again")
+    parts += [f"{limit} keeps {text.count(number, 'message')} out" for limit, number in merge["removed"].items()]
+    if done:
+        parts.append(f"publishers were held for {merge['held_seconds']:.1f} s")
+    return "; ".join(parts)
+
+
+def merges_of(runs: t.Sequence[RestoreRun]) -> dict[str, Merge]:
+    """The merges that are planned or done, by their streams."""
+    found = ((run, one) for run in runs for one in streams_of(run))
+    return {label(run, one): one["merge"] for run, one in found if one["status"] in ("merged", "would_merge")}
+
+
+def describe_merges(runs: t.Sequence[RestoreRun]) -> str:
+    """The end of a sentence about the merges among these restores; empty without any."""
+    merges = merges_of(runs)
+    if not merges:
+        return ""
+    returned, kept, jobs, out = (
+        sum(numbers)
+        for numbers in zip(
+            *(
+                (one["returned"], one["kept"], one["jobs_again"], sum(one["removed"].values()))
+                for one in merges.values()
+            )
+        )
+    )
+    held = [one["held_seconds"] for one in merges.values() if "held_seconds" in one]
+    said = f" {'Merged' if held else 'To merge'}: {text.listing(merges, 4)}, with {text.count(returned, 'message')} of"
+    said += f" the backup and {text.count(kept, 'live message')}."
+    if moved := [name for name, one in merges.items() if one.get("renumbered")]:
+        said += f" The live messages of {text.listing(moved, 4)} {'have' if held else 'get'} new sequences."
+    said += f" Up to {text.count(jobs, 'finished job')} may come again." if jobs else ""
+    said += f" Limits keep {text.count(out, 'message')} out." if out else ""
+    return said + (f" Publishers were held for at most {max(held):.1f} s." if held else "")
+
+
+def nothing_to_merge(streams: int) -> str:
+    """The sentence of a merge without a plan. Such streams can have more than their backups, and limits less."""
+    return f"Nothing to merge: {text.count(streams, 'stream')} compared, and no message has to return."
 
 
 def failures_of(runs: t.Sequence[RestoreRun]) -> list[tuple[str, str]]:
@@ -380,6 +448,8 @@ def results_of(runs: t.Sequence[RestoreRun]) -> list[ResultEntry]:
         for one in streams_of(run):
             if one["status"] != "failed":
                 detail = str(one.get("reason") or _held(one))
+                if one["status"] == "merged":
+                    detail = _merge_effect(one["merge"], done=True)
                 kept = (one.get("safety_backup") or {}).get("path")
                 if kept:
                     detail += f"; the old stream is saved in {kept}"
@@ -408,12 +478,8 @@ def warnings_of(runs: t.Sequence[RestoreRun]) -> list[str]:
 
 
 def restored(rows: t.Iterable[Row]) -> list[str]:
-    """The streams that are as in their backup now, and how far, as `given_up.up_to` names them."""
-    return [
-        given_up.up_to(row["account"], row["stream"], row["last_seq"])
-        for row in rows
-        if row["status"] in ("created", "replaced", "finished")
-    ]
+    """The streams that have the messages of their backup now, and how far, as `given_up.up_to` names them."""
+    return [given_up.up_to(row["account"], row["stream"], row["last_seq"]) for row in rows if row["status"] in _DONE]
 
 
 def rows_of(runs: t.Sequence[RestoreRun], backups: t.Sequence[Backup]) -> list[Row]:
@@ -434,6 +500,11 @@ def rows_of(runs: t.Sequence[RestoreRun], backups: t.Sequence[Backup]) -> list[R
             row.update(
                 {"messages": one.get("messages"), "last_seq": one.get("last_seq"), "consumers": one.get("consumers")}
             )
+            if one["status"] in ("merged", "would_merge"):
+                merge = one["merge"]
+                row.update(
+                    {"returned": merge["returned"], "kept": merge["kept"], "held_seconds": merge.get("held_seconds")}
+                )
             moment = (one.get("selected") or {}).get("moment") or {}
             rows.append({**row, "as_of": moment.get("from") or backup.get("current_at") or backup.get("finished_at")})
     return rows

@@ -111,6 +111,7 @@ class Finding(t.TypedDict, total=False):
     detail: str
     remedy: str
     backup: str
+    on_conflict: str
 
 
 class Holding(t.TypedDict, total=False):
@@ -225,6 +226,8 @@ class RecoveredStream(t.TypedDict, total=False):
     messages: int
     last_seq: int
     deleted: bool
+    backup: str
+    on_conflict: str
 
 
 class RecoveredConsumer(t.TypedDict, total=False):
@@ -370,6 +373,15 @@ class Overwritten(t.TypedDict, total=False):
     messages: int
 
 
+class Merge(t.TypedDict, total=False):
+    returned: int
+    kept: int
+    renumbered: dict[str, int]
+    removed: dict[str, int]
+    jobs_again: int
+    held_seconds: float
+
+
 class RestoredStream(t.TypedDict, total=False):
     stream: str
     status: str
@@ -382,6 +394,7 @@ class RestoredStream(t.TypedDict, total=False):
     selected: Selected
     safety_backup: SafetyBackup
     lost: Overwritten
+    merge: Merge
     warning_kinds: list[str]
 
 
@@ -418,6 +431,7 @@ class Vanished(t.TypedDict, total=False):
     stream: str
     set: str
     exists: bool
+    on_conflict: str
 
 
 class AccountBackup(Result, total=False):
