@@ -228,8 +228,9 @@ class AccountBackup:
             stale = order.rounds.needs_list(chosen)
             if not (infos and stale):
                 break
-        gone = {name: self._deleted_meanwhile(name, done[name].path) for name in done.keys() - listing.names}
-        return list({**done, **gone}.values()), listing
+        for name in done.keys() - self._existing(listing):
+            done[name] = self._deleted_meanwhile(name, done[name].path)
+        return list(done.values()), listing
 
     def _asks_positions(self, info: StreamInfo) -> bool:
         """Whether a consistent run has to read the consumers of a stream."""

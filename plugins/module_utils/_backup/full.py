@@ -181,7 +181,8 @@ def _with_consumers(source: Source, state: Json, report: SnapshotReport) -> Json
     """The state of a snapshot. With held positions, it does not count the consumers that came later."""
     if not source.held:
         return state
-    return {**state, "consumer_count": len({one.name for one in (*report.consumers, *_recorded(source, report))})}
+    names = {one.name for one in report.consumers} | {one.name for one in _recorded(source, report)}
+    return {**state, "consumer_count": len(names)}
 
 
 def _recorded(source: Source, report: SnapshotReport) -> list[ConsumerInfo]:

@@ -214,7 +214,7 @@ class Order:
         return name in self._positions
 
     def positions(self, info: StreamInfo, earlier: Positions = ()) -> Positions | None:
-        """The consumers that the backup of a stream gets; `None` if they are not known. `earlier`: if none were read."""
+        """The consumers for the backup of a stream; `None` if they are not known. `earlier`: if none were read."""
         first = self._first.get(info.name)
         if first is None and info.name in self._existed and info.state.get("consumer_count"):
             return None  # the stream did not answer then

@@ -46,7 +46,7 @@ def hold_positions(path: str, report: SnapshotReport, source: Source, known: int
 
 
 def early_edits(source: Source, path: str) -> list[Edit]:
-    """What `hold_positions` would change, from a snapshot that may be unfinished. Nothing if that cannot be seen yet."""
+    """What `hold_positions` would change, from a snapshot that may be unfinished. Nothing if it cannot say yet."""
     try:
         return _edits(source, path, source.info.bytes)
     except FormatError:

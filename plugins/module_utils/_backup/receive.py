@@ -57,7 +57,7 @@ _MOST_CONSUMERS = 10_000
 _SYNC_EVERY = 8 << 20
 # Bytes at the end of the file that can still be amended, because the check has not seen them.
 _OPEN = 4 << 20
-#: Gets the path of a snapshot, or of its beginning. Returns what to replace, in rising order: offset, length, new bytes.
+#: Gets the path of a snapshot, or of its beginning. Returns what to replace, in order: offset, length, new bytes.
 Amend = t.Callable[[str], t.Sequence[tuple[int, int, bytes]]]
 
 

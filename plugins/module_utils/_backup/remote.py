@@ -76,6 +76,7 @@ class PlaceBackup(SetBackup):
         self._source: Source | None = None
         self._manifests: dict[str, Manifest] = {}
         self._files: dict[str, tuple[FileDigest, ...]] = {}
+        #: The files as that set has them.
         self._kept: dict[str, tuple[FileDigest, ...]] = {}
         #: A newer set that could not be opened although it may be whole, and why.
         self._closed: tuple[str, StoreError] | None = None
@@ -234,9 +235,9 @@ class PlaceBackup(SetBackup):
     ) -> StreamResult:
         async with self._in_flight:
             result = await super()._back_up(info, slots, staging, committer, writer)
-            if result.status == "failed" and self._sent.pop(info.name, None):
+            if result.status == "failed" and info.name in self._sent:
                 # An earlier round has sent it. The set carries over the backup of the set before.
-                del self._files[info.name]
+                del self._sent[info.name], self._files[info.name]
                 self._files.update({name: files for name, files in self._kept.items() if name == info.name})
             if result.changed and result.manifest:
                 try:

@@ -409,9 +409,7 @@ def conclude(facts: Facts) -> Draft:
     results += [*_copy_results(sent, check=check), *_old_copy_results(old, check=check)]
     seen = [one for each in (facts.get("seen") or {}).get("results") or () for one in each.get("sets") or ()]
     newest = [one for one in seen if one.get("newest")]
-    evidence += map(_newest, newest)
-    if facts.get("consistent") and len(facts.get("runs") or ()) > 1:
-        evidence.append("Each account is backed up by itself. Work that goes from one to another can be lost.")
+    evidence += [*map(_newest, newest), *_between_accounts(facts)]
     report["details"] = {**_of_sets(newest, facts.get("runs") or ()), "copy_and_prune": _copies_and_prunes(facts)}
     if facts.get("runs"):
         accounts = [run["account"] for run in facts["runs"]]
@@ -445,6 +443,12 @@ def conclude(facts: Facts) -> Draft:
         names = ", and ".join([*([vanished] if missing else []), *([went_back] if back else [])])
         report["sentence"] += f" {names}. That backup is kept."
     return report
+
+
+def _between_accounts(facts: Facts) -> list[str]:
+    """What a consistent backup of several accounts does not promise. No run sees whether that matters."""
+    several = facts.get("consistent") and len(facts.get("runs") or ()) > 1
+    return ["Each account is backed up by itself. Work that goes from one to another can be lost."] if several else []
 
 
 def _of_sets(newest: t.Sequence[BackupSet], runs: t.Sequence[AccountRun]) -> Json:
@@ -498,7 +502,8 @@ def _stream(account: str, one: BackedUpStream) -> Json:
 
 
 def _newest(one: BackupSet) -> str:
-    whole = ("complete" if one["complete"] else "not complete") + (" and consistent" if one.get("consistent") else "")
+    whole = "complete" if one["complete"] else "not complete"
+    whole += " and consistent" if one.get("consistent") else ""
     finished, checked = moment(one["finished_at"]), moment(one["checked"])
     return f"{one['account']}: the newest set {one['set']} is {whole}, finished {finished}, last checked {checked}."
 

@@ -382,4 +382,4 @@ def test_the_runbook(server: Server, tmp_path: Path) -> None:
     assert (ran.code, ran.report["details"]["APP"]["consistent"], ran.report["warnings"]) == (0, True, []), ran.output
     assert lost_by_module(server, work, runbooks.repository / "APP", set="latest") == []
     refused = runbooks.run("backup", backup_consistent=True, backup_shard_hosts=["localhost", "other"])
-    assert refused.code and "backup_consistent needs one run" in refused.output
+    assert (refused.code, "backup_consistent needs one run" in refused.output) == (2, True), refused.output
