@@ -84,6 +84,7 @@ class ConsumerInfo:
     cluster: Json | None = None
     priority_groups: tuple[Json, ...] = ()
     push_bound: bool = False
+    num_waiting: int = 0
 
     @classmethod
     def parse(cls, raw: Json) -> ConsumerInfo:
@@ -99,6 +100,7 @@ class ConsumerInfo:
             cluster=raw.get("cluster"),
             priority_groups=tuple(raw.get("priority_groups") or ()),
             push_bound=raw.get("push_bound") is True,
+            num_waiting=int(raw.get("num_waiting") or 0),
         )
 
     @property

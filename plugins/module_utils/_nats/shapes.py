@@ -69,7 +69,7 @@ _CONSUMER: dict[str, s.Shape] = {
     "created": s.text,
     "delivered": _PAIR,
     "ack_floor": _PAIR,
-    **_opt(s.count, "num_ack_pending num_redelivered num_pending"),
+    **_opt(s.count, "num_ack_pending num_redelivered num_pending num_waiting"),
     "cluster": CLUSTER,
     "priority_groups": s.listed(s.mapping),
 }

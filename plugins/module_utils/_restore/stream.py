@@ -55,7 +55,7 @@ async def restore_stream(
     notes = tuple(_note_on(replaced.stream, one) for one in left)
     if check:
         return RestoreResult(
-            replaced.stream, "would_merge", backup.path, reason="its last merge did not finish", warnings=notes
+            replaced.stream, "would_finish", backup.path, reason="its last merge did not finish", warnings=notes
         )
     for one in left:
         await _put_back(session, job, replaced, one)
@@ -76,7 +76,7 @@ async def _restore(session: Session, job: RestoreJob, replaced: ReplacedStream) 
         if job.options.on_conflict == "merge":
             from .merge.run import Merge  # noqa: PLC0415  few restores need it, and it loads slowly
 
-            merge = Merge(session, replaced, files)
+            merge = Merge(replaced, files)
 
         async def work(js: JetStream) -> RestoreResult:
             nonlocal job, attempts

@@ -71,7 +71,11 @@ def merge(stage: Stage, size: int = 1, *, again: bool = False) -> Scene:
 
     options = {**endpoint.connection(), "path": str(stage.account), "set": "latest", "stall_timeout": 5, "timeout": 30}
     options |= {"on_conflict": "merge", "safety_path": f"{stage.root}/kept"}
-    return Scene("account_restore", options, done, write, endpoint)
+
+    def settled() -> None:
+        assert not run("account_restore", **options)["changed"], "a third run still changes something"
+
+    return Scene("account_restore", options, done, write, endpoint, settled)
 
 
 async def _request(endpoint: Any, subject: str, data: bytes) -> bytes:

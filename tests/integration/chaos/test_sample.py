@@ -29,6 +29,7 @@ increment repository.set_file.store:replace#1 EIO
 archive repository.new_set.point:replace#1 clock_back
 prune repository.new_set.removing:rmdir#1 EACCES
 copy repository.sending.send_one:put.answer#1 timeout
+undo_recreated restore.delete.delete_if_there:STREAM.DELETE.answer#1 kill
 """
 FOUND = """
 switch sites.promote.by_update:STREAM.UPDATE.answer#1 reset
@@ -40,6 +41,9 @@ restore_chain restore.selective.scratch:open#1 ENOSPC
 fetch repository.set_file.store:fsync#2 kill
 """
 SLOW = """
+undo restore.configuration.update:STREAM.UPDATE#1 kill
+undo_recreated restore.configuration.update:STREAM.UPDATE.answer#1 kill
+undo_recreated restore.delete.delete_if_there:STREAM.DELETE#1 reset
 apply restore.trial.try_with_probe:STREAM.DELETE#1 kill
 hold_elsewhere restore.trial.try_with_probe:STREAM.CREATE#1 timeout
 hold_elsewhere restore.trial.try_consumer:CONSUMER.DURABLE.CREATE#1 stop

@@ -9,16 +9,19 @@ from __future__ import annotations
 import dataclasses
 import hashlib
 import json
+import shutil
 import time
 from pathlib import Path
 
 import pytest
 
+from chaos.driver import drive
 from integration import rounds
 from integration.expect import fails, untouched, works
 from integration.rounds import ask, create_consumers, create_stream, publish
-from integration.traffic import Publisher
-from servers import Cluster, Options, Server, oracle, wait_for
+from integration.traffic import Publisher, Worker
+from servers import PASSWORD, Cluster, Options, Server, oracle, wait_for
+from servers.process import free_ports
 
 RESTORE = "jetstream_stream_restore"
 V1_LINE = "2.12.15"
@@ -111,8 +114,7 @@ def assert_acknowledged(publisher, found):
 
 PLACES = [
     "V2",
-    "V1",
-    *(pytest.param(one, marks=pytest.mark.slow) for one in ("V2 cluster", "V1 cluster", "2.10.29", "2.14.10")),
+    *(pytest.param(one, marks=pytest.mark.slow) for one in ("V1", "V2 cluster", "V1 cluster", "2.10.29", "2.14.10")),
 ]
 
 
@@ -254,6 +256,13 @@ def test_a_stream_that_was_created_again(scene, live):
     assert scene.drain("NEW") == list(range(1, 11 + live))
 
 
+def test_a_server_that_reads_only_v1(make_server, tmp_path):
+    scene = Scene(make_server(version=V1_LINE), tmp_path / "purged")
+    test_a_purged_stream_has_both_parts_and_its_consumers_stay(scene)
+    rounds.delete_all(scene.endpoint)
+    test_a_stream_that_was_created_again(Scene(scene.endpoint, tmp_path / "again"), 5)
+
+
 def test_a_pending_live_message_and_the_unfinished_old_ones_all_come(scene):
     scene.create()
     create_consumers(scene.endpoint, "S", ["W"], ack_wait=10**9)
@@ -356,6 +365,7 @@ def test_limits_that_keep_messages_out_need_consent(scene, limit, discard):
     assert scene.messages() == old + new
 
 
+@pytest.mark.slow
 def test_messages_that_are_too_old_need_consent(scene):
     scene.create()
     scene.send(2)
@@ -382,10 +392,10 @@ def test_bad_input_is_refused_before_anything_is_touched(scene):
     scene.refuses("stream_sealed", "is sealed", "another name")
 
 
-def test_the_backup_of_a_namesake_elsewhere_is_refused(scene, server):
+def test_the_backup_of_a_namesake_elsewhere_is_refused(scene, make_server):
     scene.create()
     scene.send(5)
-    elsewhere = Scene(server, scene.home)
+    elsewhere = Scene(make_server(), scene.home)
     elsewhere.create()
     elsewhere.send(3)
     elsewhere.back_up()
@@ -459,7 +469,7 @@ def test_a_copy_of_a_queue_needs_consent(scene):
 
 
 @pytest.mark.parametrize("again", [False, True], ids=["purged", "created again"])
-@pytest.mark.parametrize("size", [0, 150], ids=["small", "large"])
+@pytest.mark.parametrize("size", [0, pytest.param(150, marks=pytest.mark.slow)], ids=["small", "large"])
 def test_no_acknowledged_message_is_lost_while_publishers_go_on(scene, again, size):
     scene.create()
     publish(scene.endpoint, "S.large", *(bytes([number]) * 100_000 for number in range(size or 3)))
@@ -484,4 +494,234 @@ def test_options_that_select_nothing_of_an_account_do_not_advise_to_replace(scen
     args = {**scene.args(subjects=["S.typo"]), "path": str(scene.home)}
     del args["safety_path"]
     found = fails("jetstream_account_restore", args, "nothing_selected", "select none")
-    assert "replace" not in found["msg"] and "empty" not in found["msg"]
+    assert "replace" not in found["msg"]
+    assert "empty" not in found["msg"]
+
+
+@pytest.mark.slow
+def test_the_blocks_of_a_large_stream_are_joined_where_it_was_cut(scene):
+    scene.create()
+    publish(scene.endpoint, "S.large", *(bytes([number]) * 200_000 for number in range(200)))
+    old = scene.back_up()
+    scene.purge(seq=107)
+    publish(scene.endpoint, "S.large", *(bytes([number]) * 199_000 for number in range(130)))
+    new = scene.messages()[-130:]
+    scene.merge()
+    assert scene.messages() == old + new
+    if scene.replicas == 1:
+        scene.endpoint.stop()
+        scene.endpoint.start()
+        assert scene.messages() == old + new
+
+
+def test_a_stream_that_was_created_again_behind_the_old_sequences(scene):
+    scene.create()
+    create_consumers(scene.endpoint, "S", ["W"])
+    scene.send(4)
+    scene.take("W", 2)
+    old = scene.back_up()
+    scene.recreate(first_seq=100)
+    create_consumers(scene.endpoint, "S", ["W"])
+    scene.send(2)
+    scene.take("W", 1)
+    new = scene.messages()
+    done = scene.merge()
+    assert scene.messages() == old + new
+    assert {"configuration_changed", "position_unproven"} <= set(done["warning_kinds"])
+    assert scene.drain("W") == [3, 4, 101]
+
+
+def test_an_object_store_keeps_the_newest_object_of_each_name_and_no_stray_data(scene):
+    async def work(put, *, create=False):
+        client = await oracle.connect(scene.endpoint)
+        js = client.jetstream()
+        store = await (js.create_object_store("O", replicas=scene.replicas) if create else js.object_store("O"))
+        for name, data in put.items():
+            await store.put(name, data)
+        found = {one.name: (await store.get(one.name)).data for one in await store.list()}
+        await client.close()
+        return found
+
+    oracle.run(work({"kept": b"k" * 300_000, "rewritten": b"o" * 300_000}, create=True))
+    scene.back_up("OBJ_O")
+    rounds.delete(scene.endpoint, ["OBJ_O"])
+    oracle.run(work({"rewritten": b"new"}, create=True))
+    scene.merge("OBJ_O")
+    assert oracle.run(work({})) == {"kept": b"k" * 300_000, "rewritten": b"new"}
+    assert len(scene.messages("OBJ_O")) == 4 + 2
+
+
+@pytest.mark.parametrize("again", [False, True], ids=["purged", "created again"])
+def test_a_busy_work_queue_loses_no_job(scene, again):
+    scene.create(retention="workqueue")
+    create_consumers(scene.endpoint, "S", ["W"], ack_wait=10**9)
+    scene.send(500, word="old")
+    scene.back_up()
+    if again:
+        scene.recreate(retention="workqueue")
+        create_consumers(scene.endpoint, "S", ["W"], ack_wait=10**9)
+    else:
+        scene.purge()
+    with Worker(scene.endpoint, "S", "W", batch=1, pause=0) as worker:
+        with Publisher(scene.endpoint, "S.a") as publisher:
+            publisher.wait()
+            assert works(RESTORE, scene.args())["merge"]["jobs_again"] == 500
+            publisher.wait()
+        wait_for(lambda: not rounds.messages(scene.endpoint, "S"), 120, "the queue to drain")
+    got = [payload for _sequence, payload in worker.received]
+    assert {*(b"old%d" % number for number in range(500)), *(one[1] for one in publisher.log)} <= set(got)
+
+
+def test_a_busy_bucket_ends_with_the_last_value_of_each_key(scene):
+    bucket(scene, 1)
+    for key in range(20):
+        scene.send(1, f"$KV.B.k{key}", "old")
+    old = scene.back_up("KV_B")
+    rounds.delete(scene.endpoint, ["KV_B"])
+    bucket(scene, 1)
+    with Publisher(scene.endpoint, lambda number: f"$KV.B.k{min(number // 5, 9)}", pause=0.005) as publisher:
+        publisher.wait()
+        works(RESTORE, scene.args("KV_B"))
+        publisher.wait(60)
+    found = scene.messages("KV_B")
+    assert found[:10] == old[10:]
+    wanted = [hashlib.sha256(b"live %d" % (key * 5 + 4)).hexdigest() for key in range(9)]
+    assert [one.sha256 for one in found[10:19]] == wanted
+
+
+@pytest.fixture
+def purged(make_server, tmp_path):
+    """A purged stream with new messages, and all that it must have in the end."""
+    scene = Scene(make_server(), tmp_path)
+    scene.create()
+    scene.send(4)
+    old = scene.back_up()
+    scene.purge()
+    scene.send(3, word="new")
+    return scene, old + scene.messages()
+
+
+def at(place, act):
+    """Do something when the module first comes to a place."""
+    return lambda point, running: (act(running) if point.name.endswith(f"{place}#1") else None) or ""
+
+
+def test_another_host_does_not_restore_over_a_killed_merge(purged):
+    scene, whole = purged
+    killed = at("delete_if_there:STREAM.DELETE.answer", lambda running: running.process.kill())
+    assert drive("stream_restore", scene.args(), killed) is None
+    elsewhere = scene.home / "elsewhere"
+    scene.refuses("merge_unfinished", "only in the safety backup", on_conflict="fail", safety_path=str(elsewhere))
+    shutil.copytree(scene.home / "safety", elsewhere)
+    assert "resumed" in works(RESTORE, scene.args(safety_path=str(elsewhere)))["warning_kinds"]
+    assert scene.messages() == whole
+    # The first host still has its note, and finds that nothing is missing.
+    works(RESTORE, scene.args())
+    assert scene.messages() == whole
+    scene.assert_unchanged()
+
+
+def test_what_an_application_writes_after_a_killed_merge_is_kept_too(purged):
+    scene, whole = purged
+    killed = at("delete_if_there:STREAM.DELETE.answer", lambda running: running.process.kill())
+    assert drive("stream_restore", scene.args(), killed) is None
+    rounds.delete_all(scene.endpoint)
+    scene.create()
+    scene.send(2, word="later")
+    later = scene.messages()
+    works(RESTORE, scene.args())
+    assert scene.messages() == whole + moved(later, 7)
+
+
+def test_a_setting_that_is_changed_during_the_merge_is_not_lost(purged):
+    scene, whole = purged
+
+    def change(_running):
+        ask(scene.endpoint, "STREAM.UPDATE.S", {**oracle.stream_info(scene.endpoint, "S")["config"], "max_msgs": 50})
+
+    assert drive("stream_restore", scene.args(), at("request:STREAM.SNAPSHOT", change))["error"] == "changed_meanwhile"
+    scene.merge()
+    assert (scene.messages(), oracle.stream_info(scene.endpoint, "S")["config"]["max_msgs"]) == (whole, 50)
+
+
+def test_a_limit_that_publishers_reach_during_the_merge_needs_consent_too(purged):
+    scene, whole = purged
+    ask(scene.endpoint, "STREAM.UPDATE.S", {**oracle.stream_info(scene.endpoint, "S")["config"], "max_msgs": 8})
+    found = drive("stream_restore", scene.args(), at("take_subjects:STREAM.UPDATE", lambda _running: scene.send(3)))
+    assert (found["error"], found["merge"]["removed"], found["changed"]) == (
+        "would_lose_messages",
+        {"max_msgs": 2},
+        False,
+    )
+    scene.send(1)
+    assert [one.seq for one in scene.messages()] == list(range(5, 12))
+    assert scene.messages()[:3] == whole[4:]
+
+
+def test_a_job_that_goes_while_it_is_compared_is_not_taken_for_the_old_one(make_server, tmp_path):
+    server = make_server()
+    scene = Scene(server, tmp_path)
+    scene.create(retention="workqueue")
+    create_consumers(server, "S", ["W"])
+    scene.send(5)
+    old = scene.back_up()
+    scene.recreate(retention="workqueue")
+    create_consumers(server, "S", ["W"])
+    scene.send(3, word="new")
+    new = scene.messages()[:2]
+    finish = at(":STREAM.MSG.GET", lambda _running: ask(server, "STREAM.MSG.DELETE.S", {"seq": 3}) and None)
+    assert drive("stream_restore", scene.args(), finish)["merge"]["history"] == "created_again"
+    assert scene.messages() == old + moved(new, 5)
+
+
+@pytest.mark.slow
+def test_a_schedule_that_has_run_does_not_run_again(make_server, tmp_path):
+    server = make_server(version=Options().version)
+    scene = Scene(server, tmp_path)
+    scene.create(allow_msg_schedules=True)
+    scene.send(2)
+    soon = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() + 3))
+    scene.send(1, "S.plan", headers={"Nats-Schedule": f"@at {soon}", "Nats-Schedule-Target": "S.due"})
+    old = scene.back_up()
+    wait_for(lambda: scene.messages()[-1].subject == "S.due", 30, "the schedule")
+    scene.purge(filter="S.a")
+    live = scene.messages()
+    scene.merge()
+    assert scene.messages() == old[:2] + live
+
+
+@pytest.mark.slow
+def test_a_stream_in_another_domain(make_server, tmp_path):
+    (port,) = free_ports(1)
+    hub = make_server(domain="hub", extra={"leafnodes": {"listen": f"127.0.0.1:{port}"}})
+    link = {"leafnodes": {"remotes": [{"url": f"nats-leaf://app:{PASSWORD}@127.0.0.1:{port}", "account": "APP"}]}}
+    with Server(Options(version=hub.version, domain="leaf", extra=link), name="far") as leaf:
+        scene = Scene(hub, tmp_path)
+        scene.create()
+        publish(hub, "S.large", *(bytes([number]) * 900_000 for number in range(4)))
+        old = scene.back_up()
+        scene.recreate()
+        publish(hub, "S.large", b"new" * 300_000)
+        new = scene.messages()
+        wait_for(lambda: hub.monitor("/leafz").get("leafs"), 15, "the link")
+        scene.merge(servers=[leaf.url], domain="hub")
+        assert scene.messages() == old + moved(new, 4)
+        assert "Leafnode connection closed" not in hub.log()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("forth", [True, False], ids=["V1 into V2", "V2 into V1"])
+def test_a_backup_of_another_release_line(make_server, server_version, tmp_path, forth):
+    first, second = (make_server(version=one) for one in (V1_LINE, server_version)[:: 1 if forth else -1])
+    before, scene = Scene(first, tmp_path), Scene(second, tmp_path)
+    before.create()
+    create_consumers(first, "S", ["W"])
+    before.send(5, headers={"Kind": "old"})
+    before.take("W", 2)
+    old = before.back_up()
+    scene.create()
+    scene.send(2, word="new")
+    new = scene.messages()
+    scene.merge()
+    assert scene.messages() == old + moved(new, 5)
+    assert scene.drain("W") == [3, 4, 5, 6, 7]

@@ -139,7 +139,7 @@ class Consumers:
         placed, room = list[Placed](), _MOST_OF_ALL
         for one in (*live, *lost):
             is_lost = len(placed) >= len(live)
-            own = _without_gone(one if is_lost else _renumbered(one, history, start), everything)
+            own = _without_gone(one if is_lost else _renumbered(one, history, start, end), everything)
             due = self._dues[one.name][1] if one.name in self._dues else Due()
             found = self._with_due(own, due, moved, now, room)
             room -= len(found.consumer.state.get("pending") or ())
@@ -221,11 +221,14 @@ def _unfinished(consumer: Consumer) -> Ranges:
     return Ranges.of(listed).joined(Ranges(((passed + 1, _END),)))
 
 
-def _renumbered(consumer: Consumer, history: History, start: int) -> Consumer:
-    """A live consumer in the sequences of the merged stream. `start`: the sequence before the first message."""
-    state = dict(consumer.state)
+def _renumbered(consumer: Consumer, history: History, start: int, end: int) -> Consumer:
+    """A live consumer in the sequences of the merged stream. Its messages follow `start`, up to `end`.
+
+    A copy goes on during its snapshot, so a consumer can be beyond that end.
+    """
+    state, end = dict(consumer.state), max(end, int(consumer.config.get("opt_start_seq") or 0) - 1)
     for name in ("delivered", "ack_floor"):
-        position = max(int(state[name]["stream_seq"]), start)
+        position = min(max(int(state[name]["stream_seq"]), start), end)
         # At the fork it has passed all that both have. The backup says what is due of the rest.
         state[name] = {**state[name], "stream_seq": position + history.offset * (position >= history.fork)}
     for name in ("pending", "redelivered"):

@@ -7,11 +7,10 @@
 from __future__ import annotations
 
 import dataclasses
-import typing as t
 
 from ..._base.notes import Note
 from ..._nats.api import JetStream
-from ..._nats.model import StreamInfo, is_queue
+from ..._nats.model import is_queue
 from ..._repository.errors import RestoreError
 from ..._repository.manifest import name_hash
 from ..._snapshot.states import time_ns
@@ -80,9 +79,9 @@ async def _queue_origins(js: JetStream, plan: MergePlan) -> list[str]:
     return found
 
 
-def renumbered(plan: MergePlan, old: StreamInfo, follower: Follower) -> Follower:
+def renumbered(plan: MergePlan, follower: Follower) -> Follower:
     """A sourcing stream with its positions in the merged stream, if it copies the new life of its origin."""
-    if not _copies_new_life(plan, old, follower):
+    if not _copies_new_life(plan, follower):
         return follower
     copied = {
         key: dataclasses.replace(one, sequence=plan.history.sequence(one.sequence))
@@ -91,26 +90,33 @@ def renumbered(plan: MergePlan, old: StreamInfo, follower: Follower) -> Follower
     return dataclasses.replace(follower, copied=copied)
 
 
-def _copies_new_life(plan: MergePlan, old: StreamInfo, follower: Follower) -> bool:
+def _copies_new_life(plan: MergePlan, follower: Follower) -> bool:
     """From 2.15 on, a copy names its origin by the time of its creation."""
+    old = plan.question.info
     new = plan.history.kind is not Kind.SAME and time_ns(old.created) > plan.question.stored.backup.newest
     return new and {one.identity for one in follower.copied.values()} == {name_hash(old.created)}
 
 
-async def notes_on_followers(js: JetStream, job: RestoreJob, plan: MergePlan) -> t.AsyncIterator[Note]:
+async def notes_on_followers(js: JetStream, job: RestoreJob, plan: MergePlan) -> list[Note]:
     """Warnings about mirrors and sourcing streams whose positions mean other messages after the merge."""
-    backup, old = job.backup, plan.question.info
-    for follower in await followers_of(js, plan.name, job.target.streams) if plan.history.offset else ():
-        waits = (
-            plan.live.last_seq <= follower.last
-            if follower.keys
-            else time_ns(follower.info.state.get("last_ts")) <= backup.newest
-        )
-        if (waits and follower.last <= backup.up_to) or _copies_new_life(plan, old, follower):
-            continue
-        yield Note(
+    followers = await followers_of(js, plan.name, job.target.streams) if plan.history.offset else ()
+    return [
+        Note(
             "origin_went_back",
-            f"stream {follower.info.name}: it has copied {plan.name} up to sequence {follower.last}, which means"
-            " another message after the merge. It can miss messages, or copy some twice. Back it up if it has messages"
-            " that the merged stream lacks. Then delete it and create it again.",
+            f"stream {one.info.name}: it has copied {plan.name} up to sequence {one.last}, which means another message"
+            " after the merge. It can miss messages, or copy some twice. Back it up if it has messages that the merged"
+            " stream lacks. Then delete it and create it again.",
         )
+        for one in followers
+        if not (_waits_in_backup(plan, one) or _copies_new_life(plan, one))
+    ]
+
+
+def _waits_in_backup(plan: MergePlan, follower: Follower) -> bool:
+    """Whether it stands at a message of the backup, and has copied nothing since its origin began again."""
+    backup = plan.question.stored.backup
+    if follower.last > backup.up_to:
+        return False
+    if follower.keys:
+        return plan.live.last_seq < follower.last
+    return time_ns(follower.info.state.get("last_ts")) <= backup.newest

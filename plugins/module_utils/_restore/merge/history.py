@@ -23,7 +23,6 @@ from ..._repository.checks.backup import Backup
 from ..._repository.errors import RestoreError
 from ..._snapshot.ranges import Ranges
 from ..._snapshot.states import time_ns
-from ..origins.positions import last_until
 from ..recover.recreated import same_birth
 from .stored import Stop, Stored
 
@@ -73,23 +72,23 @@ async def find_history(js: JetStream, stored: Stored, info: StreamInfo, held: Ra
     """`held`: the sequences of the live stream `info`. Raises RestoreError if the backup is of another stream."""
     backup = stored.backup
     last, newest = backup.up_to, _newest(backup)
-    shared = held.between(1, last)
-    top = await _time_of(js, info, shared.last) if shared else 0
-    proven = bool(shared) and top <= newest + _CLOCKS and await _ends_alike(js, stored, info, shared) is True
-    if top > newest and not proven:
-        shared = shared.between(1, await last_until(js, info, newest))
-    forked = info.last_seq < last or shared != held.between(1, last)
-    if shared and not proven:
-        alike = await _ends_alike(js, stored, info, shared)
-        if alike is False:
-            raise _other_stream(backup, info, "they have different messages at the same sequences")
-        proven = bool(alike)
+    low = held.between(1, last)
+    top = await _time_of(js, info, low.last) if low else 0
+    fork, younger = 0, bool(low) and time_ns(info.state.get("first_ts")) > newest
+    stepped = newest < top <= newest + _CLOCKS and await _ends_alike(js, stored, info, low.between(low.last, low.last))
+    if stepped or 0 < top <= newest:
+        fork, younger = low.last, False
+    elif low and not younger:
+        fork, younger = await _last_older(js, info, low, newest)
+    proven = await _ends_alike(js, stored, info, low.between(1, fork)) if fork else None
+    if proven is False:
+        raise _other_stream(backup, info, "they have different messages at the same sequences")
+    forked = younger or info.last_seq < last
     born = same_birth(backup.manifest.created if backup.manifest else "", info.created)
     if not proven and (forked or not born):
         await _require_successor(js, backup, info, held.between(last + 1, _END))
     if forked:
-        fork = shared.last if shared else 0
-        return History(Kind.SET_BACK if shared else Kind.CREATED_AGAIN, fork, last - fork)
+        return History(Kind.SET_BACK if fork else Kind.CREATED_AGAIN, fork, last - fork)
     if proven or born or time_ns(info.created) <= newest or merged_at(info.config) > newest:
         return History(Kind.SAME, last)
     return History(Kind.UNKNOWN, last)
@@ -104,6 +103,24 @@ async def _time_of(js: JetStream, info: StreamInfo, sequence: int) -> int:
     """The time of a live message; 0 if it has gone meanwhile."""
     message = await js.message(info.name, sequence, payload=False)
     return parse_ns(message.time) if message else 0
+
+
+async def _last_older(js: JetStream, info: StreamInfo, among: Ranges, newest: int) -> tuple[int, bool]:
+    """The last of these messages that is not younger than a time, and whether one is.
+
+    Workers and limits remove messages meanwhile. So only those count that are seen.
+    """
+    low, high, older, younger = among.first, among.last, 0, False
+    while low <= high:
+        middle = (low + high) // 2
+        message = await js.message(info.name, middle, next_of=">", payload=False)
+        if message is None or not middle <= message.sequence <= high:
+            high = middle - 1
+        elif parse_ns(message.time) > newest:
+            high, younger = middle - 1, True
+        else:
+            low, older = message.sequence + 1, message.sequence
+    return older, younger
 
 
 async def _ends_alike(js: JetStream, stored: Stored, info: StreamInfo, live: Ranges) -> bool | None:

@@ -21,6 +21,7 @@ from ..._repository.checks.backup import Backup, inspect
 from ..._repository.errors import BackupError, ConflictError, RestoreError
 from ..._repository.local import safety
 from ..._snapshot.errors import FormatError
+from ..job import RestoreJob
 from ..live.fence import with_own_subjects
 from ..recover.recreated import held_subjects
 from ..safety_backup import ReplacedStream
@@ -90,12 +91,20 @@ class MergedStream(ReplacedStream):
         return info
 
     async def require_saved(self, js: JetStream) -> None:
-        """Right before the deletion: make sure that no publisher has a message that the safety backup lacks."""
+        """Right before the deletion: make sure that the merged stream lacks no message, and no change of a setting."""
         info, saved = await self.now(js), t.cast("Backup", self.saved)
         opened = takes_publishers(info.config) and info.config["subjects"] != held_subjects(self.stream)
         # Origins still have what a copy lacks, and schedules run again.
         if opened or (info.last_seq > saved.state["last_seq"] and not adds_itself(info.config)):
             raise self._busy("it takes messages although this run took its subjects away", "Stop what updates it")
+        old = t.cast("StreamInfo", self.old).config
+        if compare.config_differences(old, with_own_subjects(info.config) or info.config):
+            raise RestoreError(
+                f"stream {self.stream} is not merged: somebody changed its configuration meanwhile. The stream is"
+                " untouched. Run again.",
+                error="changed_meanwhile",
+                values={"now": "old stream"},
+            )
 
     def _busy(self, why: str, remedy: str) -> RestoreError:
         return RestoreError(
@@ -104,10 +113,10 @@ class MergedStream(ReplacedStream):
             values={"now": "old stream"},
         )
 
-    def note_deletion(self, js: JetStream, merged: Backup) -> None:
-        """From here on, a later run has to put the stream back. Raises PathError."""
-        state = t.cast("Backup", self.saved).state
-        self.backup = merged
+    def note_deletion(self, js: JetStream, sending: RestoreJob) -> None:
+        """From here on, a later run has to put the stream back, unless `sending` ends. Raises PathError."""
+        state, merged = t.cast("Backup", self.saved).state, sending.backup
+        self.backup, self.options = merged, sending.options
         self.lost = {"messages": state["messages"], "last_seq": state["last_seq"], "merged_seq": merged.up_to}
         self._note(js, safety.MERGING)
 

@@ -9,7 +9,6 @@ from __future__ import annotations
 import dataclasses
 import hashlib
 import time
-import typing as t
 
 from ..._base.threads import in_thread
 from ..._base.times import format_ns
@@ -28,6 +27,7 @@ from ..._snapshot.states import time_ns
 from ..job import RestoreJob
 from ..live.consumers import wait_for_consumers
 from ..model import wanted_config
+from ..preflight.checks import check_shape
 from ..verify.missing import live_sequences
 from .choice import Choice, Question, Tally, choose_messages
 from .consumers import Consumers, Placed
@@ -58,7 +58,8 @@ class Live:
 class MergePlan:
     """What a merge does. `question`: what `choice` answers. `listed`: the live consumers when the run began.
 
-    `mark` names the backup and its part. `repeated`: a queue has had this merge before.
+    `mark` names the backup and its part. `repeated`: a queue has had this merge before. `first_seq`: of the live
+    configuration.
     """
 
     question: Question
@@ -69,6 +70,7 @@ class MergePlan:
     listed: tuple[ConsumerInfo, ...]
     mark: str
     repeated: bool = False
+    first_seq: int = 0
 
     @property
     def config(self) -> Json:
@@ -89,7 +91,12 @@ class MergePlan:
     @property
     def rewrites(self) -> bool:
         """Whether the stream has to be sent again. With new sequences, a lost consumer cannot simply be created."""
-        return bool(self.returning) or bool(self.history.offset and any(one.lost for one in self.placed))
+        return bool(self.returning) or bool(self.history.offset and self.lost)
+
+    @property
+    def lost(self) -> list[ConsumerRecord]:
+        """The consumers of the backup that the live stream lacks."""
+        return [_record(one.consumer) for one in self.placed if one.lost]
 
     async def with_live(self, live: Live) -> MergePlan:
         """The plan for a later moment of the live stream."""
@@ -126,9 +133,7 @@ class MergePlan:
     def as_backup(self, form: str, data: str, size: int) -> Backup:
         """The merged stream as a backup of its own. `data`, `size`: of its snapshot."""
         state, inside = self.state(), {one.name: one for one in self.archived(form)}
-        records = (
-            ConsumerRecord.archived(c.name, c.config, summed(c.state)) for c in (one.consumer for one in self.placed)
-        )
+        records = [_record(one.consumer) for one in self.placed]
         consumers = tuple(SnapshotConsumer(one.name, one.config, summed(one.state)) for one in inside.values())
         largest = dict(zip(("largest", "largest_seq"), self.choice.returning.largest))
         return Backup(
@@ -150,15 +155,17 @@ async def plan_merge(js: JetStream, job: RestoreJob, stored: Stored, info: Strea
     """Compare the live stream `info` with the backup. Raises RestoreError if they cannot be merged."""
     listed = await _all_consumers(js, info)
     config = wanted_config(dataclasses.replace(job.backup, config=_own(info.config)), job.options)
-    info, held = await held_now(js, info)
-    history = await find_history(js, stored, info, held)
+    check_shape(config)
+    history = await find_history(js, stored, *await held_now(js, info))
+    # Once more: a message that went away meanwhile has shown nothing, and is missing now.
+    info, held = await held_now(js, await js.stream_info(info.name))
     records = tuple(ConsumerRecord.of(one, in_archive=True) for one in listed)
     live = Live(info.state, held, tuple(map(_standing, records)), records)
     consumers = Consumers(stored, history, config, redeliver=job.options.redeliver)
     question = Question(
         stored, history, dataclasses.replace(info, config=config), held, consumers.wanted(live.consumers)
     )
-    if config.get("sources") and history.own(held) and (history.kind is not Kind.SAME or merged_at(config)):
+    if config.get("sources") and (history.kind is not Kind.SAME or merged_at(config)):
         question = dataclasses.replace(question, recopied=await read_copies(js, info, history.fork))
     choice, mark = await choose_messages(js, question), _mark(job)
     # A queue deletes the jobs that have returned, so nothing but the note shows that they did.
@@ -166,7 +173,12 @@ async def plan_merge(js: JetStream, job: RestoreJob, stored: Stored, info: Strea
     if repeated:
         repeated = bool(choice.returning.sequences)
         choice = dataclasses.replace(choice, returning=Tally(), removed={})
-    return await MergePlan(question, choice, live, consumers, (), listed, mark, repeated).with_live(live)
+    first_seq, returning = int(config.get("first_seq") or 0), choice.returning.sequences
+    if returning and returning.first < first_seq:
+        # Servers delete the messages before it whenever they load the stream.
+        info = dataclasses.replace(info, config={key: value for key, value in config.items() if key != "first_seq"})
+        question = dataclasses.replace(question, info=info)
+    return await MergePlan(question, choice, live, consumers, (), listed, mark, repeated, first_seq).with_live(live)
 
 
 def _own(config: Json) -> Json:
@@ -201,6 +213,10 @@ async def _all_consumers(js: JetStream, info: StreamInfo) -> tuple[ConsumerInfo,
     return listing.items
 
 
+def _record(consumer: Consumer) -> ConsumerRecord:
+    return ConsumerRecord.archived(consumer.name, consumer.config, summed(consumer.state))
+
+
 def _standing(record: ConsumerRecord) -> Consumer:
     """A live consumer, as far as the API shows it."""
     return Consumer(
@@ -213,10 +229,3 @@ def _mark(job: RestoreJob) -> str:
     backup, selection = job.backup, job.options.selection
     end = () if chained(backup) and selection.until_ns else (backup.up_to, backup.newest, backup.state.get("messages"))
     return hashlib.sha256(repr((*end, *dataclasses.astuple(selection))).encode()).hexdigest()[:16]
-
-
-def lost_records(plan: MergePlan) -> t.Iterator[ConsumerRecord]:
-    """The consumers of the backup that the live stream lacks."""
-    for one in plan.placed:
-        if one.lost:
-            yield ConsumerRecord.archived(one.consumer.name, one.consumer.config, summed(one.consumer.state))

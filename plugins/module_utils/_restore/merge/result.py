@@ -70,7 +70,7 @@ def removed_text(plan: MergePlan) -> str:
 def reason(plan: MergePlan) -> str:
     """The merge in one sentence, without its subject and its full stop."""
     found = summary(plan)
-    said = f"{found['returned']:,} of the backup and {count(found['kept'], 'live message')}"
+    said = f"{count(found['returned'], 'message')} of the backup, and {count(found['kept'], 'live one')}"
     if "renumbered" not in found:
         return said
     moved = found["renumbered"]
@@ -125,6 +125,12 @@ def _on_messages(plan: MergePlan) -> t.Iterator[Note]:
             f" {history.offset}. Restart applications that remember a sequence or a revision, such as key-value"
             f" watchers.{counters}",
         )
+    if plan.first_seq and not plan.config.get("first_seq"):
+        yield Note(
+            "configuration_changed",
+            f"{begin} first_seq ({plan.first_seq}) is removed from its configuration. Servers would delete the"
+            " returning messages.",
+        )
     if plan.question.recopied is not None and plan.question.recopied.coming:
         yield Note(
             "duplicates_possible",
@@ -146,6 +152,13 @@ def _on_consumers(plan: MergePlan) -> t.Iterator[Note]:
     if repeating:
         yield Note(
             "messages_redelivered", f"{begin} these consumers get finished messages again: {listing(repeating, 5)}."
+        )
+    pulling = [one.name for one in plan.listed if one.num_waiting]
+    if pulling:
+        yield Note(
+            "restart_needed",
+            f"{begin} workers wait for messages of {listing(pulling, 5)}. They are told that their consumer was"
+            " deleted, and some clients stop at that. The consumers come back. Check that their workers go on.",
         )
     for record in plan.live.records if plan.history.offset else ():
         # An acknowledgement names a sequence. If it comes after the merge, it means the backup's message there.

@@ -6,14 +6,16 @@
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import typing as t
 
 from ..._repository.checks.backup import Backup
-from ..._repository.errors import RestoreError
+from ..._repository.errors import InvalidBackupError, RestoreError
 from ..._repository.local.chain import chained, open_backup, selection_in
 from ..._repository.local.consumer_states import completed
 from ..._snapshot.check.engine import choose
+from ..._snapshot.errors import FormatError
 from ..._snapshot.ranges import Ranges
 from ..._snapshot.reader import Consumer, Snapshot, open_snapshot
 from ..._snapshot.rewrite.selection import Selection
@@ -66,3 +68,21 @@ class Stored:
                 yield message
             elif message.sequence > among.last:
                 return
+
+
+@contextlib.contextmanager
+def reading(backup: Backup) -> t.Iterator[None]:
+    """Turn the errors of reading and writing snapshots into sentences."""
+    try:
+        yield
+    except FormatError as exc:
+        raise InvalidBackupError(
+            f"stream {backup.stream} is not merged: the backup {backup.path}, or the safety backup, is damaged:"
+            f" {exc.error} ({exc.place}): {exc.message}. The stream is untouched. Check the backup with verify: full."
+        ) from exc
+    except OSError as exc:
+        raise RestoreError(
+            f"stream {backup.stream} is not merged: {exc.strerror or exc}. The stream is untouched. Check that the"
+            " backup can be read, and that temp_path has room for the merged stream.",
+            error="no_space",
+        ) from exc
