@@ -725,3 +725,25 @@ def test_a_backup_of_another_release_line(make_server, server_version, tmp_path,
     scene.merge()
     assert scene.messages() == old + moved(new, 5)
     assert scene.drain("W") == [3, 4, 5, 6, 7]
+
+
+def test_a_consumer_that_has_not_reached_the_erased_first_message_gets_it(scene):
+    scene.create()
+    create_consumers(scene.endpoint, "S", ["W"])
+    scene.send(3)
+    scene.back_up()
+    ask(scene.endpoint, "STREAM.MSG.DELETE.S", {"seq": 1})
+    scene.merge()
+    assert scene.drain("W") == [1, 2, 3]
+
+
+def test_a_consumer_with_an_inactive_threshold_returns_if_it_went_with_its_stream(scene):
+    scene.create()
+    create_consumers(scene.endpoint, "S", ["W"], inactive_threshold=3600 * 10**9)
+    scene.send(3)
+    scene.take("W", 1)
+    scene.back_up()
+    scene.recreate()
+    scene.send(1)
+    assert scene.merge()["consumers_created"] == ["W"]
+    assert scene.drain("W") == [2, 3, 4]

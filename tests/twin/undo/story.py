@@ -33,9 +33,10 @@ class UndoStory(Story):
     def _for_merge(self, case):
         """Both twins play `late` between the backup and the losses, and `away` between these and the merge."""
         random = self._random
-        hit = [random.choice(case.streams) for _number in range(random.choice((1, 1, 1, 2, 3)))]
-        writable = [one for one in (*hit, *case.streams) if one.get("subjects")]
-        middle = [self._write(one, key) for one in writable[:2] for key in random.choices(KEYS, k=3)] + case.middle
+        hit = [one for one in case.streams if random.random() < 0.6] or [random.choice(case.streams)]
+        hit += [random.choice(hit) for _number in range(random.choice((0, 0, 0, 1, 2)))]
+        writable = [one for one in case.streams if one.get("subjects")]
+        middle = [self._write(one, key) for one in writable for key in random.choices(KEYS, k=2)] + case.middle
         away = [self._write(one, random.choice(KEYS)) for one in writable if random.random() < 0.7]
         away += self._steps(0, 4)
         # What removes messages on purpose, or counts on those that are lost, parts the twins. So it is rare.

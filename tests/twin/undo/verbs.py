@@ -18,7 +18,7 @@ _MODES = ("full", "incremental")
 _PARTS = (*[{}] * 8, {"subjects": ["*.a", "$KV.*.a"]}, {"exclude_subjects": ["*.b", "$KV.*.b"]})
 
 
-@verb(7, VERBS, mode=_MODES, redeliver=(False, False, True), only_hit=(False, True), part=_PARTS)
+@verb(7, VERBS, mode=_MODES, redeliver=(False, False, True), only_hit=(False, False, True), part=_PARTS)
 async def merge(twins, mode, redeliver, only_hit, part):
     if mode == "incremental":
         await twins.backup(mode)

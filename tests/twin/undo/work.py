@@ -89,6 +89,8 @@ class Work:
             if _reads(info, message) and merge.moved(seq) in merge.now.messages:
                 if live:
                     due, may = _open(live, memory, message, merge.live), _unfinished(memory, seq)
+                    # With its new sequence, a message can be behind the start of a consumer.
+                    may = may or (merge.offset and seq not in memory.finished and "opt_start_seq" in info["config"])
                 elif merge.reborn and message != merge.backup.messages.get(seq):
                     due, may = merge.moved(seq) >= info["config"].get("opt_start_seq", 0), True
                     due = due and _survives(info, message, merge.live)

@@ -85,11 +85,10 @@ class Consumers:
     def lost(self, live: t.Sequence[Consumer]) -> list[Consumer]:
         """The consumers of the backup that come back, because the live stream lacks them."""
         names = {one.name for one in live}
-        lasting = [
-            one
-            for one in self._stored.consumers
-            if one.name not in names and _is_worker(one.config) and not one.config.get("inactive_threshold")
-        ]
+        lasting = [one for one in self._stored.consumers if one.name not in names and _is_worker(one.config)]
+        if self._history.kind is Kind.SAME:
+            # Such a consumer has ended by itself. Otherwise it went with its stream.
+            lasting = [one for one in lasting if not one.config.get("inactive_threshold")]
         # The workers of a work queue share no subject. Another one has taken over.
         taken = [subject for one in live if _is_worker(one.config) for subject in filters_of(one.config)]
         taken = taken if self._retention == "workqueue" else []
@@ -129,9 +128,19 @@ class Consumers:
         return Claim(config, possible if reads_old else Ranges(), time_ns(config.get("opt_start_time")))
 
     def place(
-        self, live: t.Sequence[Consumer], held: Ranges, end: int, returning: Ranges, now: int, stop: Stop
+        self,
+        live: t.Sequence[Consumer],
+        shown: t.Mapping[str, int],
+        held: Ranges,
+        end: int,
+        returning: Ranges,
+        now: int,
+        stop: Stop,
     ) -> list[Placed]:
-        """All consumers of the merged stream. `held`, `end`: the sequences of the live stream, and its last one."""
+        """All consumers of the merged stream. `held`, `end`: the sequences of the live stream, and its last one.
+
+        `shown`: how far the API says that each has delivered.
+        """
         history, lost = self._history, self.lost(live)
         self._count((*live, *lost) if self._redeliver else live, returning, stop)
         moved = history.sequences(held)
@@ -139,7 +148,9 @@ class Consumers:
         placed, room = list[Placed](), _MOST_OF_ALL
         for one in (*live, *lost):
             is_lost = len(placed) >= len(live)
-            own = _without_gone(one if is_lost else _renumbered(one, history, start, end), everything)
+            # A purge moves consumers, also if their stored states do not show it. A single deletion does not.
+            passed = min(start, shown.get(one.name, start)) if history.kind is Kind.SAME else start
+            own = _without_gone(one if is_lost else _renumbered(one, history, passed, end), everything)
             due = self._dues[one.name][1] if one.name in self._dues else Due()
             found = self._with_due(own, due, moved, now, room)
             room -= len(found.consumer.state.get("pending") or ())

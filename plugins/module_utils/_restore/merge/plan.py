@@ -100,9 +100,10 @@ class MergePlan:
 
     async def with_live(self, live: Live) -> MergePlan:
         """The plan for a later moment of the live stream."""
+        shown = {one.name: int(one.delivered["stream_seq"]) for one in live.records}
         placed = await in_thread(
             lambda stop: self.consumers.place(
-                live.consumers, live.held, live.last_seq, self.returning, time.time_ns(), stop
+                live.consumers, shown, live.held, live.last_seq, self.returning, time.time_ns(), stop
             )
         )
         return dataclasses.replace(self, live=live, placed=tuple(placed))
