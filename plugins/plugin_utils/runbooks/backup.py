@@ -552,7 +552,7 @@ def _copy_results(copies: t.Iterable[CopyRun], *, check: bool) -> list[ResultEnt
 
 
 def _inherited(copies: t.Iterable[CopyRun]) -> t.Iterator[tuple[str, str, str]]:
-    """The streams that only sets of an earlier host have in full: label, path of the backup, on_conflict if it exists."""
+    """The streams that only sets of an earlier host have in full: label, backup, on_conflict if it exists."""
     for one in copies:
         for account in one["result"].get("accounts") or ():
             for gone in account.get("vanished") or ():

@@ -15,7 +15,9 @@ from integration.archive.kit import Following, wait_archived
 from integration.cluster import kit
 from integration.expect import works
 from integration.restore.test_merge import V1_LINE, Scene
+from integration.site import mirror_kit
 from servers import oracle
+from servers.sites import Sites
 
 LOSSES = {"stream_lost", "stream_recreated", "stream_behind", "consumer_position_lost"}
 SLOW = pytest.mark.slow
@@ -225,3 +227,24 @@ def test_the_note_of_a_merge_is_no_part_of_the_desired_state(account):
     assert not works("jetstream_stream", declared)["changed"]
     assert works("jetstream_stream", {**declared, "metadata": {"team": "b"}})["changed"]
     assert "natsops.merged" in oracle.stream_info(account.endpoint, "S")["config"]["metadata"]
+
+
+@SLOW
+@pytest.mark.parametrize("older", [False, True], ids=["V2", "V1"])
+def test_a_second_site_lacks_only_what_it_never_had(server_version, tmp_path, older):
+    with Sites(V1_LINE if older else server_version) as sites:
+        scene = Scene(sites.origin, tmp_path)
+        for name in ("S", "LATE"):
+            scene.create(name)
+            scene.send(10, f"{name}.a")
+            scene.back_up(name)
+        scene.purge("LATE")
+        scene.send(3, "LATE.a")
+        assert mirror_kit.mirror(sites)["changed"]
+        mirror_kit.wait_copied(sites, "S", "LATE")
+        scene.purge()
+        for name in ("S", "LATE"):
+            assert works("jetstream_stream_restore", scene.args(name))["status"] == "merged"
+        assert mirror_kit.info(sites, "S")["findings"] == []
+        assert not mirror_kit.mirror(sites, streams=["S"])["changed"]
+        assert mirror_kit.info(sites, "LATE")["findings"]

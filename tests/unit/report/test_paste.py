@@ -175,7 +175,9 @@ def test_only_questions_of_the_survey_are_named() -> None:
     names = ("path", "account", "into", "set", "before", "streams", "exclude", "stream_name", "on_conflict")
     facts: dict[str, Any] = {**dict.fromkeys(names, "x"), "options": {"replicas": 1}}
     again = commands.run("restore", restoring.chosen_variables(facts, "restore"))
-    lines = next_of(Call("assess", "", controller=True), again, *commands.restore_from({"/r/APP/20261122T020000Z/S": ""}))
+    lines = next_of(
+        Call("assess", "", controller=True), again, *commands.restore_from({"/r/APP/20261122T020000Z/S": ""})
+    )
     asked = set(re.findall(r"(?:with|;) ([A-Z][a-z ]+):", " ".join(lines)))
     assert (
         {"Stream name", "Replace confirm"} <= asked <= {one.item["question_name"] for one in surveys.survey("restore")}

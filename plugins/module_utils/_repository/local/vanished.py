@@ -85,11 +85,11 @@ def unconfirmed(one: BackupSet | None) -> dict[str, Vanished]:
     return {name: gone for name, gone in about.vanished.items() if not gone.given_up} if about else {}
 
 
-def vanished_json(vanished: t.Mapping[str, Vanished], advice: t.Mapping[str, str]) -> list[Json]:
+def vanished_json(vanished: t.Mapping[str, Vanished], advice: t.Mapping[str, str] | None = None) -> list[Json]:
     """Those that nobody has given up, as results have them. `advice`: on_conflict for the streams that exist."""
     return [
         {"stream": name, "set": one.set, "since": one.since, "exists": one.exists, "others": list(one.others)}
-        | ({"on_conflict": advice[name]} if name in advice else {})
+        | ({"on_conflict": advice[name]} if advice and name in advice else {})
         for name, one in vanished.items()
         if not one.given_up
     ]
