@@ -141,6 +141,7 @@ def test_in_a_cluster(make_cluster: MakeCluster, tmp_path: Path, nats_cli: Cli, 
     no_work_is_lost(make_cluster(), tmp_path / "APP", nats_cli, SHAPES[shape], num_replicas=3)
 
 
+@slow
 def test_a_large_stream(server: Server, tmp_path: Path, nats_cli: Cli) -> None:
     work = start(server, SHAPES["chain"])
     faults.publish(server, "Z", 12, 1_000_000)
