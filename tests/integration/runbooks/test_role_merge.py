@@ -26,7 +26,9 @@ def scene(make_server, tmp_path):
 
 @pytest.fixture
 def books(scene, tmp_path):
-    return Runbooks(scene.endpoint, tmp_path, jetstream_safety_path=str(tmp_path / "safety"), assess_sample_interval=0)
+    home = tmp_path / "books" / "home"
+    home.mkdir(parents=True)
+    return Runbooks(scene.endpoint, home, jetstream_safety_path=str(tmp_path / "safety"), assess_sample_interval=0)
 
 
 def ended(ran, outcome):
@@ -51,16 +53,16 @@ def test_a_merge_needs_no_confirmation(scene, books):
     scene.send(3, word="new")
     new = scene.messages()
 
-    plan = ended(books.run("restore", "--check", **MERGE), "planned")
-    (step,) = plan["plan"]
+    assert "To merge: APP > S, with 10 messages" in books.run("restore", "--check", **MERGE).output
+    assert scene.messages() == new
+
+    report = ended(books.run("restore", **MERGE), "done")
+    (step,) = report["plan"]
     assert (step["step"], step["object"]) == ("merge", "APP > S")
     assert step["effect"].startswith(
         "10 messages to return, 3 live messages kept; the live sequences 1 to 3 become 11 to 13, after a safety backup"
         f" to {scene.home / 'safety'}"
     )
-    assert scene.messages() == new
-
-    report = ended(books.run("restore", **MERGE), "done")
     assert scene.messages() == old + moved(new, 10)
     assert "Merged: APP > S, with 10 messages of the backup and 3 live messages." in report["sentence"]
     assert "Publishers were held for at most " in report["sentence"]
