@@ -124,6 +124,9 @@ class System:
                 raise Fault("answers_differ", f"the {self.name} twin takes the overlapping consumer {stream} > {name}")
         return "refused"
 
+    def has_refused(self, stream):
+        return any(name == stream for name, _consumer in self._refused)
+
     async def request(self, subject, data=b"", headers=None):
         """In a cluster, the servers learn of a new subject one after the other."""
 

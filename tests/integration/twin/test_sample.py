@@ -35,6 +35,21 @@ def test_the_twins_stay_equal_after_an_apply(seed):
     assert error is None, f"{report(case, twins, error)}\nShrink it: make twin TWIN_ARGS='--seed {seed} --family apply'"
 
 
+# Merges into a purged stream, one that was created again, and a work queue; a restore of keys; a pipeline.
+UNDO = ((24, "2.12.15"), (86, "2.15.3"), (197, "2.15.3"), (99, "2.15.3"), (207, "2.15.3"))
+
+
+@pytest.mark.parametrize(
+    ("seed", "version", "servers"),
+    [*((*one, 1) for one in UNDO), *(pytest.param(*one, 3, marks=pytest.mark.slow) for one in UNDO)],
+)
+def test_the_twins_stay_equal_after_an_undo(seed, version, servers):
+    case = draw(seed, version, servers, "undo")
+    twins, error = play(case, collections_path())
+    words = f"--seed {seed} --family undo --version {version} {'--cluster' if servers > 1 else '--single'}"
+    assert error is None, f"{report(case, twins, error)}\nShrink it: make twin TWIN_ARGS='{words}'"
+
+
 # Each shows a fault of commit 535994a.
 SITES = ("created-key", "compacted-key", "open-job", "fenced-worker", "erased-tail")
 SLOW_SITES = ("lost-write", "due-schedule")

@@ -239,6 +239,8 @@ class Merge:
         reason = {
             None: True,
             "stream_sealed": config["sealed"],
+            # A cluster keeps the name of a consumer that it has refused. Nothing shows that it has no position.
+            "consumers_missing": self.twins.case.servers > 1 and self.twins.second.system.has_refused(self.name),
             "stream_is_mirror": "mirror" in config and self.name in self.twins.with_copies(self.twins.reborn),
         }
         if not reason.get(error):

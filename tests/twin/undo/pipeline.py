@@ -122,9 +122,10 @@ class Pipeline:
         twins.log.append(f"pipeline: {certain} jobs before the backup, {self.fed} in it, {jobs} in all")
         if self.fed < certain:
             raise Fault("messages_lost", f"{self.names[0]} ends at job {self.fed}, and had {certain} before the backup")
-        excused = not backup.get("consistent") and "not_consistent" in backup["warning_kinds"]
+        warned = not backup.get("consistent") and "not_consistent" in backup["warning_kinds"]
+        excused = warned and sum(map(is_queue, self._line)) > 1
         twins.outcomes.append(f"pipeline: {'not consistent' if excused else 'consistent'}")
-        if excused and sum(map(is_queue, self._line)) < 2:
+        if warned and not excused and "stream_skipped" not in backup["warning_kinds"]:
             raise Fault("backup_untrue", f"a line with at most one queue is not consistent: {backup.get('warnings')}")
         if excused:
             return

@@ -65,9 +65,14 @@ class UndoStory(Story):
             return [self._write(written, random.choice(keys)) for _number in range(random.randint(least, most))]
 
         keys = (*KEYS, "d.x", "d.y")
+        # A sealed bucket is only refused.
+        early, middle = (
+            [one for one in steps if "sealed" not in one.get("change", ()) or random.random() < 0.2]
+            for steps in (case.early, case.middle)
+        )
         return {
-            "early": case.early + writes(keys, 2, 6),
-            "middle": case.middle + writes(keys, 0, 4),
+            "early": early + writes(keys, 2, 6),
+            "middle": middle + writes(keys, 0, 4),
             "late": writes((*keys, "new", "d.new"), 2, 8),
             "losses": [self._accident(written)] if random.random() < 0.25 else [],
             "verb": {**case.verb, "stream": bucket["name"]},
