@@ -210,10 +210,10 @@ class Merge:
         self._judge_numbers()
         self._judge_missing()
         lost = set(self.backup.consumers) - set(self.live.consumers) if self.reborn else set()
-        if self.live.config["retention"] != "workqueue" or not self.live.consumers:
-            if lost - set(self.now.consumers):
-                raise self.fault("consumers_differ", f"it lacks {sorted(lost - set(self.now.consumers))}")
-        if set(found) - set(wanted) != set(self.entry.get("consumers_created") or ()) & (set(found) - set(wanted)):
+        # In a work queue, another consumer may have taken over its subjects.
+        if lost - set(found) and not (self.live.config["retention"] == "workqueue" and wanted):
+            raise self.fault("consumers_differ", f"it lacks {sorted(lost - set(found))}")
+        if set(found) - set(wanted) - set(self.entry.get("consumers_created") or ()):
             raise self.fault("merge_untrue", f"it has the consumers {sorted(found)}")
         if set(found) != set(wanted) and not self.reborn:
             self.twins.parted.add(self.name)
@@ -253,7 +253,7 @@ class Merge:
         needs = self.said["removed"] or any(pictures[entry["name"]].queue for entry in origins(self.live.config))
         if self.unsettled:
             return
-        if refused and not needs or (needs and self.entry["status"] == "merged" and not refused):
+        if (refused and not needs) or (needs and self.entry["status"] == "merged" and not refused):
             raise self.fault("merge_consent", f"without consent it is {plan.get('status')}: {plan.get('reason')}")
         planned = plan.get("merge")
         if not refused and (not planned or any(planned.get(key) != self.said.get(key) for key in _PLANNED)):

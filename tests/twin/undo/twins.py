@@ -21,7 +21,7 @@ class UndoTwins(Twins):
     """`parted`: streams of which the first twin cannot say what a merge makes of them. Their backups still can.
 
     `reborn`: for each stream that was created again, the memories of its workers from before.
-    `at_backup`: the memories of all workers. `by_value`: buckets that have the values of their twins, at other revisions.
+    `at_backup`: the memories of all workers. `by_value`: buckets with the values of their twins, at other revisions.
     """
 
     verbs = VERBS
