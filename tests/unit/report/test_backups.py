@@ -554,6 +554,23 @@ def test_a_replacement_names_its_safety_backup() -> None:
     )
 
 
+def test_a_merge_is_confirmed_only_where_jobs_may_come_again() -> None:
+    merge: dict[str, Any] = {"returned": 5, "kept": 2, "removed": {"max_msgs": 1}, "jobs_again": 0}
+    planned = play("restore", repository(would("would_merge", merge=merge)), check=True, on_conflict="merge")
+    assert planned["plan"][0]["effect"] == "5 messages to return, 2 live messages kept; max_msgs keeps 1 message out"
+    assert planned["next"] == []
+
+    queue = repository(would("would_merge", merge={**merge, "jobs_again": 5}))
+    asked = play("restore", queue, on_conflict="merge")
+    assert asked["outcome"] == "planned"
+    assert '"restore_replace_confirm": ["APP > ORDERS"]' in asked["next"][0]
+    done = {"changed": True, "streams": [would("merged", merge={**merge, "jobs_again": 5, "held_seconds": 0.31})]}
+    report = play("restore", queue, {"restored": [done]}, on_conflict="merge", replace_confirm=["APP > ORDERS"])
+    assert report["sentence"].endswith(
+        "Up to 5 finished jobs may come again. Limits keep 1 message out. Publishers were held for at most 0.3 s."
+    )
+
+
 def test_one_stream_comes_from_a_place_under_another_name_as_of_a_moment() -> None:
     far = {**listing(stored(increments=2)), "sets": [NEWEST]}
     host = Host(backup_info=far, backup_fetch={"size": 9}, stream_restore=would("would_create", "COPY"))
