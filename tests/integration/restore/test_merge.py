@@ -747,3 +747,32 @@ def test_a_consumer_with_an_inactive_threshold_returns_if_it_went_with_its_strea
     scene.send(1)
     assert scene.merge()["consumers_created"] == ["W"]
     assert scene.drain("W") == [2, 3, 4]
+
+
+@pytest.mark.slow
+def test_a_copy_that_waits_beyond_a_new_origin_is_named_also_if_nothing_returns(scene):
+    scene.create()
+    scene.create("ALL", sources=[{"name": "S"}])
+    scene.send(5)
+    rounds.wait_messages(scene.endpoint, "ALL", 5)
+    scene.purge()
+    scene.back_up()
+    scene.recreate()
+    found = works(RESTORE, scene.args())
+    assert (found["status"], found["warning_kinds"]) == ("unchanged", ["origin_went_back"])
+
+
+@pytest.mark.slow
+def test_finished_messages_that_an_increment_does_not_know_are_counted(scene):
+    scene.create()
+    create_consumers(scene.endpoint, "S", ["W"], ack_wait=3600 * 10**9)
+    scene.back_up(mode="incremental")
+    scene.send(3)
+    scene.take("W", 1, ack=False)
+    scene.take("W", 1)
+    scene.back_up(mode="incremental")
+    scene.recreate()
+    create_consumers(scene.endpoint, "S", ["W"])
+    scene.send(1)
+    said = scene.merge()["merge"]["consumers"]
+    assert said == [{"name": "W", "returned": len(scene.drain("W")) - 1, "repeated": 1}]

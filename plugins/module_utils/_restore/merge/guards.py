@@ -112,6 +112,21 @@ async def notes_on_followers(js: JetStream, job: RestoreJob, plan: MergePlan) ->
     ]
 
 
+async def notes_on_stranded(js: JetStream, job: RestoreJob, plan: MergePlan) -> list[Note]:
+    """If nothing returns, a stream keeps the sequences of its new life. Warnings about copies that are beyond these."""
+    followers = await followers_of(js, plan.name, job.target.streams) if plan.history.offset else ()
+    return [
+        Note(
+            "origin_went_back",
+            f"stream {one.info.name}: it has copied {plan.name} up to sequence {one.last}. That stream began again, and"
+            f" ends at {plan.live.last_seq}. So the copy may miss messages. Back it up if you need its messages. Then"
+            " delete it and create it again.",
+        )
+        for one in followers
+        if one.last > plan.live.last_seq and not _copies_new_life(plan, one)
+    ]
+
+
 def _waits_in_backup(plan: MergePlan, follower: Follower) -> bool:
     """Whether it stands at a message of the backup, and has copied nothing since its origin began again."""
     backup = plan.question.stored.backup

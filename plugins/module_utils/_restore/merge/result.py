@@ -50,14 +50,28 @@ def _consumers(plan: MergePlan) -> t.Iterator[Json]:
     """The consumers that do not simply go on."""
     records = {one.name: one for one in plan.live.records}
     states = {one.name: one.state for one in plan.live.consumers}
+    unlisted = _finished_unlisted(plan)
     for one in plan.placed if plan.rewrites else ():
         name, repeats = one.consumer.name, one.repeats
         if name in records and not repeats and plan.config.get("retention") != "workqueue":
             # Increments and the snapshots of some clusters do not say which messages are pending.
             known, passed = states[name]["delivered"]["stream_seq"], records[name].delivered["stream_seq"]
             repeats = max(0, plan.live.held.between(known + 1, passed).count - records[name].num_ack_pending)
+        repeats += min(one.gets, unlisted.get(name, 0))
         if one.gets or repeats:
             yield {"name": name, "returned": one.gets, "repeated": repeats}
+
+
+def _finished_unlisted(plan: MergePlan) -> dict[str, int]:
+    """For each consumer of the backup: up to how many messages it had finished beyond its stored state."""
+    stored, found = plan.question.stored, {}
+    records = {one.name: one for one in stored.backup.consumers}
+    for one in stored.consumers if plan.history.kind is not Kind.SAME or is_queue(plan.config) else ():
+        if record := records.get(one.name):
+            beyond = plan.choice.held.between(one.state["delivered"]["stream_seq"] + 1, record.delivered["stream_seq"])
+            deliveries = record.delivered["consumer_seq"] - record.ack_floor["consumer_seq"]
+            found[one.name] = max(0, min(beyond.count, deliveries) - record.num_ack_pending)
+    return found
 
 
 def removed_text(plan: MergePlan) -> str:

@@ -108,6 +108,8 @@ class Merge:
         found = _described(job, plan, info)
         if not plan.rewrites:
             guards.require_consent(plan, job)
+            stranded = await guards.notes_on_stranded(js, job, plan)
+            found = dataclasses.replace(found, warnings=(*found.warnings, *stranded))
             return await _without_sending(js, job, plan, _with_plan(found, plan))
         await guards.require_possible(js, job, plan)
         guards.require_consent(plan, job)
