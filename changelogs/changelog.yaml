@@ -241,6 +241,8 @@ releases:
           and ``backup`` was green. That is now the finding ``stream_copy_ahead``.
         - A time of more than 64 bits in a damaged V2 archive could pass the check
           of its entries, or end it with an unexpected error.
+        - Before 2.15, the backup of an empty stream failed with ``verification_failed``
+          if a message came during its snapshot.
         - Behind a leafnode, the account and the permissions of its link are no longer
           taken for those of the user now and then.
         - Check mode of a restore foresees that a server has no room for ``max_bytes``.
@@ -292,6 +294,8 @@ releases:
           plan.
         - The playbooks ignored ``natsops_hosts`` in the inventory, and ran on localhost.
         - The replicas of a restored mirror in memory could stay empty.
+        - The report of a restore could hide a second loss of the same stream from
+          ``assess``, until the next backup or picture.
         - The role ``state`` could give an account the declarations of other accounts,
           if it had no file ``<account>.yml``.
         - With one of three servers down, the command that ``assess`` printed ended
@@ -352,16 +356,34 @@ releases:
           01:55:35 UTC`` as reports print it.
         - Every stored format has a version. A file of a newer version is refused,
           and left alone.
+        - Findings, vanished streams and the results of ``jetstream_account_recover``
+          have ``on_conflict``, the value that their restore needs.
         - Reports say if a set needs a merge. Metrics count lost streams.
         - Results and files have ``started``, ``finished`` and ``set_finished`` again,
           beside the names with ``_at``.
+        - The commands that the runbooks print after a loss merge the backup if the
+          stream has newer messages. They replaced it before.
+        - The role ``cluster_loss`` has ``cluster_loss_safety_path``, for the safety
+          backups of a merge.
+        - The roles ``restore`` and ``cluster_loss`` take ``merge`` for a conflict,
+          and the options ``redeliver`` and ``allow_data_loss``.
         - The runbooks work on a StatefulSet of Kubernetes, with ``jetstream_kubernetes``.
         - With ``-v``, a runbook shows each module call of its plan. The README of
           each role lists its steps.
         - evacuate - it takes several servers, as ``jetstream_peer_evacuate`` does
           with ``peers``. It needs no spare server.
+        - jetstream_account_archive - each interval keeps the order of a consistent
+          backup. The warning ``not_consistent`` says if the last one could not.
+        - jetstream_account_backup - with ``consistent``, a restore loses no work
+          between the streams of an account, and publishers are not paused. The runbook
+          ``backup`` has ``backup_consistent``. The result, the set and jetstream_backup_info
+          say whether a set is ``consistent``.
         - jetstream_account_restore, jetstream_site_sync - a skipped stream can have
           a ``cause``, a word for playbooks to test.
+        - 'jetstream_stream_restore, jetstream_account_restore - ``on_conflict: merge``
+          gets back the messages that a stream lost, and keeps those that came since,
+          also if the stream was created again. ``redeliver`` and ``allow_data_loss``
+          are its options.'
         - node_loss - ``node_loss_accept_no_spare=false`` refuses a removal again
           if no server can take the copies.
         - node_loss - it uses the last picture of ``assess`` by default.
@@ -374,12 +396,14 @@ releases:
     fragments:
       - causes-and-calls.yml
       - compatibility.yml
+      - consistent-backups.yml
       - dead-server.yml
       - declared-consumers.yml
       - eager-applications.yml
       - empty-servers.yml
       - first_steps.yml
       - links-and-room.yml
+      - merge-runbooks.yml
       - missing-messages.yml
       - places.yml
       - promotions.yml
@@ -390,8 +414,14 @@ releases:
       - several-servers.yml
       - stray-copies.yml
       - typed-values.yml
+      - undo.yml
       - unlisted-streams.yml
       - whole-streams.yml
+    modules:
+      - description: Put keys of a key\-value bucket back to their values in a backup,
+          or at a moment.
+        name: jetstream_kv_restore
+        namespace: ''
     objects:
       role:
         - description: Give servers new disks, one after the other.
