@@ -17,7 +17,7 @@ from .._base.notes import Note
 from .._base.threads import Worker
 from .._base.times import now
 from .._nats.errors import NatsError
-from .._nats.metadata import merged_at
+from .._nats.metadata import last_merge
 from .._nats.model import Json, Listing, StreamInfo
 from .._nats.session import Session
 from .._repository.checks.compare import advised, went_back
@@ -318,9 +318,12 @@ async def recovered_streams(
             manifest = load_manifest(os.path.join(path, gone.set, name))
             if manifest is None:
                 continue
-            info = existing[name]
-            merged = merged_at(info.config) > time_ns(gone.since) and not went_back(manifest, info.state, info.config)
-            if await _has_last(session, name, manifest.state, if_gone=merged):
+            info, merge = existing[name], last_merge(existing[name].config)
+            merged = merge.time_ns > time_ns(gone.since)
+            if merged and merge.whole_ns < time_ns(manifest.state.get("last_ts")):
+                continue  # only a part has returned
+            if_gone = merged and not went_back(manifest, info.state, info.config)
+            if await _has_last(session, name, manifest.state, if_gone=if_gone):
                 found.add(name)
     return found
 

@@ -13,7 +13,7 @@ from __future__ import annotations
 import json
 import typing as t
 
-from .._base.times import now, parse_ns
+from .._base.times import format_ns, parse_ns
 from .model import Json
 
 #: How the names of these labels begin.
@@ -25,7 +25,7 @@ START = "natsops.start"
 STAND_IN = "natsops.stand_in"
 #: In a stream or a consumer: its replicas were changed, and no run has seen them complete yet.
 SETTLING = "natsops.settling"
-#: In a stream: when messages of a backup were last merged into it, and a mark of that backup.
+#: In a stream: its last merge, as the words of `MergeNote`.
 MERGED = "natsops.merged"
 _FIELDS: dict[str, type] = {"deliver_policy": str, "opt_start_seq": int, "opt_start_time": str}
 
@@ -52,22 +52,35 @@ def has_note(config: Json, name: str) -> bool:
     return name in (config.get("metadata") or {})
 
 
-def with_merge(config: Json, mark: str) -> Json:
-    """`config` with the note of a merge that happens now."""
-    return {**config, "metadata": {**(config.get("metadata") or {}), MERGED: f"{now()} {mark}"}}
+class MergeNote(t.NamedTuple):
+    """When a stream was merged, in nanoseconds since 1970. `mark` names the backup and its part.
+
+    `whole_ns`: all messages of that backup up to this time have returned; 0 if options or limits left some out.
+    """
+
+    time_ns: int = 0
+    mark: str = ""
+    whole_ns: int = 0
+
+
+def with_merge(config: Json, note: MergeNote) -> Json:
+    """`config` with the note of a merge."""
+    text = f"{format_ns(note.time_ns)} {note.mark} {format_ns(note.whole_ns)}"
+    return {**config, "metadata": {**(config.get("metadata") or {}), MERGED: text}}
+
+
+def last_merge(config: Json) -> MergeNote:
+    """The note of a stream's last merge; an empty one if it has none, or if somebody changed it."""
+    try:
+        time, mark, whole = str((config.get("metadata") or {}).get(MERGED, "")).split()
+        return MergeNote(parse_ns(time), mark, parse_ns(whole))
+    except ValueError:
+        return MergeNote()
 
 
 def merged_at(config: Json) -> int:
-    """The time of a stream's last merge in nanoseconds since 1970; 0 without one."""
-    try:
-        return parse_ns(str((config.get("metadata") or {}).get(MERGED, "")).partition(" ")[0])
-    except ValueError:
-        return 0
-
-
-def merged_from(config: Json) -> str:
-    """The mark of a stream's last merge; empty without one."""
-    return str((config.get("metadata") or {}).get(MERGED, "")).partition(" ")[2]
+    """The time of a stream's last merge; 0 without one."""
+    return last_merge(config).time_ns
 
 
 def closed_subjects(stream: str) -> list[str]:

@@ -244,8 +244,8 @@ class ReplacedStream:
             if self.options.on_conflict == "replace_empty" and last_seq(info.state):
                 raise ConflictError(
                     f"stream {self.stream} is no longer empty: publishers have written up to sequence"
-                    f" {last_seq(info.state)} since this run began. The stream is untouched. If you want to replace it"
-                    " all the same, run again with on_conflict: replace.",
+                    f" {last_seq(info.state)} since this run began. The stream is untouched. To keep these messages,"
+                    " run again with on_conflict: merge. To replace it all the same, use on_conflict: replace.",
                     values={"now": "old stream"},
                 )
             if not self._wanted(info):

@@ -248,3 +248,19 @@ def test_a_second_site_lacks_only_what_it_never_had(server_version, tmp_path, ol
         assert mirror_kit.info(sites, "S")["findings"] == []
         assert not mirror_kit.mirror(sites, streams=["S"])["changed"]
         assert mirror_kit.info(sites, "LATE")["findings"]
+
+
+@SLOW
+@pytest.mark.parametrize("account", ["V2"], indirect=True)
+@pytest.mark.parametrize("part", [{"until": "4"}, {"since": "4"}], ids=["its beginning", "its end"])
+def test_the_merge_of_a_part_keeps_the_set_with_the_rest(account, part):
+    account.create()
+    account.send(10)
+    first = account.night()["set"]
+    account.recreate()
+    account.send(3, word="new")
+    account.night()
+    account.merge_set(first, **part)
+    assert [one["set"] for one in account.night()["vanished"]] == [first]
+    account.merge_set(first)
+    assert account.night()["vanished"] == []

@@ -61,7 +61,7 @@ class MergeExecution:
         self, job: RestoreJob, plan: MergePlan, steps: Plan, live: MergedStream, files: contextlib.ExitStack
     ) -> None:
         self._job, self._files = job, files
-        self._steps = dataclasses.replace(steps, config=with_merge(steps.config, plan.mark))
+        self._steps = dataclasses.replace(steps, config=with_merge(steps.config, plan.note()))
         self.plan, self.live = plan, live
         self.sending: RestoreJob | None = None
 

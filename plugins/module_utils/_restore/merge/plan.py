@@ -13,7 +13,7 @@ import time
 from ..._base.threads import in_thread
 from ..._base.times import format_ns
 from ..._nats.api import JetStream
-from ..._nats.metadata import merged_at, merged_from, without_note
+from ..._nats.metadata import MergeNote, last_merge, merged_at, without_note
 from ..._nats.model import ConsumerInfo, Json, StreamInfo, is_queue
 from ..._repository.checks.backup import Backup
 from ..._repository.checks.compare import DIFFERED
@@ -98,6 +98,13 @@ class MergePlan:
         """The consumers of the backup that the live stream lacks."""
         return [_record(one.consumer) for one in self.placed if one.lost]
 
+    def note(self) -> MergeNote:
+        """For the metadata of the merged stream."""
+        stored = self.question.stored
+        whole = self.choice.selected == self.choice.held.count and not self.choice.removed
+        end = time_ns(stored.snapshot.state.get("last_ts")) or stored.backup.newest
+        return MergeNote(time.time_ns(), self.mark, end if whole else 0)
+
     async def with_live(self, live: Live) -> MergePlan:
         """The plan for a later moment of the live stream."""
         shown = {one.name: int(one.delivered["stream_seq"]) for one in live.records}
@@ -170,7 +177,7 @@ async def plan_merge(js: JetStream, job: RestoreJob, stored: Stored, info: Strea
         question = dataclasses.replace(question, recopied=await read_copies(js, info, history.fork))
     choice, mark = await choose_messages(js, question), _mark(job)
     # A queue deletes the jobs that have returned, so nothing but the note shows that they did.
-    repeated = is_queue(config) and not history.offset and merged_from(config) == mark
+    repeated = is_queue(config) and not history.offset and last_merge(config).mark == mark
     if repeated:
         repeated = bool(choice.returning.sequences)
         choice = dataclasses.replace(choice, returning=Tally(), removed={})
