@@ -776,3 +776,20 @@ def test_finished_messages_that_an_increment_does_not_know_are_counted(scene):
     scene.send(1)
     said = scene.merge()["merge"]["consumers"]
     assert said == [{"name": "W", "returned": len(scene.drain("W")) - 1, "repeated": 1}]
+
+
+@pytest.mark.slow
+def test_redeliver_leaves_out_the_consumer_that_a_user_has_made_for_a_copy(tmp_path):
+    with Server(Options(version="2.15.3")) as server:
+        scene = Scene(server, tmp_path)
+        scene.create()
+        create_consumers(server, "S", ["C"], ack_policy="flow_control", deliver_subject="copy.C")
+        scene.create("ALL", sources=[{"name": "S", "consumer": {"name": "C", "deliver_subject": "copy.C"}}])
+        scene.send(3)
+        rounds.wait_messages(server, "ALL", 3)
+        scene.back_up()
+        scene.purge()
+        assert scene.merge(redeliver=True)["merge"]["consumers"] == []
+        scene.send(1, word="later")
+        wait_for(lambda: scene.messages("ALL")[-1].sha256 == scene.messages()[-1].sha256, 60, "the copy")
+        assert len(scene.messages("ALL")) == 4

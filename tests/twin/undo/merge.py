@@ -126,6 +126,9 @@ async def _finish(twins, merges):
         await Work(one).judge()
     await twins.each(lambda app: app.rest(app.pictures))
     excused = twins.with_copies(twins.parted | {name for name, one in used.items() if one.excuses})
+    # While its copies waited, an origin that began again has dropped messages which they never get.
+    dropped = {name for name, one in used.items() if one.reborn and len(one.live.messages) < len(one.seen)}
+    excused |= twins.with_copies(dropped) - dropped
     for name, one in used.items():
 
         async def copied(name=name):

@@ -100,7 +100,7 @@ class Consumers:
         """The test for a message that the stream would keep. A queue drops what no consumer waits for."""
         if self._retention == "limits":
             return lambda _message: True
-        claims = [self._claim(one) for one in (*live, *self.lost(live)) if not one.config.get("sourcing")]
+        claims = [self._claim(one) for one in (*live, *self.lost(live)) if not _feeds_copy(one.config)]
         readers = functools.lru_cache(_MOST_KNOWN)(
             lambda subject: [one for one in claims if takes(one.config, subject)]
         )
@@ -116,7 +116,7 @@ class Consumers:
         queue = self._retention != "limits"
         # A server ignores the state of a consumer that is before its start.
         possible = Ranges(((int(config.get("opt_start_seq") or 1), _END),))
-        if config.get("sourcing") or not (queue or keeps_position(config)):
+        if _feeds_copy(config) or not (queue or keeps_position(config)):
             return Claim(config, Ranges())
         if self._redeliver:
             return Claim(config, possible)
@@ -209,6 +209,11 @@ class Consumers:
         if repeats and lists and gets <= min(most, room):
             return Placed(_with_pending(consumer, passed, now), gets)
         return Placed(standing_at(consumer, min(passed[0] - 1, state["ack_floor"]["stream_seq"])), gets, repeats)
+
+
+def _feeds_copy(config: Json) -> bool:
+    """Whether a mirror or a source reads through it. That would store a returning message a second time."""
+    return bool(config.get("sourcing")) or config.get("ack_policy") == "flow_control"
 
 
 def _is_worker(config: Json) -> bool:
