@@ -22,17 +22,16 @@ def undo(story: Story) -> None:
     app.rest()
     app.settle(3)
     story.play("backup", "done")
+    purged = len(app.payloads("ORDERS"))
     app.call(app.client.jetstream().purge_stream("ORDERS"))
     app.work()
     time.sleep(3)
-    purged = len(app.lost("ORDERS"))
-    expect(purged > 0, "the purge removed nothing")
+    expect(bool(app.lost("ORDERS")), "the purge removed nothing")
     story.tell(f"Somebody purges ORDERS. A plain consumer misses {purged:,} messages, and the application goes on")
     merge = {"restore_account": "APP", "restore_streams": ["ORDERS"], "restore_on_conflict": "merge"}
     story.play("restore", "done", **merge)
     story.play("restore", "nothing_to_do", **merge)
     app.rest()
-    acknowledged = app.acknowledged["ORDERS"]
     expect(not app.lost("ORDERS"), "acknowledged messages of ORDERS are lost")
     numbers = [int(data) for data in app.payloads("ORDERS")]
     expect(numbers == sorted(set(numbers)), "messages of ORDERS are out of order, or there twice")
@@ -42,5 +41,5 @@ def undo(story: Story) -> None:
             expect(following == purged + 1, f"{durable} would go on with {following}, not with {purged + 1}")
     story.tell(
         f"A plain consumer finds every acknowledged message, once and in order: the {purged:,} that were purged, and"
-        f" the {len(acknowledged) - purged:,} that came since, also during the merge. Consumers go on where they were"
+        f" the {len(numbers) - purged:,} that came since, also during the merge. Consumers go on where they were"
     )

@@ -30,7 +30,7 @@ class Output:
 
     def update(self, plan: MergePlan, live: Stored, stop: Stop) -> None:
         """Write the messages of the plan. If messages have only been added since the last call, write only these."""
-        held, snapshot, consumers = plan.live.held, live.for_reading(), plan.archived(self.form)
+        held, snapshot, consumers = plan.live.held, live.snapshot, plan.archived(self.form)
         combiner, known = self._combiner, (plan.returning, held.between(1, self._end))
         if combiner is not None and known == self._written and combiner.has_room(consumers):
             combiner.add(Part(snapshot, held.between(self._end + 1, _END), plan.history.offset), stop)
@@ -38,7 +38,7 @@ class Output:
             self._combiner = None
             self._file.seek(0)
             self._file.truncate()
-            combiner = Combiner(self._file, consumers, time.time_ns(), self._v1)
+            combiner = Combiner(self._file, consumers, time.time_ns(), self._v1, int(plan.state()["bytes"]))
             _write_all(combiner, plan, Part(snapshot, held), stop)
         self._combiner, self._written, self._end = combiner, (plan.returning, held), plan.live.last_seq
 
@@ -48,7 +48,7 @@ class Output:
 
 
 def _write_all(combiner: Combiner, plan: MergePlan, live: Part, stop: Stop) -> None:
-    history, returning, backup = plan.history, plan.returning, plan.question.stored.for_reading()
+    history, returning, backup = plan.history, plan.returning, plan.question.stored.snapshot
     shared = history.shared(live.kept)
     # The backup has the live messages between the returning ones too. So whole blocks of it can be copied.
     between = shared.between(1, returning.last) if returning else Ranges()

@@ -55,15 +55,12 @@ class Stored:
             one for some in completed(self.snapshot, backup, stop) for one in some
         )
 
-    def for_reading(self) -> Snapshot:
-        """The snapshot with the fastest decoder. That is compiled only when a message is read."""
-        return dataclasses.replace(self.snapshot, decode=lambda frame: choose(self.backup.known_bytes).decode(frame))
-
     def messages(self, stop: Stop, *, among: Ranges | None = None, payloads: bool = False) -> t.Iterator[Message]:
         """Its messages, or those with the sequences `among`."""
         if among is not None and not among:
             return
-        for message in self.for_reading().messages(payloads, stop):
+        snapshot = dataclasses.replace(self.snapshot, decode=choose(self.backup.known_bytes).decode)
+        for message in snapshot.messages(payloads, stop):
             if among is None or message.sequence in among:
                 yield message
             elif message.sequence > among.last:

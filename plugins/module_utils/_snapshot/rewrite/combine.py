@@ -9,9 +9,12 @@ from __future__ import annotations
 import heapq
 import itertools
 from collections.abc import Iterator
+from dataclasses import replace
 from typing import Any, BinaryIO, NamedTuple
 
-from ..codec.s2 import Stop
+from ..check.engine import choose
+from ..codec.s2 import Decode, Stop
+from ..codec.signing import WORTH_COMPILING, Signer
 from ..errors import FormatError
 from ..increments.chain import ChainSnapshot
 from ..ranges import Ranges
@@ -33,9 +36,9 @@ class Part(NamedTuple):
     kept: Ranges
     offset: int = 0
 
-    def messages(self, stop: Stop) -> Iterator[Message]:
+    def messages(self, decode: Decode, stop: Stop) -> Iterator[Message]:
         """Return them with their new sequences."""
-        snapshot, kept, offset = self
+        snapshot, kept, offset = replace(self.snapshot, decode=decode), self.kept, self.offset
         if not kept:
             return
         if isinstance(snapshot, ChainSnapshot) and kept.first > snapshot.after:
@@ -51,12 +54,16 @@ class Part(NamedTuple):
 class Combiner:
     """Writes into an empty file. Add the parts by rising sequences, then call finish.
 
-    v1: as in `cut.rewrite`. consumers: about those that finish gets. All methods raise FormatError and OSError.
+    v1: as in `cut.rewrite`. consumers: about those that finish gets. size: about the bytes of all messages. All methods
+    raise FormatError and OSError.
     """
 
-    def __init__(self, file: BinaryIO, consumers: tuple[Consumer, ...], time_ns: int, v1: StreamMeta | None) -> None:
-        self._v1 = v1
-        self._writer = V1Writer(file, v1, time_ns) if v1 else V2Writer(file, consumers, time_ns, _SPARE)
+    def __init__(
+        self, file: BinaryIO, consumers: tuple[Consumer, ...], time_ns: int, v1: StreamMeta | None, size: int
+    ) -> None:
+        self._v1, self._size = v1, size
+        signer = Signer(0) if size >= WORTH_COMPILING else None
+        self._writer = V1Writer(file, v1, time_ns, signer) if v1 else V2Writer(file, consumers, time_ns, _SPARE)
 
     def add(self, part: Part, stop: Stop) -> None:
         """Write a part. Its blocks are copied where that is possible."""
@@ -67,7 +74,7 @@ class Combiner:
         if not offset and isinstance(writer, V2Writer) and can_copy(snapshot):
             _require(copy(snapshot, kept, writer, stop), kept.count)
         elif not offset and isinstance(writer, V1Writer) and self._blocks_fit(part, writer):
-            _require(copy_v1(snapshot, kept, writer, stop), kept.count)
+            _require(copy_v1(snapshot, kept, writer, choose(self._size).decode, stop), kept.count)
         else:
             self.interleave((part,), stop)
 
@@ -81,7 +88,7 @@ class Combiner:
     def interleave(self, parts: tuple[Part, ...], stop: Stop) -> None:
         """Write parts whose sequences lie between each other, message by message."""
         found = 0
-        for message in heapq.merge(*(part.messages(stop) for part in parts)):
+        for message in heapq.merge(*(part.messages(choose(self._size).decode, stop) for part in parts)):
             self._writer.message(message)
             found += 1
         _require(found, sum(part.kept.count for part in parts))

@@ -173,7 +173,8 @@ def can_splice_v1(snapshot: Snapshot, meta: StreamMeta) -> bool:
 
 def splice_v1(snapshot: Snapshot, writer: V1Writer, stop: Stop = None) -> dict[str, Any]:
     """Write the messages of the moment, and return the state of the stream. Raises FormatError and OSError."""
-    return state_of(snapshot, copy_v1(snapshot, _of_moment(snapshot), writer, stop), stop)
+    decode = choose(os.path.getsize(snapshot.path)).decode
+    return state_of(snapshot, copy_v1(snapshot, _of_moment(snapshot), writer, decode, stop), stop)
 
 
 def can_copy_v1(snapshot: Snapshot, meta: StreamMeta) -> bool:
@@ -188,11 +189,11 @@ def can_copy_v1(snapshot: Snapshot, meta: StreamMeta) -> bool:
     )
 
 
-def copy_v1(snapshot: Snapshot, kept: Ranges, writer: V1Writer, stop: Stop = None) -> int:
+def copy_v1(snapshot: Snapshot, kept: Ranges, writer: V1Writer, decode: Decode, stop: Stop = None) -> int:
     """Write the messages `kept`, and return their number. Raises FormatError and OSError."""
     own, found = kept.between(1, _base_end(snapshot)), 0
     if own:
-        blocks = _Blocks(snapshot, own, writer, choose(os.path.getsize(snapshot.path)).decode)
+        blocks = _Blocks(snapshot, own, writer, decode)
         for frame in frames_of(snapshot.path, stop, allowance(snapshot.path, snapshot.known)):
             blocks.take(frame)
         found = blocks.messages

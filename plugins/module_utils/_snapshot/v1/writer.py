@@ -38,11 +38,11 @@ class V1Writer:
     One message block is in memory. S2 blocks are stored without compression, which every reader accepts.
     """
 
-    def __init__(self, file: BinaryIO, meta: StreamMeta, time_ns: int) -> None:
+    def __init__(self, file: BinaryIO, meta: StreamMeta, time_ns: int, signer: Signer | None = None) -> None:
         self._file = file
         self._stream = meta.config["name"]
         self._time_ns = time_ns
-        self._signer = Signer()
+        self._signer = signer or Signer()
         self._number = 0
         self._last = 0
         self._pieces: list[bytes] = []
