@@ -17,8 +17,9 @@ from .._base.notes import Critical, Note
 from .._base.threads import Worker
 from .._base.times import now
 from .._nats.api import JetStream
-from .._nats.errors import CONSUMER_NOT_FOUND, ApiError, TooLargeError
+from .._nats.errors import TooLargeError
 from .._nats.hops import is_far
+from .._nats.listing import is_only_a_name
 from .._nats.model import ConsumerInfo, Json, StreamInfo
 from .._nats.release_lines import ServerText
 from .._repository.checks import suspect
@@ -139,12 +140,8 @@ async def _has_all_consumers(js: JetStream, source: Source) -> bool:
     """
     listing, known = await js.consumers(source.info.name), {one.name for one in source.consumers or ()}
     for name in {*listing.missing, *listing.offline, *(one.name for one in listing.items)} - known:
-        try:
-            await js.consumer_info(source.info.name, name)
-        except ApiError as exc:
-            if exc.err_code == CONSUMER_NOT_FOUND:
-                continue
-        return False
+        if not await is_only_a_name(js, source.info.name, name):
+            return False
     return True
 
 

@@ -10,7 +10,7 @@ import asyncio
 import typing as t
 
 from .api import JetStream
-from .errors import ApiError
+from .errors import CONSUMER_NOT_FOUND, ApiError
 from .leafnodes import LONGEST_SUBJECT
 from .model import ConsumerInfo, Json, Listing, StreamInfo
 
@@ -42,6 +42,15 @@ async def with_consumers(
     every = list(streams)
     found = await asyncio.gather(*map(one, every))
     return [(info, consumers) for info, consumers in zip(every, found) if consumers is not None]
+
+
+async def is_only_a_name(js: JetStream, stream: str, consumer: str) -> bool:
+    """Whether a listed consumer does not exist. A cluster keeps the name of one that the stream has refused."""
+    try:
+        await js.consumer_info(stream, consumer)
+    except ApiError as exc:
+        return exc.err_code == CONSUMER_NOT_FOUND
+    return False
 
 
 async def subject_pages(

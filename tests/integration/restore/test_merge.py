@@ -793,3 +793,26 @@ def test_redeliver_leaves_out_the_consumer_that_a_user_has_made_for_a_copy(tmp_p
         scene.send(1, word="later")
         wait_for(lambda: scene.messages("ALL")[-1].sha256 == scene.messages()[-1].sha256, 60, "the copy")
         assert len(scene.messages("ALL")) == 4
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("line", [Options().version, V1_LINE])
+def test_a_consumer_that_a_cluster_has_refused_leaves_a_way_to_merge(make_cluster, tmp_path, line):
+    scene = Scene(make_cluster(version=line), tmp_path)
+    scene.create(retention="workqueue")
+    create_consumers(scene.endpoint, "S", ["W"])
+    scene.send(3)
+    old = scene.back_up()
+    scene.purge()
+    scene.send(2)
+    new = scene.messages()
+    second = {"stream_name": "S", "config": {"durable_name": "X", "ack_policy": "explicit", "filter_subject": "S.a"}}
+    assert "error" in oracle.request(scene.endpoint, "CONSUMER.CREATE.S.X", second)
+    if line == V1_LINE:
+        # These servers show it like one that is about to start.
+        fails(RESTORE, scene.args(), "consumers_missing", "delete these consumers", "time-out", within=60)
+        with pytest.raises(oracle.OracleError, match="timeout"):
+            oracle.request(scene.endpoint, "CONSUMER.DELETE.S.X", timeout=3)
+    assert works(RESTORE, scene.args())["status"] == "merged"
+    assert scene.messages() == old + new
+    assert scene.drain("W") == [1, 2, 3, 4, 5]

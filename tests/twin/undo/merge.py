@@ -242,7 +242,7 @@ class Merge:
         reason = {
             None: True,
             "stream_sealed": config["sealed"],
-            # A cluster keeps the name of a consumer that it has refused. Nothing shows that it has no position.
+            # A cluster keeps the name of a consumer that it has refused. Before 2.15, it looks like one that starts.
             "consumers_missing": self.twins.case.servers > 1 and self.twins.second.system.has_refused(self.name),
             "stream_is_mirror": "mirror" in config and self.name in self.twins.with_copies(self.twins.reborn),
         }

@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import hashlib
 import time
@@ -13,6 +14,8 @@ import time
 from ..._base.threads import in_thread
 from ..._base.times import format_ns
 from ..._nats.api import JetStream
+from ..._nats.errors import RequestTimeoutError
+from ..._nats.listing import is_only_a_name
 from ..._nats.metadata import MergeNote, last_merge, merged_at, without_note
 from ..._nats.model import ConsumerInfo, Json, StreamInfo, is_queue
 from ..._repository.checks.backup import Backup
@@ -211,11 +214,17 @@ async def _all_consumers(js: JetStream, info: StreamInfo) -> tuple[ConsumerInfo,
     if not info.state.get("consumer_count"):
         return ()
     listing = await wait_for_consumers(js, info.name, (), _PATIENCE)
-    silent = sorted({*listing.missing, *listing.offline})
+    silent = []
+    for name in sorted({*listing.missing, *listing.offline}):
+        with contextlib.suppress(RequestTimeoutError):
+            if await is_only_a_name(js, info.name, name):
+                continue
+        silent.append(name)
     if silent:
         raise RestoreError(
             f"stream {info.name} is not merged: its consumers {', '.join(silent)} do not answer, and would lose their"
-            " positions. The stream is untouched. Start their servers, or delete these consumers. Then run again.",
+            " positions. The stream is untouched. Start their servers, or delete these consumers: that can work"
+            " although it ends with a time-out. Then run again.",
             error="consumers_missing",
         )
     return listing.items
