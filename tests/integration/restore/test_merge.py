@@ -816,3 +816,24 @@ def test_a_consumer_that_a_cluster_has_refused_leaves_a_way_to_merge(make_cluste
     assert works(RESTORE, scene.args())["status"] == "merged"
     assert scene.messages() == old + new
     assert scene.drain("W") == [1, 2, 3, 4, 5]
+
+
+@pytest.mark.slow
+def test_what_a_sourcing_stream_copies_again_during_its_merge_is_there_once(make_server, tmp_path):
+    scene = Scene(make_server(), tmp_path)
+    scene.create()
+    scene.create("C", sources=[{"name": "S"}])
+    scene.send(4)
+    wanted = [one.sha256 for one in scene.messages()]
+    wait_for(lambda: rounds.messages(scene.endpoint, "C") == 4, 30, "the copy")
+    scene.back_up("C")
+    scene.recreate()
+    scene.recreate("C", sources=[{"name": "S"}])
+
+    def origin_has_some_again(_running):
+        scene.send(2)
+        wait_for(lambda: rounds.messages(scene.endpoint, "C") == 2, 30, "the copy")
+
+    done = drive("stream_restore", scene.args("C"), at("request:STREAM.SNAPSHOT", origin_has_some_again))
+    assert (done["merge"]["returned"], done["merge"]["replaced"]) == (2, 2)
+    assert sorted(one.sha256 for one in scene.messages("C")) == sorted(wanted)

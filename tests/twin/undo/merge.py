@@ -190,11 +190,16 @@ class Merge:
         elsewhere = elsewhere and (
             self.entry["status"] != "merged" or self.offset != self.backup.last_seq or "first_seq" in self.live.config
         )
+        # A full twin has pushed messages out right before a rollup made room.
+        config, twin = self.live.config, self.twins.first.pictures[self.name]
+        roomier = config.get("allow_rollup_hdrs") and max(config["max_msgs"], config["max_bytes"]) > 0
+        roomier = roomier and any(seq < min(twin.messages, default=twin.last_seq + 1) for seq in self.returned)
         # A queue with other jobs has other room, and its workers give up others.
         return (
             self.left
             or part
             or elsewhere
+            or roomier
             or self.said["removed"]
             or (self.live.queue and (self.reborn or self.said["jobs_again"]))
         )

@@ -5,7 +5,7 @@
 
 from __future__ import annotations
 
-from ..picture import filters_of, matches
+from ..picture import filters_of, matches, origins
 from ..worker import Memory
 
 # The warnings which say, without a number, that messages come again.
@@ -67,7 +67,8 @@ class Work:
     def _judge_consumer(self, consumer, came, needed, free):
         merge = self._merge
         what = f"{consumer} delivers {sorted(came)}"
-        if merge.unsettled:
+        # A copy that began again also takes what returns into its origin, and its limits make room for that.
+        if merge.unsettled or (merge.reborn and origins(merge.live.config)):
             needed &= set(self._twins.second.pictures[self._name].messages)
         if needed - came:
             raise merge.fault("work_lost", f"{what}, without {sorted(needed - came)}")

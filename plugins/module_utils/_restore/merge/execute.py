@@ -106,7 +106,11 @@ class MergeExecution:
         info, held = await held_now(js, await self.live.now(js))
         with reading(self._job.backup), meter.waiting(f"Merging {plan.name}"):
             stored = await to_its_end(functools.partial(Stored, saved, saved.data, Selection()))
-            if has_limits(plan.config) and info.last_seq != plan.question.info.last_seq:
+            recopied = plan.question.recopied
+            copies = held.between(recopied.last + 1, saved.up_to) if recopied else None
+            if recopied and copies:
+                await to_its_end(lambda stop: recopied.add(stored.messages(stop, among=copies, payloads=True)))
+            if copies or (has_limits(plan.config) and info.last_seq != plan.question.info.last_seq):
                 own = dataclasses.replace(info, config=plan.config)
                 question = dataclasses.replace(plan.question, info=own, held=held, within=plan.returning)
                 choice = plan.choice.narrowed(await choose_messages(js, question))

@@ -10,6 +10,7 @@ Its backup has copies of the same messages, at other sequences and with other ti
 from __future__ import annotations
 
 import bisect
+import typing as t
 import zlib
 from array import array
 
@@ -28,19 +29,21 @@ class Recopied:
     """For each source: the sequences in its origin of the live copies, and checksums. A copy takes 12 bytes.
 
     An origin can have been created again too. So the same sequence is the same message only with the same content.
-    `coming`: how many of the messages that `has` has seen the stream may yet copy again.
+    `last`: up to where the live messages are known. `coming`: how many of the messages that `has` has seen the stream
+    may yet copy again.
     """
 
     def __init__(self, info: StreamInfo, after: int) -> None:
-        self._after = after
+        self.last = after
         self._behind = any(one.get("lag") for one in info.sources)
         self._copies: dict[str, tuple[array[int], array[int]]] = {}
         self.coming = 0
 
-    def add(self, messages: list[Message]) -> None:
+    def add(self, messages: t.Iterable[Message]) -> None:
         """Note the next live messages."""
         for message in messages:
-            parsed = parse_source(message.header) if message.sequence > self._after else None
+            parsed = parse_source(message.header) if message.sequence > self.last else None
+            self.last = max(self.last, message.sequence)
             if parsed is not None:
                 sequences, sums = self._copies.setdefault(parsed[0], (array("Q"), array("I")))
                 if not sequences or parsed[1].sequence > sequences[-1]:
