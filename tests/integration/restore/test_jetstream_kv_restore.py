@@ -256,6 +256,16 @@ def test_a_write_that_came_and_went_between_two_increments_is_named_as_unknown(m
     assert bucket.values() == {"a": "0"}
 
 
+def test_a_key_that_is_in_no_backup_is_not_called_misspelt(make):
+    bucket = make()
+    bucket.put(a="0")
+    bucket.back_up()
+    bucket.put(young="1")
+    moment = now()
+    bucket.purge_stream()
+    bucket.refused("nothing_selected", "Or it was written after the backup", before=moment, keys=["young"])
+
+
 def test_writes_after_the_last_backup_count_if_the_bucket_has_them(make):
     bucket = make("cfg", 5)
     bucket.put(a="0", b="0", c="0")

@@ -71,7 +71,9 @@ def _tight(bucket):
 
 def _judge_refusal(twins, name, options, result):
     wanted, live = twins.first.pictures[name], twins.second.pictures[name]
-    known = {*values(wanted.messages), *values(live.messages)}
+    # A key of the moment can be in no backup, and gone from the bucket. The result then says that writes are missing.
+    then = () if result.get("moment", {}).get("exact") is False else values(wanted.messages)
+    known = {*then, *values(live.messages)}
     unmatched = not any(matches(options["keys"], key) for key in known)
     reason = {
         "bucket_not_writable": live.config["sealed"] or "mirror" in live.config,

@@ -285,6 +285,7 @@ class Silent:
     """A client that sends nothing and gets nothing."""
 
     max_payload = 1024
+    is_closed = False
 
     def new_inbox(self) -> str:
         return "_INBOX.abc"

@@ -166,9 +166,10 @@ class KeyRestore:
 
     def _unmatched(self) -> str:
         idle = listing(repr(one) for one in self._options.keys if one in self._revisions.unmatched)
+        gap = "" if self.moment.exact else " Or it was written after the backup, and that write is gone."
         return (
             f"no key at that moment or now matches {idle}. Check the spelling. The wildcards are * for a whole token"
-            " between dots, and > for the rest."
+            f" between dots, and > for the rest.{gap}"
         )
 
     def _notes(self, plan: _Plan) -> t.Iterator[Note]:
