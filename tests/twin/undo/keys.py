@@ -39,7 +39,7 @@ async def restore_keys(twins, name, earlier, options):
         f"keys: {result.get('error') or ('exact' if result.get('moment', {}).get('exact') else 'between')}"
     )
     twins.part([{"stream": name}])
-    if "changes" not in result:
+    if "changes" not in result or result.get("error") in ("nothing_selected", "bucket_full"):
         _judge_refusal(twins, name, options, result)
         await _require_untouched(second, name, live, "changed_without_consent")
         return
