@@ -377,6 +377,15 @@ def test_messages_that_are_too_old_need_consent(scene):
     assert found["merge"]["returned"] == 3
 
 
+def test_a_message_that_a_full_stream_pushed_out_before_a_rollup_is_no_loss(scene):
+    scene.create(max_msgs=4, allow_rollup_hdrs=True)
+    scene.send(1, "S.b")
+    scene.send(3)
+    scene.back_up()
+    scene.send(1, headers={"Nats-Rollup": "sub"})
+    assert scene.assert_unchanged()["merge"]["removed"] == {"max_msgs": 1}
+
+
 def test_bad_input_is_refused_before_anything_is_touched(scene):
     scene.create()
     scene.create("OTHER", subjects=["S2.>"])

@@ -234,7 +234,9 @@ class Merge:
         if gone := [one for one in gone if not (counted and pushed_out(one, now.values(), self.now))]:
             raise self.fault("merge_lost", f"it lacks the live messages {gone[:6]}")
         others = [one for seq, one in now.items() if seq not in self.kept and seq not in self.returned]
-        if others := [one for one in others if not (self.unsettled and one.seq > end)]:
+        # A copy that began again also takes what returns into its origin.
+        copies = self.unsettled or (self.reborn and origins(self.live.config))
+        if others := [one for one in others if not (copies and one.seq > end)]:
             raise self.fault("merge_invented", f"neither the backup nor the stream had {others[:6]}")
         if self.now.last_seq < end:
             raise self.fault("merge_lost", f"it gives out the sequences after {self.now.last_seq} again")

@@ -101,7 +101,11 @@ class UndoTwins(Twins):
                 continue
             wanted, own = await _played(self.first, step)
             removes = step["do"] in ("purge", "erase", "edit") or (step["do"] in ("join", "leave") and wanted != found)
-            if removes or own != stored or (self.first.pictures[name].queue and step["do"] not in _WRITES):
+            # A client purges the data of the object that it replaces, but only if it finds its description.
+            hit = step["do"] == "objects" and any(
+                one["stream"] == name and one["do"] == "erase" for one in self.case.losses
+            )
+            if removes or hit or own != stored or (self.first.pictures[name].queue and step["do"] not in _WRITES):
                 self.parted.add(name)
         await self.moment()
 

@@ -25,8 +25,9 @@ from ..._snapshot.ranges import Ranges
 from ..._snapshot.removal import ALL, SUBJECT, chunks_of, header, time_to_live
 from ..._snapshot.states import time_ns
 from ..._snapshot.v2.reader import Message
+from ..verify.missing import compare_messages
 from ..verify.reasons import LaterMessages, OwnReasons
-from .history import History
+from .history import History, Kind
 from .recopied import Recopied
 from .stored import Stop, Stored
 
@@ -161,7 +162,21 @@ class _Chooser:
             tally = await self._narrowed(tally, replaces)
         if tally.sequences and max(self._surplus(tally.sequences.count, tally.bytes)) > 0:
             tally = await self._narrowed(tally, self._room_test(tally))
+        if tally.sequences and await self._were_pushed_out(tally.sequences):
+            self._removed["max_msgs" if self._rules.max_msgs else "max_bytes"] += tally.sequences.count
+            tally = Tally()
         return Choice(tally, held, self._selected, dict(self._removed), self._replaced, self._unmatched)
+
+    async def _were_pushed_out(self, missing: Ranges) -> bool:
+        """Whether the stream has room only because a rollup made some, right after its limit had removed these."""
+        rules, question = self._rules, self._question
+        if not (rules.rollups and rules.drops_old and (rules.max_msgs or rules.max_bytes) and self._replaced):
+            return False
+        whole = self._stored.whole and question.within is None
+        if not (whole and question.history.kind is Kind.SAME and question.held and missing.last < question.held.first):
+            return False
+        found = await compare_messages(self._js, self._stored.backup, self._info, restored=False)
+        return not (found.missing.count or found.differences or found.notes)
 
     async def _narrowed(self, tally: Tally, stays: Test) -> Tally:
         return await in_thread(

@@ -28,12 +28,13 @@ Stop = t.Callable[[], bool]
 class Stored:
     """A backup as of the moment that `selection` names. Use it in a thread. Raises FormatError and OSError.
 
-    `data`: the path of its data file. `consumers`: all, with their whole states. `stated`: the sequences of its
+    `data`: the path of its data file. `whole`: no option selects a part.
+    `consumers`: all, with their whole states. `stated`: the sequences of its
     messages, if they are known without reading these.
     """
 
     def __init__(self, backup: Backup, data: str, selection: Selection, stop: Stop) -> None:
-        self.backup = backup
+        self.backup, self.whole = backup, selection.everything
         self.stated: Ranges | None = None
         self.snapshot: Snapshot
         if chained(backup):
