@@ -69,8 +69,7 @@ argument_specs:
         default: as_before
       backup_consistent:
         description:
-          - Whether the streams of an account have to fit together, so that a restore loses no work between them. See
-            O(natsops.jetstream.jetstream_account_backup#module:consistent).
+          - Whether the streams of an account have to fit together, so that a restore loses no work between them.
         type: bool
         default: false
       backup_chain_max:

@@ -168,7 +168,7 @@ controller_templates:
             - auto
           default: as_before
         - question_name: Consistent
-          question_description: Whether the streams of an account have to fit together, so that a restore loses no work between them. See natsops.jetstream.jetstream_account_backup#module:consistent.
+          question_description: Whether the streams of an account have to fit together, so that a restore loses no work between them.
           variable: backup_consistent_text
           required: false
           type: multiplechoice
