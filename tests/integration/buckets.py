@@ -41,9 +41,9 @@ def before_the_writes(action: Callable[[], object]) -> Iterator[None]:
     """Do something after a module in this process has read the bucket, and before its first write."""
     original = KeyRestore._write_all
 
-    async def hooked(*arguments: Any, **more: Any) -> None:
+    async def hooked(*arguments: Any, check: bool) -> None:
         action()
-        await original(*arguments, **more)
+        await original(*arguments, check=check)
 
     with mock.patch.object(KeyRestore, "_write_all", hooked):
         yield

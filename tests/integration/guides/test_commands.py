@@ -148,7 +148,10 @@ def test_pages_about_a_healthy_cluster(calm: Workplace, page: str) -> None:
 def test_tasks_and_plays(calm: Workplace) -> None:
     """All tasks of the guides in one playbook, in the order of the pages; the connection is that of the environment."""
     run(calm, f"nats context save system --server {calm.cluster.url} --creds {calm.home}/etc/nats/sys.creds")
-    now = datetime.now(timezone.utc).strftime("%Y-%m-%dT%H:%M:%SZ")
+    run(calm, "nats kv add config && nats kv put config flags.new off")
+    run(calm, "ansible-playbook -i inventory.yml natsops.jetstream.backup")
+    now = datetime.now(timezone.utc).strftime("%Y-%m-%dT%H:%M:%S.%fZ")
+    run(calm, "nats kv put config flags.new on")
     plays = []
     for block in blocks("yaml"):
         content = yaml.safe_load(calm.replace(block.text).replace("2026-11-22T10:15:00Z", now))
@@ -165,6 +168,7 @@ def test_tasks_and_plays(calm: Workplace) -> None:
     (calm.home / "tasks.yml").write_text(yaml.safe_dump(plays, sort_keys=False), encoding="utf-8")
     run(calm, f"unset {' '.join(LOGIN)}; ansible-playbook -i inventory.yml tasks.yml")
     assert messages(calm, "ORDERS_BEFORE") == 50
+    assert run(calm, "nats kv get config flags.new --raw").strip() == "off"
 
 
 @pytest.mark.slow

@@ -101,7 +101,8 @@ class MergeExecution:
 
     async def _write(self, js: JetStream, output: Output) -> None:
         """Bring the plan and the snapshot up to the safety backup."""
-        plan, saved = self.plan, t.cast("Backup", self.live.saved)
+        plan = self.plan
+        saved: Backup = t.cast("Backup", self.live.saved)
         # What is still there after the safety backup is certainly in it.
         info, held = await held_now(js, await self.live.now(js))
         with reading(self._job.backup), meter.waiting(f"Merging {plan.name}"):

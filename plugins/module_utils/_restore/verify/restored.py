@@ -179,7 +179,8 @@ async def compare_live_stream(
             Note(
                 "messages_gone",
                 f"stream {info.name}: {found.gone}. Consumers acknowledged them, or somebody purged or deleted them."
-                " To get them back, set on_conflict to merge or replace. Then finished work comes again.",
+                " To get them back, set on_conflict to replace, or to merge, which keeps newer messages. Then finished"
+                " work comes again.",
             )
         )
     came = new_messages(backup.state, info.state, backup.up_to)
