@@ -21,7 +21,7 @@ from ..._base.files import DATA, file_size
 from ..._base.progress import meter
 from ..._base.threads import to_its_end
 from ..._nats.api import JetStream
-from ..._nats.metadata import with_merge
+from ..._nats.metadata import MergeNote, merged_at, with_merge
 from ..._repository.checks.backup import Backup
 from ..._repository.results import RestoreResult
 from ..._snapshot.rewrite.selection import Selection
@@ -63,6 +63,9 @@ class MergeExecution:
         self._job, self._files = job, files
         self._steps = dataclasses.replace(steps, config=with_merge(steps.config, plan.note()))
         self.plan, self.live = plan, live
+        if plan.history.kind is Kind.SAME and steps.existing and not merged_at(steps.existing.config):
+            # If it is put back, it has a new time of creation. This note then says that it is still the same stream.
+            live.config = with_merge(steps.existing.config, MergeNote(time.time_ns(), "unfinished"))
         self.sending: RestoreJob | None = None
 
     async def run(self, js: JetStream, lock: RestoreLock) -> RestoreResult:

@@ -33,10 +33,14 @@ _SMALL = 8 << 20
 
 
 class MergedStream(ReplacedStream):
-    """`saved`: the safety backup. `closed_at`: since when nobody can publish, on the monotonic clock."""
+    """`saved`: the safety backup. `config`: is saved there in place of the stream's own.
+
+    `closed_at`: since when nobody can publish, on the monotonic clock.
+    """
 
     merges = True
     saved: Backup | None = None
+    config: Json | None = None
     closed_at = 0.0
 
     def _cluster(self, js: JetStream) -> str:
@@ -46,7 +50,9 @@ class MergedStream(ReplacedStream):
         """Make the safety backup, or add what has come since."""
         path = self.path
         mode = "incremental" if path and info.bytes > _SMALL else "full"
-        options = BackupOptions(config=(self.old or info).config, reads_memory=True, mode=mode, replaces=False)
+        options = BackupOptions(
+            config=self.config or (self.old or info).config, reads_memory=True, mode=mode, replaces=False
+        )
         try:
             if not path:
                 self.directory.prepare()
