@@ -40,15 +40,13 @@ from .._snapshot.v2.reader import Message
 from .._snapshot.v2.writer import V2Writer
 from .preflight import Source, read_sources, server_of
 from .receive import Receiver, Transfer
-from .tail.model import Before, ContinuityError, DeniedError, Head, Limits, TailError
+from .tail.model import AT_ANY_COST, Before, ContinuityError, DeniedError, Head, Limits, TailError
 from .tail.read import read_tail
 
 # Nanoseconds that clocks may differ. A full backup has the time of the clock here, an increment that of the server.
 _CLOCK = 600_000_000_000
-# There is no other way to this backup, so it may cost more than an increment.
-_LIMITS = Limits(gone=1_000_000, singly=True)
 # A busy queue has a moment now and then whose messages all wait long enough.
-_PATIENT = dataclasses.replace(_LIMITS, patience=2.0)
+_PATIENT = dataclasses.replace(AT_ANY_COST, patience=2.0)
 _EMPTY = {"messages": 0, "bytes": 0, "first_seq": 0, "last_seq": 0, "consumer_count": 0}
 # Bytes of a stream. For a larger one, each increment would cost too much.
 _SMALL = 8 << 20
@@ -171,7 +169,7 @@ async def from_messages(js: JetStream, source: Source, config: Json | None, stag
     """
     directory = os.path.join(stage, "empty")
     empty = await worker.call(lambda: _empty_backup(js, source, directory))
-    result = await take_increment(js, source, empty, stage, worker, config, _LIMITS)
+    result = await take_increment(js, source, empty, stage, worker, config, AT_ANY_COST)
     if isinstance(result, str):
         raise SnapshotError(
             f"stream {source.info.name} is kept in memory, so nats-server {js.line} makes no snapshot of it. Its"

@@ -15,6 +15,8 @@ import typing as t
 Json = dict[str, t.Any]
 #: With this max_msg_size a stream stores nothing more. It says nothing about the messages that it has.
 NO_ROOM = 1
+#: Streams with these names hold a key-value bucket or an object store.
+BUCKETS = ("KV_", "OBJ_")
 
 
 def is_queue(config: t.Mapping[str, t.Any]) -> bool:

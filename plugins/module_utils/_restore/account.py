@@ -95,7 +95,8 @@ class AccountRestore:
                 found = await asyncio.gather(*(self._one(member, target, slots) for member in level))
                 results.update((result.stream, result) for result in found)
                 gone_back = {**target.gone_back, **{r.stream: e for r in found for e in end_of(r)}}
-                before, target = target, dataclasses.replace(target, gone_back=gone_back)
+                changed = target.changed | {result.stream for result in found if result.changed}
+                before, target = target, dataclasses.replace(target, gone_back=gone_back, changed=changed)
                 self._seen.update((member.name, before.gone_back.keys()) for member in level)
             again = [m for m in members if results[m.name].status == "unchanged" and self._missed(m, target)]
             levels = [again] if again else []

@@ -194,7 +194,7 @@ class Execution:
         """Back up and delete the old stream, if there is one, then send the data of the new one."""
         plan, replaced = self._plan, self._job.replaced and self._job.replaced.present()
         if plan.existing is not None:
-            await wait_until_deletable(self._js, plan.existing.config, self._job.target.gone_back)
+            await wait_until_deletable(self._js, plan.existing.config, self._job.target.changed)
         if replaced is not None and plan.action == "replace" and not plan.leftover:
             await replaced.back_up(self._js, plan)
         async with self._job.slot:

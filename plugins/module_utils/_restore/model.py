@@ -15,6 +15,7 @@ from .._repository.checks.backup import Backup
 from .._repository.manifest import ConsumerRecord
 from .._snapshot.rewrite.selection import Selection
 from .._snapshot.states import State
+from .live.reservation import has_room
 from .preflight.consumers import ServerLimits
 from .send import Upload
 
@@ -81,8 +82,9 @@ class Target:
 
     `sourced`: streams that others source from, in the account or in the backup. `planned`: streams that a run in
     check mode would have restored so far. `gone_back`: the last sequence of each stream that this run has restored so
-    far, or would have. `coming`: the configurations of all streams that this run restores. `reserved`: streams whose
-    subjects another run has reserved, with the metadata of these reservations, which are not in `streams`.
+    far, or would have. `changed`: the streams that it has restored or merged so far. `coming`: the configurations of
+    all streams that this run restores. `reserved`: streams whose subjects another run has reserved, with the metadata
+    of these reservations, which are not in `streams`.
     """
 
     account: Json
@@ -91,8 +93,15 @@ class Target:
     limits: ServerLimits = dataclasses.field(default_factory=ServerLimits)
     planned: dict[str, StreamInfo] = dataclasses.field(default_factory=dict)
     gone_back: t.Mapping[str, int] = dataclasses.field(default_factory=dict)
+    changed: frozenset[str] = frozenset()
     coming: tuple[t.Mapping[str, t.Any], ...] = ()
     reserved: t.Mapping[str, Json] = dataclasses.field(default_factory=dict)
+
+    @property
+    def may_reserve(self) -> bool:
+        """Whether the account has room for the reservations of this run."""
+        coming = {str(config.get("name")) for config in self.coming}
+        return has_room(self.account, (info.name for info in self.streams.items), coming)
 
 
 @dataclasses.dataclass(frozen=True)

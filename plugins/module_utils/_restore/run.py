@@ -25,7 +25,7 @@ from .job import RestoreJob
 from .live.delete import clear_probe
 from .live.fence import give_subjects_back
 from .live.marker import RestoreLock, marker_of, require_other_run_ended
-from .live.reservation import Reservation, has_room
+from .live.reservation import Reservation
 from .model import Plan, RestoreOptions, wanted_config
 from .origins.positions import remove_placeholders
 from .plan import make_plan
@@ -118,8 +118,7 @@ async def _take_over_reservation(js: JetStream, job: RestoreJob, plan: Plan) -> 
     target, replaced = job.target, job.replaced
     reservation = replaced.reservation if replaced is not None else Reservation(plan.name)
     if plan.action == "replace":
-        coming = {str(config.get("name")) for config in target.coming}
-        reservation.allowed = has_room(target.account, (info.name for info in target.streams.items), coming)
+        reservation.allowed = target.may_reserve
     if plan.name not in target.reserved and not reservation.made:
         return
     async with RestoreLock(js, plan.name):

@@ -13,6 +13,9 @@ from collections.abc import Iterable, Iterator
 
 from .codec.varint import read_uvarint, write_uvarint
 
+#: No sequence is higher.
+HIGHEST = (1 << 64) - 1
+
 
 class Ranges:
     """Rising ranges of sequences that do not touch. Both ends of a pair belong to it. It never changes.
@@ -108,6 +111,10 @@ class Ranges:
         firsts, lasts = self._firsts[begin:end], self._lasts[begin:end]
         firsts[0], lasts[-1] = max(firsts[0], first), min(lasts[-1], last)
         return self.of_ends(firsts, lasts)
+
+    def after(self, sequence: int) -> Ranges:
+        """The part behind a sequence."""
+        return self.between(sequence + 1, HIGHEST)
 
     def without(self, others: Ranges) -> Ranges:
         """The sequences that are not in others."""

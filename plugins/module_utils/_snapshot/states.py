@@ -18,7 +18,7 @@ from .._nats.metadata import merged_at
 from .._nats.model import Json, is_queue
 
 #: Clocks of servers that led a stream one after the other may differ by this much.
-_CLOCKS_NS = 2_000_000_000
+CLOCKS_NS = 2_000_000_000
 Key = tuple[str, str]
 
 
@@ -109,7 +109,7 @@ def is_recreated(now: State, before: State) -> bool:
         return True
     if now.first_seq == before.first_seq and before.messages and before.first_ts:
         return now.first_ts != before.first_ts
-    return now.first_seq <= before.last_seq and bool(before.last_ts) and now.first_ts > before.last_ts + _CLOCKS_NS
+    return now.first_seq <= before.last_seq and bool(before.last_ts) and now.first_ts > before.last_ts + CLOCKS_NS
 
 
 def on_conflict_for(now: State, backup: State | None = None) -> str:

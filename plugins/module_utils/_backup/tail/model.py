@@ -105,3 +105,7 @@ class Limits:
     stall: float = 30.0
     singly: bool = False
     patience: float = 0.0
+
+
+#: Where there is no other way to the messages, reading them may cost more than an increment.
+AT_ANY_COST = Limits(gone=1_000_000, singly=True)

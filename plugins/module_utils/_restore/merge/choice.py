@@ -19,7 +19,7 @@ import typing as t
 from ..._base.threads import in_thread
 from ..._nats.api import JetStream
 from ..._nats.listing import subject_pages
-from ..._nats.model import Json, StoredMessage, StreamInfo, is_queue
+from ..._nats.model import BUCKETS, Json, StoredMessage, StreamInfo, is_queue
 from ..._nats.subjects import matches
 from ..._snapshot.ranges import Ranges
 from ..._snapshot.removal import ALL, SUBJECT, chunks_of, header, time_to_live
@@ -258,7 +258,7 @@ class _Chooser:
         surplus = {name: number + live.get(name, 0) - limit for name, number in self._subjects.items()} if limit else {}
         surplus = {name: number for name, number in surplus.items() if number > 0}
         # If all live messages of a full subject are later, it does not matter whether the first is a rollup.
-        bucket = self._info.name.startswith(("KV_", "OBJ_"))
+        bucket = self._info.name.startswith(BUCKETS)
         asked = [name for name in live if not (all_later and bucket and live[name] >= limit > 0)]
         asked = [name for name in asked if rules.rollups or (name in surplus and not all_later)]
         earliest, rolled_up = dict[str, int](), dict[str, int]()

@@ -20,7 +20,7 @@ from ..._nats.model import Json
 from ..._nats.subjects import filters_of, overlaps, takes
 from ..._repository.checks.compare import keeps_position
 from ..._repository.local.consumer_states import standing_at
-from ..._snapshot.ranges import Ranges
+from ..._snapshot.ranges import HIGHEST, Ranges
 from ..._snapshot.reader import Consumer
 from ..._snapshot.states import time_ns
 from ..._snapshot.v2.reader import Message
@@ -30,7 +30,6 @@ from .stored import Stop, Stored
 # A cluster sends the state of a restored consumer to its servers in one message. And all states are in memory.
 _MOST_PENDING, _MOST_OF_ALL = 20_000, 100_000
 _MOST_KNOWN = 100_000
-_END = (1 << 64) - 1
 _ACK_WAIT = 30 * SECOND
 
 
@@ -115,7 +114,7 @@ class Consumers:
         config, before = consumer.config, self._backed_up.get(consumer.name)
         queue = self._retention != "limits"
         # A server ignores the state of a consumer that is before its start.
-        possible = Ranges(((int(config.get("opt_start_seq") or 1), _END),))
+        possible = Ranges(((int(config.get("opt_start_seq") or 1), HIGHEST),))
         if _feeds_copy(config) or not (queue or keeps_position(config)):
             return Claim(config, Ranges())
         if self._redeliver:
@@ -176,7 +175,7 @@ class Consumers:
                 unknown.append((claim, due))
             elif some:
                 first = list(itertools.islice(some.each(), _MOST_PENDING + 1))
-                due = Due(some.count, first, returning.between(some.first, _END).count - some.count)
+                due = Due(some.count, first, returning.after(some.first - 1).count - some.count)
             self._dues[one.name] = claim, due
         readers = functools.lru_cache(_MOST_KNOWN)(lambda name: [one for one in unknown if takes(one[0].config, name)])
         for message in self._stored.messages(stop, among=returning if unknown else Ranges()):
@@ -234,7 +233,7 @@ def _unfinished(consumer: Consumer) -> Ranges:
     state = consumer.state
     passed = state["delivered" if consumer.config.get("ack_policy") == "explicit" else "ack_floor"]["stream_seq"]
     listed = sorted({int(key) for name in ("pending", "redelivered") for key in state.get(name) or ()})
-    return Ranges.of(listed).joined(Ranges(((passed + 1, _END),)))
+    return Ranges.of(listed).joined(Ranges(((passed + 1, HIGHEST),)))
 
 
 def _renumbered(consumer: Consumer, history: History, start: int, end: int) -> Consumer:

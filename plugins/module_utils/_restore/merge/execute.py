@@ -31,7 +31,6 @@ from ..execute import Execution
 from ..job import RestoreJob
 from ..live.delete import delete_old
 from ..live.marker import RestoreLock
-from ..live.reservation import has_room
 from ..model import Plan
 from ..origins.followers import wait_until_deletable
 from ..preflight.consumers import with_fitting_replicas
@@ -71,9 +70,8 @@ class MergeExecution:
     async def run(self, js: JetStream, lock: RestoreLock) -> RestoreResult:
         """Take all steps, once. Returns the result of the restore."""
         job, steps, live = self._job, self._steps, self.live
-        coming = {str(config.get("name")) for config in job.target.coming}
-        live.reservation.allowed = has_room(job.target.account, (one.name for one in job.target.streams.items), coming)
-        await wait_until_deletable(js, steps.config, job.target.gone_back)
+        live.reservation.allowed = job.target.may_reserve
+        await wait_until_deletable(js, steps.config, job.target.changed)
         # From the start, so that no stream is held while it waits for its turn.
         async with job.slot:
             file = self._files.enter_context(scratch(job, int(self.plan.state()["bytes"])))

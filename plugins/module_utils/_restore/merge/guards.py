@@ -100,16 +100,20 @@ def _copies_new_life(plan: MergePlan, follower: Follower) -> bool:
 async def notes_on_followers(js: JetStream, job: RestoreJob, plan: MergePlan) -> list[Note]:
     """Warnings about mirrors and sourcing streams whose positions mean other messages after the merge."""
     followers = await followers_of(js, plan.name, job.target.streams) if plan.history.offset else ()
-    return [
-        Note(
-            "origin_went_back",
-            f"stream {one.info.name}: it has copied {plan.name} up to sequence {one.last}, which means another message"
-            " after the merge. It can miss messages, or copy some twice. Back it up if it has messages that the merged"
-            " stream lacks. Then delete it and create it again.",
+    again, notes = plan.question.recopied.first_again if plan.question.recopied else 0, []
+    for one in (one for one in followers if not _copies_new_life(plan, one)):
+        if not _waits_in_backup(plan, one):
+            why = ", which means another message after the merge. It can miss messages, or copy some twice"
+        elif 0 < again <= one.last:
+            why = ". That stream has since copied some of these messages a second time, so it will get them twice"
+        else:
+            continue
+        text = (
+            f"stream {one.info.name}: it has copied {plan.name} up to sequence {one.last}{why}. Back it up if it has"
+            " messages that the merged stream lacks. Then delete it and create it again."
         )
-        for one in followers
-        if not (_waits_in_backup(plan, one) or _copies_new_life(plan, one))
-    ]
+        notes.append(Note("origin_went_back", text))
+    return notes
 
 
 async def notes_on_stranded(js: JetStream, job: RestoreJob, plan: MergePlan) -> list[Note]:

@@ -14,7 +14,7 @@ import dataclasses
 import enum
 
 from ..._base.threads import in_thread
-from ..._base.times import SECOND, format_ns, parse_ns
+from ..._base.times import format_ns, parse_ns
 from ..._nats.api import JetStream
 from ..._nats.metadata import merged_at
 from ..._nats.model import StreamInfo
@@ -22,13 +22,9 @@ from ..._nats.subjects import overlaps
 from ..._repository.checks.backup import Backup
 from ..._repository.errors import RestoreError
 from ..._snapshot.ranges import Ranges
-from ..._snapshot.states import time_ns
+from ..._snapshot.states import CLOCKS_NS, time_ns
 from ..recover.recreated import same_birth
 from .stored import Stop, Stored
-
-# Under a new leader, the times of a stream's messages can go back by this much.
-_CLOCKS = 2 * SECOND
-_END = (1 << 64) - 1
 
 
 class Kind(enum.Enum):
@@ -65,7 +61,7 @@ class History:
 
     def own(self, live: Ranges) -> Ranges:
         """The others."""
-        return live.between(self.fork + 1, _END)
+        return live.after(self.fork)
 
 
 async def find_history(js: JetStream, stored: Stored, info: StreamInfo, held: Ranges) -> History:
@@ -75,7 +71,9 @@ async def find_history(js: JetStream, stored: Stored, info: StreamInfo, held: Ra
     low = held.between(1, last)
     top = await _time_of(js, info, low.last) if low else 0
     fork, younger = 0, bool(low) and time_ns(info.state.get("first_ts")) > newest
-    stepped = newest < top <= newest + _CLOCKS and await _ends_alike(js, stored, info, low.between(low.last, low.last))
+    stepped = newest < top <= newest + CLOCKS_NS and await _ends_alike(
+        js, stored, info, low.between(low.last, low.last)
+    )
     if stepped or 0 < top <= newest:
         fork, younger = low.last, False
     elif low and not younger:
@@ -86,7 +84,7 @@ async def find_history(js: JetStream, stored: Stored, info: StreamInfo, held: Ra
     forked = younger or info.last_seq < last
     born = same_birth(backup.manifest.created if backup.manifest else "", info.created)
     if not proven and (forked or not born):
-        await _require_successor(js, backup, info, held.between(last + 1, _END))
+        await _require_successor(js, backup, info, held.after(last))
     if forked:
         return History(Kind.SET_BACK if fork else Kind.CREATED_AGAIN, fork, last - fork)
     if proven or born or time_ns(info.created) <= newest or merged_at(info.config) > newest:

@@ -15,8 +15,6 @@ from ..._snapshot.rewrite.stream_meta import StreamMeta
 from .plan import MergePlan
 from .stored import Stop, Stored
 
-_END = (1 << 64) - 1
-
 
 class Output:
     """`v1`: as in `cut.rewrite`. Use it in a thread. All methods raise FormatError and OSError."""
@@ -33,7 +31,7 @@ class Output:
         held, snapshot, consumers = plan.live.held, live.snapshot, plan.archived(self.form)
         combiner, known = self._combiner, (plan.returning, held.between(1, self._end))
         if combiner is not None and known == self._written and combiner.has_room(consumers):
-            combiner.add(Part(snapshot, held.between(self._end + 1, _END), plan.history.offset), stop)
+            combiner.add(Part(snapshot, held.after(self._end), plan.history.offset), stop)
         else:
             self._combiner = None
             self._file.seek(0)

@@ -14,7 +14,7 @@ import typing as t
 import zlib
 from array import array
 
-from ..._backup.tail.model import Before, Limits, TailError
+from ..._backup.tail.model import AT_ANY_COST, Before, TailError
 from ..._backup.tail.read import read_tail
 from ..._nats.api import JetStream
 from ..._nats.model import StreamInfo
@@ -22,22 +22,20 @@ from ..._repository.errors import RestoreError
 from ..._snapshot.sources import parse_source
 from ..._snapshot.v2.reader import Message
 
-_LIMITS = Limits(gone=1_000_000, singly=True)
-
 
 class Recopied:
     """For each source: the sequences in its origin of the live copies, and checksums. A copy takes 12 bytes.
 
     An origin can have been created again too. So the same sequence is the same message only with the same content.
     `last`: up to where the live messages are known. `coming`: how many of the messages that `has` has seen the stream
-    may yet copy again.
+    may yet copy again. `first_again`: the first of them that it has copied again; 0 without one.
     """
 
     def __init__(self, info: StreamInfo, after: int) -> None:
         self.last = after
         self._behind = any(one.get("lag") for one in info.sources)
         self._copies: dict[str, tuple[array[int], array[int]]] = {}
-        self.coming = 0
+        self.coming = self.first_again = 0
 
     def add(self, messages: t.Iterable[Message]) -> None:
         """Note the next live messages."""
@@ -60,7 +58,10 @@ class Recopied:
         if at == len(sequences):
             self.coming += self._behind
             return False
-        return sequences[at] == parsed[1].sequence and sums[at] == _checksum(message)
+        again = sequences[at] == parsed[1].sequence and sums[at] == _checksum(message)
+        if again:
+            self.first_again = min(self.first_again or message.sequence, message.sequence)
+        return again
 
 
 def _checksum(message: Message) -> int:
@@ -71,7 +72,7 @@ async def read_copies(js: JetStream, info: StreamInfo, after: int) -> Recopied:
     """Read the live messages behind a sequence. Raises RestoreError."""
     found = Recopied(info, after)
     try:
-        await read_tail(js, info, Before(info.created, {}), found.add, consumers=False, limits=_LIMITS)
+        await read_tail(js, info, Before(info.created, {}), found.add, consumers=False, limits=AT_ANY_COST)
     except TailError as exc:
         raise RestoreError(
             f"stream {info.name} is not merged: it may have copied messages of its backup a second time, and its"

@@ -21,6 +21,7 @@ import typing as t
 from ..._base.notes import Note
 from ..._base.progress import meter
 from ..._base.text import count
+from ..._base.times import SECOND
 from ..._nats.api import JetStream
 from ..._nats.errors import (
     ApiError,
@@ -33,6 +34,7 @@ from ..._nats.model import Json, Listing, StreamInfo, is_queue
 from ..._nats.subjects import filters_of
 from ..._repository.manifest import ConsumerRecord, name_hash, reported_sources, source_key
 from ..._snapshot.sources import Copied, parse_source
+from ..._snapshot.states import time_ns
 from .sources import entries, is_local, origins, start_behind, start_from
 
 _BATCH = 128
@@ -341,14 +343,19 @@ async def _lives_in_domain(js: JetStream, owner: Owner, origin: str) -> bool | N
 
 
 async def wait_until_deletable(js: JetStream, config: Json, restored: t.Collection[str]) -> None:
-    """Before a copy is deleted: wait if its consumer has just come back with one of the `restored` origins.
+    """Before a copy is deleted: wait if its consumer has just come back with its origin. `restored`: by this run.
 
     A cluster looks for restored consumers after 5 s, and creates those again that it misses: without their positions.
     """
-    names = origins(config, _domain(js)) & set(restored)
-    for name in sorted(names) if js.clustered and js.line.resets_consumers else ():
-        origin = await js.find_stream(name)
-        if origin is not None and is_queue(origin.config):
+    for name in sorted(origins(config, _domain(js))) if js.clustered and js.line.resets_consumers else ():
+        origin = None
+        with contextlib.suppress(*UNSEEN):
+            origin = await js.find_stream(name)
+        if origin is None or not is_queue(origin.config):
+            continue
+        # The task before this one may have restored it.
+        age = (time_ns(origin.answered_at) - time_ns(origin.created)) / SECOND
+        if name in restored or age < _SECOND_LOOK:
             with meter.waiting(f"Waiting for the consumers of {name}"):
                 await asyncio.sleep(_SECOND_LOOK)
             return

@@ -11,7 +11,7 @@ import re
 
 from ..._nats.errors import OptionsError
 from ..._nats.known_fields import unsupported_stream_fields, without_unused
-from ..._nats.model import Json, StreamInfo
+from ..._nats.model import BUCKETS, Json, StreamInfo
 from ..._nats.release_lines import Line
 from ..._repository.checks.compare import normal_config
 from ..promotion.plan import fixed_at_creation
@@ -26,8 +26,6 @@ NOT_COPIED = (
     "The de-duplication window. After a promotion, a message that a publisher sends again is stored again.",
     "Consumers. Run jetstream_site_sync at an interval: it carries their positions to this site.",
 )
-#: Streams with these names hold a key-value bucket or an object store.
-BUCKETS = ("KV_", "OBJ_")
 
 
 @dataclasses.dataclass(frozen=True)

@@ -10,8 +10,7 @@ import dataclasses
 import typing as t
 
 from ..._base.text import listing
-from ..._nats.model import Json
-from ..mirrors.config import BUCKETS
+from ..._nats.model import BUCKETS, Json
 from .consumers import Positioned
 from .plan import MOST_RANGES, Lost
 
