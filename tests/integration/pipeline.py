@@ -85,7 +85,7 @@ class Pipeline(Traffic):
         ends = {name: _end(endpoint, name) for name in sorted(names)}
         found = []
         for one, done in self.done.items():
-            passed = ask(endpoint, f"CONSUMER.INFO.{one.stream}.{one.consumer}")["delivered"]["stream_seq"]
+            passed = _position(endpoint, one)
             coming = oracle.run(_coming(endpoint, one, ends[one.stream]))
             counted = [job for job in done if job <= max(ends[one.stream], passed) and job not in coming]
             assert counted, f"{one.stream} counts nothing as acknowledged, so this proves nothing"
@@ -93,6 +93,13 @@ class Pipeline(Traffic):
                 if jobs := [job for job in counted if done[job].get(name, 0) > end]:
                     found.append(f"{one.stream} counts {len(jobs)} jobs as done that came after the end of {name}")
         return found
+
+
+def _position(endpoint: Endpoint, one: Stage) -> int:
+    """In a cluster, the command line ends before the consumers have started."""
+    subject = f"CONSUMER.INFO.{one.stream}.{one.consumer}"
+    found = wait_for(lambda: oracle.request(endpoint, subject).get("delivered"), 30, f"consumer {one.consumer}")
+    return int(found["stream_seq"])
 
 
 def _end(endpoint: Endpoint, stream: str) -> int:

@@ -14,7 +14,7 @@ from servers.oracle import OracleError
 from .application import Application
 from .case import Fault, Void, arguments
 from .losses import LOSSES
-from .picture import declared, differences, message_differences, origins
+from .picture import declared, differences, filters_of, message_differences, origins
 from .system import System
 from .verbs import VERBS
 
@@ -193,12 +193,20 @@ class Twins:
             if name in self.loose or wanted.ticking or found.ticking:
                 continue
             for kind, lines in (
-                ("messages_differ", message_differences(wanted, found)),
+                ("messages_differ", message_differences(wanted, self._without_skip(wanted, found))),
                 ("configs_differ", differences("field", declared(wanted.config), declared(found.config))),
                 ("consumers_differ", differences("consumer", consumers_of(wanted), consumers_of(found))),
             ):
                 if lines:
                     raise Fault(kind, f"{name}: {'; '.join(lines[:6])}")
+
+    def _without_skip(self, wanted, found):
+        """Whenever a mirror connects to its origin, it skips to the first message there. Only a filter lets it lag."""
+        entry = found.config.get("mirror")
+        origin = entry and filters_of(entry) and self.second.pictures.get(entry["name"])
+        if origin and wanted.last_seq < found.last_seq < min(origin.messages, default=origin.last_seq + 1):
+            return dataclasses.replace(found, last_seq=wanted.last_seq)
+        return found
 
     def _pair(self, name):
         return self.first.pictures[name], self.second.pictures[name]
@@ -220,7 +228,7 @@ class Twins:
 
     async def _drain(self, stream, consumer):
         first = self.first.memories[stream, consumer]
-        had, held = set(self.second.memories[stream, consumer].seen), self.second.pictures[stream].messages
+        had, held = set(self.second.memories[stream, consumer].seen), self._readable(stream, consumer)
         wanted = await self.drain_first(stream, consumer)
         # A job that comes again ends as it did before. So the twins are equal again afterwards.
         found = await self.second.drain(stream, consumer, lambda seq: seq in first.finished or seq not in first.seen)
@@ -240,6 +248,10 @@ class Twins:
             raise Fault("work_invented", f"{what}, and it never had {sorted(extra - had)}")
         if extra and not self.named.get(stream, set()) & _AGAIN:
             raise Fault("work_again", f"{what}, without a warning")
+
+    def _readable(self, stream, consumer):
+        """The messages of the second twin that a consumer can get."""
+        return self.second.pictures[stream].messages
 
     def tally(self):
         """How strictly each stream was compared after the verb."""

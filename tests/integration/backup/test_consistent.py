@@ -119,11 +119,12 @@ def test_a_plain_backup_loses_work(server: Server, tmp_path: Path, nats_cli: Cli
     assert lost_by_command_line(server, work, tmp_path / "APP", nats_cli)
 
 
-def no_work_is_lost(endpoint: Endpoint, path: Path, cli: Cli, shape: Shape, **each: Any) -> None:
+def no_work_is_lost(endpoint: Endpoint, other: Endpoint, path: Path, cli: Cli, shape: Shape, **each: Any) -> None:
+    """The command line restores on `other`."""
     with start(endpoint, shape, **each) as work, between_steps(endpoint, work) as way:
         result = backup_account(endpoint, path, sets=True, consistent=True, parallel=1, **way)
     assert lost_by_module(endpoint, work, path, set="latest") == []
-    assert lost_by_command_line(endpoint, work, path / "latest", cli) == []
+    assert lost_by_command_line(other, work, path / "latest", cli) == []
     assert (result["consistent"], said(path / "latest"), result["with_increments"]) == (True, True, [])
     assert set(result["warning_kinds"]) <= {"replicas_may_differ"}, warnings(result)
     checked = rounds.info(path, "full")
@@ -132,13 +133,14 @@ def no_work_is_lost(endpoint: Endpoint, path: Path, cli: Cli, shape: Shape, **ea
 
 @pytest.mark.parametrize("shape", [pytest.param(name, marks=() if name in QUICK else slow) for name in SHAPES])
 def test_no_work_is_lost(server: Server, tmp_path: Path, nats_cli: Cli, shape: str) -> None:
-    no_work_is_lost(server, tmp_path / "APP", nats_cli, SHAPES[shape])
+    no_work_is_lost(server, server, tmp_path / "APP", nats_cli, SHAPES[shape])
 
 
 @slow
 @pytest.mark.parametrize("shape", ["chain", "through a queue", "from interest", "own queue"])
 def test_in_a_cluster(make_cluster: MakeCluster, tmp_path: Path, nats_cli: Cli, shape: str) -> None:
-    no_work_is_lost(make_cluster(), tmp_path / "APP", nats_cli, SHAPES[shape], num_replicas=3)
+    # Five seconds after a restore, a cluster creates the consumers that it misses then, also in a later restore.
+    no_work_is_lost(make_cluster(), make_cluster(), tmp_path / "APP", nats_cli, SHAPES[shape], num_replicas=3)
 
 
 @slow

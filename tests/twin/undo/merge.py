@@ -194,12 +194,16 @@ class Merge:
         config, twin = self.live.config, self.twins.first.pictures[self.name]
         roomier = config.get("allow_rollup_hdrs") and max(config["max_msgs"], config["max_bytes"]) > 0
         roomier = roomier and any(seq < min(twin.messages, default=twin.last_seq + 1) for seq in self.returned)
+        # Nothing shows what a rollup has removed, once it is gone itself.
+        gone = (one for seq, one in self.seen.items() if seq not in self.live.messages)
+        forgotten = any(one.header("Nats-Rollup") and (self.reborn or one.seq > self.backup.last_seq) for one in gone)
         # A queue with other jobs has other room, and its workers give up others.
         return (
             self.left
             or part
             or elsewhere
             or roomier
+            or (forgotten and self.returned)
             or self.said["removed"]
             or (self.live.queue and (self.reborn or self.said["jobs_again"]))
         )

@@ -8,6 +8,7 @@ from __future__ import annotations
 import dataclasses
 
 from ..account import KEYS
+from ..case import PHASES
 from ..draw import Story
 from ..picture import is_queue
 from .verbs import VERBS
@@ -22,7 +23,7 @@ class UndoStory(Story):
             self.account.add_buckets()
             self._consumers = {one["name"]: [] for one in self.account.streams}
         case = super().case()
-        return dataclasses.replace(case, **getattr(self, f"_for_{case.verb['do']}")(case))
+        return _without_timers(dataclasses.replace(case, **getattr(self, f"_for_{case.verb['do']}")(case)))
 
     def _verb(self):
         return self._drawn
@@ -90,3 +91,17 @@ class UndoStory(Story):
                 config["retention"] = random.choice(("workqueue", "workqueue", "interest"))
             line.append(config | ({"compression": "s2"} if random.random() < 0.15 else {}))
         return {"verb": {**case.verb, "line": line}}
+
+
+def _without_timers(case):
+    """Each replica of an interest stream deletes given-up messages when it likes, also on the first twin."""
+    names = {
+        one["name"] for one in case.streams if one.get("retention") == "interest" and one.get("num_replicas", 1) > 1
+    }
+
+    def patient(step):
+        if step["do"] != "join" or step["stream"] not in names:
+            return step
+        return {**step, "config": {key: value for key, value in step["config"].items() if key != "max_deliver"}}
+
+    return dataclasses.replace(case, **{phase: list(map(patient, getattr(case, phase))) for phase in PHASES})

@@ -5,10 +5,11 @@
 
 from __future__ import annotations
 
+import contextlib
 import copy
 import dataclasses
 
-from ..case import Fault, arguments
+from ..case import Fault, Void, arguments
 from ..picture import declared, differences, origins
 from ..twins import Refused, Twins, create_reader
 from .keys import values
@@ -52,11 +53,22 @@ class UndoTwins(Twins):
             name = loss["stream"]
             before = self.second.pictures[name]
             if loss["do"] == "create_again":
-                await self._create_again(**arguments(loss))
+                with self._void_if_replicas_break():
+                    await self._create_again(**arguments(loss))
             else:
                 await self.alone([loss])
             if before.last_seq > self._ends.get(name, 0):
                 self.parted.add(name)  # it may have lost what no backup has
+
+    @contextlib.contextmanager
+    def _void_if_replicas_break(self):
+        """On 2.15, a new replicated mirror can break while it skips to the first message of its origin."""
+        try:
+            yield
+        except Fault as fault:
+            if any("failed to apply delete range" in line for line in self.second.system.complaints()):
+                raise Void(f"a mirror that a plain client has created: {fault}") from fault
+            raise
 
     async def _create_again(self, stream, consumers):
         """As by an application that creates its streams when it starts, and perhaps its consumers."""
@@ -119,6 +131,12 @@ class UndoTwins(Twins):
         for name in self.by_value - self.second.apart:
             if lines := differences("key", *(values(one.messages) for one in self._pair(name))):
                 raise Fault("keys_differ", f"{name}: {'; '.join(lines[:6])}")
+
+    def _readable(self, stream, consumer):
+        """In a stream that began again, a message can be before the start that the application gave its consumer."""
+        picture = self.second.pictures[stream]
+        start = picture.consumers[consumer]["config"].get("opt_start_seq", 0) if stream in self.reborn else 0
+        return {seq: one for seq, one in picture.messages.items() if seq >= start}
 
     def same_shape(self, name):
         wanted, found = self._pair(name)
