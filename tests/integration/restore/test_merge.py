@@ -466,6 +466,49 @@ def test_a_copy_gets_back_what_its_origin_no_longer_has(scene, copy, again):
     assert [one.sha256 for one in scene.messages("C")] == wanted
 
 
+@pytest.mark.slow
+def test_a_mirror_that_will_get_second_copies_is_named(scene):
+    scene.create()
+    scene.create("C", sources=[{"name": "S"}])
+    scene.create("MIRROR", mirror={"name": "C"})
+    scene.send(4)
+    rounds.wait_messages(scene.endpoint, "MIRROR", 4)
+    scene.back_up("C")
+    scene.purge(seq=4)
+    scene.recreate("C", sources=[{"name": "S"}])
+    rounds.wait_messages(scene.endpoint, "C", 1)
+
+    done = works(RESTORE, scene.args("C"))
+
+    assert any("stream MIRROR: " in one and "a second time" in one for one in rounds.warnings(done)), done
+    rounds.wait_messages(scene.endpoint, "MIRROR", 5)
+    assert len({one.sha256 for one in scene.messages("MIRROR")}) == 4
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("together", [True, False], ids=["one run", "two runs"])
+def test_a_copy_that_is_merged_right_after_its_queue_copies_nothing_twice(make_cluster, tmp_path, together):
+    scene = Scene(make_cluster(version="2.15.3"), tmp_path)
+    scene.create(retention="workqueue")
+    create_consumers(scene.endpoint, "S", ["W"])
+    scene.create("C", sources=[{"name": "S"}])
+    scene.send(3)
+    rounds.wait_messages(scene.endpoint, "C", 3)
+    works("jetstream_account_backup", {**scene.endpoint.connection(), "path": str(tmp_path / "APP")})
+    scene.purge()
+    scene.recreate("C", sources=[{"name": "S"}])
+    scene.send(1, word="new")
+    rounds.wait_messages(scene.endpoint, "C", 1)
+
+    for streams in (["S", "C"],) if together else (["S"], ["C"]):
+        works("jetstream_account_restore", scene.args("APP", streams=streams, allow_data_loss=True))
+
+    scene.send(1, word="later")
+    wanted = [one.sha256 for one in scene.messages()]
+    wait_for(lambda: scene.messages("C")[-1].sha256 == wanted[-1], 60, "the next copy")
+    assert [one.sha256 for one in scene.messages("C")] == wanted
+
+
 def test_a_copy_of_a_queue_needs_consent(scene):
     scene.create(retention="interest")
     create_consumers(scene.endpoint, "S", ["W"])
