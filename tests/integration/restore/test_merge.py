@@ -509,6 +509,41 @@ def test_a_copy_that_is_merged_right_after_its_queue_copies_nothing_twice(make_c
     assert [one.sha256 for one in scene.messages("C")] == wanted
 
 
+def test_a_worker_of_a_mirror_that_was_created_again_gets_its_unfinished_messages(scene):
+    scene.create()
+    scene.create("C", mirror={"name": "S"})
+    create_consumers(scene.endpoint, "C", ["W"])
+    scene.send(5)
+    rounds.wait_messages(scene.endpoint, "C", 5)
+    scene.take("W", 1, "C")
+    scene.back_up("C")
+    scene.purge(seq=4)
+    scene.recreate("C", mirror={"name": "S"})
+    create_consumers(scene.endpoint, "C", ["W"])
+    rounds.wait_messages(scene.endpoint, "C", 2)
+    assert scene.drain("W", "C") == [4, 5]
+
+    scene.merge("C")
+
+    assert scene.drain("W", "C") == [2, 3]
+
+
+@pytest.mark.slow
+def test_a_copy_that_will_read_the_returned_end_of_its_origin_again_is_named(scene):
+    scene.create()
+    scene.create("C", sources=[{"name": "S"}])
+    scene.send(3)
+    rounds.wait_messages(scene.endpoint, "C", 3)
+    works("jetstream_account_backup", {**scene.endpoint.connection(), "path": str(scene.home / "APP")})
+    ask(scene.endpoint, "STREAM.MSG.DELETE.S", {"seq": 3})
+    scene.recreate("C", sources=[{"name": "S"}])
+    rounds.wait_messages(scene.endpoint, "C", 2)
+
+    plan = works("jetstream_account_restore", scene.args("APP"), check=True)
+
+    assert any("stream C: " in one and "a second time" in one for one in rounds.warnings(plan)), plan
+
+
 def test_a_copy_of_a_queue_needs_consent(scene):
     scene.create(retention="interest")
     create_consumers(scene.endpoint, "S", ["W"])

@@ -51,7 +51,8 @@ async def merge_account(twins, backup, options):
         entry = entries.get(name, {"status": "skipped"})
         twins.log.append(f"    {name}: {entry.get('merge')}")
         twins.named[name] = set(entry.get("warning_kinds") or ())
-        one = merges[name] = Merge(name, twins, entry, options, picture, live[name], seen[name], name in unsettled)
+        moves = name in unsettled or _copies_again(entry)
+        one = merges[name] = Merge(name, twins, entry, options, picture, live[name], seen[name], moves)
         twins.outcomes.append(f"merge: {entry.get('error') or entry['status']}")
         twins.outcomes += [f"history: {one.said['history']}"] if entry["status"] == "merged" else []
     await _reconnect(twins, merges, result)
@@ -63,6 +64,10 @@ async def merge_account(twins, backup, options):
 
 def _entries(result):
     return {one["stream"]: one for one in result.get("streams", ())}
+
+
+def _copies_again(entry):
+    return any("may yet copy returning messages" in text for text in entry.get("warnings", ()))
 
 
 def _takes(options, subject):
@@ -99,7 +104,7 @@ async def _reconnect(twins, merges, result):
     left = {name for name, one in merges.items() if one.left and name in twins.reborn}
     left |= {name for name, one in merges.items() if one.unsettled and any(f"stream {name}:" in text for text in texts)}
     left |= {name for name, one in merges.items() if one.entry.get("error") == "stream_is_mirror"}
-    left |= {name for name, one in merges.items() if keeps_jobs(one.entry)}
+    left |= {name for name, one in merges.items() if keeps_jobs(one.entry) or _copies_again(one.entry)}
     twins.second.apart.clear()
     _leave(twins, left)
     await twins.second.connect_copies()

@@ -87,7 +87,9 @@ async def find_history(js: JetStream, stored: Stored, info: StreamInfo, held: Ra
         await _require_successor(js, backup, info, held.after(last))
     if forked:
         return History(Kind.SET_BACK if fork else Kind.CREATED_AGAIN, fork, last - fork)
-    if proven or born or time_ns(info.created) <= newest or merged_at(info.config) > newest:
+    # A mirror that was created again has the same messages, but its consumers have not seen the earlier ones.
+    continues = proven and not info.config.get("mirror")
+    if continues or born or time_ns(info.created) <= newest or merged_at(info.config) > newest:
         return History(Kind.SAME, last)
     return History(Kind.UNKNOWN, last)
 

@@ -177,7 +177,7 @@ async def plan_merge(js: JetStream, job: RestoreJob, stored: Stored, info: Strea
         stored, history, dataclasses.replace(info, config=config), held, consumers.wanted(live.consumers)
     )
     if config.get("sources") and (history.kind is not Kind.SAME or merged_at(config)):
-        question = dataclasses.replace(question, recopied=await read_copies(js, info, history.fork))
+        question = dataclasses.replace(question, recopied=await read_copies(js, info, history.fork, job.target.changed))
     choice, mark = await choose_messages(js, question), _mark(job)
     # A queue deletes the jobs that have returned, so nothing but the note shows that they did.
     repeated = is_queue(config) and not history.offset and last_merge(config).mark == mark

@@ -149,7 +149,7 @@ def _on_messages(plan: MergePlan) -> t.Iterator[Note]:
         yield Note(
             "duplicates_possible",
             f"{begin} it is behind its sources, and may yet copy returning messages a second time. To avoid that, merge"
-            " when it has caught up.",
+            " it after its sources, when it has caught up.",
         )
 
 
