@@ -850,6 +850,20 @@ def test_a_copy_that_waits_beyond_a_new_origin_is_named_also_if_nothing_returns(
 
 
 @pytest.mark.slow
+def test_a_copy_whose_messages_do_not_show_where_it_waits_is_named_too(make_server, tmp_path):
+    scene = Scene(make_server(version=V1_LINE), tmp_path)
+    scene.create()
+    scene.create("ALL", sources=[{"name": "S"}])
+    scene.send(5)
+    rounds.wait_messages(scene.endpoint, "ALL", 5)
+    scene.purge()
+    scene.purge("ALL")
+    scene.back_up()
+    scene.recreate()
+    assert works(RESTORE, scene.args())["warning_kinds"] == ["origin_went_back"]
+
+
+@pytest.mark.slow
 def test_finished_messages_that_an_increment_does_not_know_are_counted(scene):
     scene.create()
     create_consumers(scene.endpoint, "S", ["W"], ack_wait=3600 * 10**9)

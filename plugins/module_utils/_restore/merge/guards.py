@@ -119,16 +119,19 @@ async def notes_on_followers(js: JetStream, job: RestoreJob, plan: MergePlan) ->
 async def notes_on_stranded(js: JetStream, job: RestoreJob, plan: MergePlan) -> list[Note]:
     """If nothing returns, a stream keeps the sequences of its new life. Warnings about copies that are beyond these."""
     followers = await followers_of(js, plan.name, job.target.streams) if plan.history.offset else ()
-    return [
-        Note(
-            "origin_went_back",
-            f"stream {one.info.name}: it has copied {plan.name} up to sequence {one.last}. That stream began again, and"
-            f" ends at {plan.live.last_seq}. So the copy may miss messages. Back it up if you need its messages. Then"
-            " delete it and create it again.",
-        )
-        for one in followers
-        if one.last > plan.live.last_seq and not _copies_new_life(plan, one)
-    ]
+    notes = []
+    for one in (one for one in followers if not _copies_new_life(plan, one)):
+        # Before 2.15, only its messages say how far a stream has copied.
+        unseen = one.may_be_further and not js.line.source_identity
+        last = max(one.last, plan.question.stored.backup.up_to) if unseen else one.last
+        if last > plan.live.last_seq:
+            text = (
+                f"stream {one.info.name}: it {'may have' if unseen else 'has'} copied {plan.name} up to sequence"
+                f" {last}. That stream began again, and ends at {plan.live.last_seq}. So the copy may miss messages."
+                " Back it up if you need its messages. Then delete it and create it again."
+            )
+            notes.append(Note("origin_went_back", text))
+    return notes
 
 
 def _waits_in_backup(plan: MergePlan, follower: Follower) -> bool:
