@@ -897,6 +897,34 @@ def test_redeliver_leaves_out_the_consumer_that_a_user_has_made_for_a_copy(tmp_p
 
 
 @pytest.mark.slow
+def test_a_mirror_whose_own_consumer_has_passed_the_new_messages_is_named(make_server, tmp_path):
+    scene = Scene(make_server(version="2.15.3"), tmp_path)
+    reader = {"ack_policy": "flow_control", "deliver_subject": "copy.C"}
+    scene.create()
+    create_consumers(scene.endpoint, "S", ["C"], **reader)
+    scene.create("MIRROR", mirror={"name": "S", "consumer": {"name": "C", "deliver_subject": "copy.C"}})
+    scene.send(3)
+    rounds.wait_messages(scene.endpoint, "MIRROR", 3)
+    scene.back_up()
+    scene.recreate()
+    create_consumers(scene.endpoint, "S", ["C"], **reader)
+    scene.send(1, word="new")
+    assert "origin_went_back" in works(RESTORE, scene.args())["warning_kinds"]
+
+
+def test_a_consumer_that_waited_for_a_later_sequence_skips_no_new_message(scene):
+    scene.create()
+    scene.send(5)
+    scene.back_up()
+    scene.recreate()
+    create_consumers(scene.endpoint, "S", ["W"], deliver_policy="by_start_sequence", opt_start_seq=4)
+    scene.send(1, word="new")
+    scene.merge(until=2)
+    scene.send(2, word="later")
+    assert scene.drain("W")[-2:] == [7, 8]
+
+
+@pytest.mark.slow
 @pytest.mark.parametrize("line", [Options().version, V1_LINE])
 def test_a_consumer_that_a_cluster_has_refused_leaves_a_way_to_merge(make_cluster, tmp_path, line):
     scene = Scene(make_cluster(version=line), tmp_path)

@@ -239,13 +239,13 @@ def _unfinished(consumer: Consumer) -> Ranges:
 def _renumbered(consumer: Consumer, history: History, start: int, end: int) -> Consumer:
     """A live consumer in the sequences of the merged stream. Its messages follow `start`, up to `end`.
 
-    A copy goes on during its snapshot, so a consumer can be beyond that end.
+    A consumer can be beyond that end: a copy goes on during its snapshot, and its start can be a later sequence.
     """
-    state, end = dict(consumer.state), max(end, int(consumer.config.get("opt_start_seq") or 0) - 1)
+    state, end = dict(consumer.state), max(end + history.offset, int(consumer.config.get("opt_start_seq") or 0) - 1)
     for name in ("delivered", "ack_floor"):
-        position = min(max(int(state[name]["stream_seq"]), start), end)
+        position = max(int(state[name]["stream_seq"]), start)
         # At the fork it has passed all that both have. The backup says what is due of the rest.
-        state[name] = {**state[name], "stream_seq": position + history.offset * (position >= history.fork)}
+        state[name] = {**state[name], "stream_seq": min(position + history.offset * (position >= history.fork), end)}
     for name in ("pending", "redelivered"):
         state[name] = {
             str(history.sequence(int(key))): value for key, value in (state.get(name) or {}).items() if int(key) > start

@@ -137,7 +137,9 @@ async def notes_on_stranded(js: JetStream, job: RestoreJob, plan: MergePlan) -> 
 def _waits_in_backup(plan: MergePlan, follower: Follower) -> bool:
     """Whether it stands at a message of the backup, and has copied nothing since its origin began again."""
     backup = plan.question.stored.backup
-    if follower.last > backup.up_to:
+    # A consumer that the user has made for it passes the new messages, whether the copy takes them or not.
+    own = any(one.get("consumer") for one in entries(follower.info.config) if one.get("name") == plan.name)
+    if follower.last > backup.up_to or own:
         return False
     if follower.keys:
         return plan.live.last_seq < follower.last
