@@ -10,7 +10,7 @@ import dataclasses
 from ..account import KEYS
 from ..case import PHASES
 from ..draw import Story
-from ..picture import is_queue
+from ..picture import is_queue, origins
 from .verbs import VERBS
 
 
@@ -23,7 +23,7 @@ class UndoStory(Story):
             self.account.add_buckets()
             self._consumers = {one["name"]: [] for one in self.account.streams}
         case = super().case()
-        return _without_timers(dataclasses.replace(case, **getattr(self, f"_for_{case.verb['do']}")(case)))
+        return _without_late_deletions(dataclasses.replace(case, **getattr(self, f"_for_{case.verb['do']}")(case)))
 
     def _verb(self):
         return self._drawn
@@ -93,10 +93,19 @@ class UndoStory(Story):
         return {"verb": {**case.verb, "line": line}}
 
 
-def _without_timers(case):
-    """Each replica of an interest stream deletes given-up messages when it likes, also on the first twin."""
+def _without_late_deletions(case):
+    """Servers delete given-up messages of some queues when they like, also on the first twin.
+
+    Each replica of an interest stream does. And after a partial purge or a rollup, the acknowledgement of a copy does.
+    """
+    steps = [step for phase in PHASES for step in getattr(case, phase)]
+    forgetting = {one["stream"] for one in steps if one["do"] == "purge" and {"key", "keep", "up_to"} & set(one)}
+    forgetting |= {one["stream"] for one in steps if "Nats-Rollup" in one.get("headers", ())}
+    copied = {entry["name"] for one in case.streams for entry in origins(one)}
     names = {
-        one["name"] for one in case.streams if one.get("retention") == "interest" and one.get("num_replicas", 1) > 1
+        one["name"]
+        for one in filter(is_queue, case.streams)
+        if one["name"] in forgetting & copied or (one["retention"] == "interest" and one.get("num_replicas", 1) > 1)
     }
 
     def patient(step):

@@ -5,7 +5,6 @@
 
 from __future__ import annotations
 
-import contextlib
 import copy
 import dataclasses
 
@@ -30,7 +29,21 @@ class UndoTwins(Twins):
     def __init__(self, case, directory, collections):
         super().__init__(case, directory, collections)
         self.parted, self.by_value, self.reborn, self.at_backup = set(), set(), {}, {}
-        self.outcomes, self._ends = [], {}
+        self.outcomes, self._ends, self._restored = [], {}, False
+
+    async def play(self):
+        """On 2.15, a new replicated mirror can break when it skips to the first message of its origin."""
+        try:
+            await super().play()
+        except Fault as fault:
+            untouched = (self.first,) if self._restored else (self.first, self.second)
+            if any("failed to apply delete range" in line for app in untouched for line in app.system.complaints()):
+                raise Void(f"a mirror that a plain client has created: {fault}") from fault
+            raise
+
+    async def run(self, name, options, check=False):
+        self._restored |= name.endswith("_restore")
+        return await super().run(name, options, check)
 
     def remember(self, backup):
         self.at_backup = copy.deepcopy(self.second.memories)
@@ -53,22 +66,11 @@ class UndoTwins(Twins):
             name = loss["stream"]
             before = self.second.pictures[name]
             if loss["do"] == "create_again":
-                with self._void_if_replicas_break():
-                    await self._create_again(**arguments(loss))
+                await self._create_again(**arguments(loss))
             else:
                 await self.alone([loss])
             if before.last_seq > self._ends.get(name, 0):
                 self.parted.add(name)  # it may have lost what no backup has
-
-    @contextlib.contextmanager
-    def _void_if_replicas_break(self):
-        """On 2.15, a new replicated mirror can break while it skips to the first message of its origin."""
-        try:
-            yield
-        except Fault as fault:
-            if any("failed to apply delete range" in line for line in self.second.system.complaints()):
-                raise Void(f"a mirror that a plain client has created: {fault}") from fault
-            raise
 
     async def _create_again(self, stream, consumers):
         """As by an application that creates its streams when it starts, and perhaps its consumers."""
