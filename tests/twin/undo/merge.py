@@ -127,27 +127,32 @@ async def _finish(twins, merges):
     """The workers take all that there is. After that, only a reason lets a stream differ from its twin."""
     first, second = twins.first, twins.second
     used = {name: one for name, one in merges.items() if name not in second.apart}
-    for one in used.values():
-        await Work(one).judge()
-    await twins.each(lambda app: app.rest(app.pictures))
-    excused = twins.with_copies(twins.parted | {name for name, one in used.items() if one.excuses})
-    # While its copies waited, an origin that began again has dropped messages which they never get.
-    dropped = {name for name, one in used.items() if one.reborn and len(one.live.messages) < len(one.seen)}
-    excused |= twins.with_copies(dropped) - dropped
-    for name, one in used.items():
+    excused = _excused(twins, used)
+    for name in (name for name, one in used.items() if one.unsettled and name not in excused):
 
         async def copied(name=name):
             found = (await second.look())[name].last_seq
             return found >= first.pictures[name].last_seq or NotYet(f"It ends at {found}")
 
-        if one.unsettled and name not in excused:
-            await until(copied, "copy_cut_off", f"{name} copies the live messages of its merged origin")
+        await until(copied, "copy_cut_off", f"{name} copies the live messages of its merged origin")
+    for one in used.values():
+        await Work(one).judge()
+    await twins.each(lambda app: app.rest(app.pictures))
+    excused |= _excused(twins, used)
+    for name, one in used.items():
         if name in excused and (
             message_differences(first.pictures[name], second.pictures[name]) or not twins.same_shape(name)
         ):
             twins.loose |= twins.with_copies([name])
             twins.loose |= {entry["name"] for entry in origins(one.live.config) if first.pictures[entry["name"]].queue}
     twins.compare()
+
+
+def _excused(twins, used):
+    excused = twins.with_copies(twins.parted | {name for name, one in used.items() if one.excuses})
+    # While its copies waited, an origin that began again has dropped messages which they never get.
+    dropped = {name for name, one in used.items() if one.reborn and len(one.live.messages) < len(one.seen)}
+    return excused | twins.with_copies(dropped) - dropped
 
 
 @dataclass
