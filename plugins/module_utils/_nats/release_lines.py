@@ -103,6 +103,11 @@ class Line:
         return self.version >= (2, 15, 0)
 
     @property
+    def copies_stall(self) -> bool:
+        """A copy stops until another server leads, if a message arrives while it goes from one replica to more."""
+        return self.version < (2, 15, 0)
+
+    @property
     def resets_consumers(self) -> bool:
         """CONSUMER.RESET can move a consumer to a sequence.
 

@@ -16,6 +16,7 @@ from ..._base.waiting import until
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, PermissionDeniedError, RequestTimeoutError
 from ..._nats.model import ConsumerInfo, Json, StreamInfo
+from ..._restore.origins.stalled import resume_copying
 from .model import ApplyError
 
 #: The fields whose change moves data between servers.
@@ -39,6 +40,8 @@ async def wait_for_stream(js: JetStream, stream: StreamInfo, timeout: float, *, 
         return found or await _of_consumers(js, now)
 
     await _wait(f"stream {stream.name}", missing, timeout)
+    if copies and (left := await resume_copying(js, stream)):
+        raise ApplyError(f"stream {stream.name} was changed, but {left}", error="not_whole", changed=True)
 
 
 async def wait_for_consumer(js: JetStream, stream: StreamInfo, name: str, timeout: float) -> None:

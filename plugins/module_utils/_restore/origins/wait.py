@@ -14,11 +14,18 @@ import typing as t
 from ..._base.notes import Note
 from ..._base.progress import meter
 from ..._base.text import listing
-from ..._base.waiting import until
+from ..._base.waiting import retried, until
 from ..._nats.account_limits import replicas_of
 from ..._nats.api import JetStream
-from ..._nats.errors import ConnectionLostError, NatsError, NoRespondersError
+from ..._nats.errors import (
+    ConnectionLostError,
+    JetStreamUnavailableError,
+    NatsError,
+    NoRespondersError,
+    RequestTimeoutError,
+)
 from ..._nats.model import Json, StreamInfo
+from .stalled import resume_copying
 
 # Seconds to wait for an origin that does not answer. The server goes on trying afterwards.
 _SILENT = 5.0
@@ -38,7 +45,11 @@ async def wait_for_names(js: JetStream, names: t.Sequence[str], timeout: float) 
     if not names:
         return {}
     try:
-        listing = await js.streams()
+        found = {info.name: info for info in (await js.streams()).items}
+        # A cluster leaves a stream out of its list while it has no leader.
+        for name in sorted(set(names) - set(found)):
+            if info := await retried(functools.partial(js.find_stream, name), _electing, timeout, pause=_FIRST_PAUSE):
+                found[name] = info
     except ConnectionLostError:
         raise
     except NatsError as exc:
@@ -46,16 +57,32 @@ async def wait_for_names(js: JetStream, names: t.Sequence[str], timeout: float) 
             name: [Note("replicas_behind", f"stream {name}: its replicas and origins could not be checked ({exc}).")]
             for name in names
         }
-    return await wait_for_streams(js, [info for info in listing.items if info.name in names], timeout)
+    return await wait_for_streams(js, [found[name] for name in names if name in found], timeout)
+
+
+def _electing(exc: Exception) -> bool:
+    return isinstance(exc, (JetStreamUnavailableError, RequestTimeoutError))
 
 
 async def wait_for_streams(js: JetStream, infos: t.Sequence[StreamInfo], timeout: float) -> dict[str, list[Note]]:
     """Wait for all these streams together, `timeout` seconds at most; returns warnings by stream."""
-    waits = [_Replicas(js, infos, timeout).after_restore(), _Origins(js, infos, timeout).run()]
+    waits = [_whole_and_copying(js, infos, timeout), _Origins(js, infos, timeout).run()]
     warnings: dict[str, list[Note]] = {info.name: [] for info in infos}
     for found in await asyncio.gather(*waits):
         for name, texts in found.items():
             warnings[name] += texts
+    return warnings
+
+
+async def _whole_and_copying(js: JetStream, infos: t.Sequence[StreamInfo], timeout: float) -> dict[str, list[Note]]:
+    warnings, limit = await _Replicas(js, infos, timeout).after_restore(), asyncio.Semaphore(_PARALLEL)
+
+    async def resume(info: StreamInfo) -> None:
+        async with limit:
+            if left := await resume_copying(js, info):
+                warnings[info.name] = [Note("origin_unreachable", f"stream {info.name}: {left}")]
+
+    await asyncio.gather(*(resume(info) for info in infos if timeout and info.name not in warnings))
     return warnings
 
 
