@@ -125,7 +125,9 @@ class Pipeline:
         warned = not backup.get("consistent") and "not_consistent" in backup["warning_kinds"]
         excused = warned and sum(map(is_queue, self._line)) > 1
         twins.outcomes.append(f"pipeline: {'not consistent' if excused else 'consistent'}")
-        if warned and not excused and "stream_skipped" not in backup["warning_kinds"]:
+        # A cluster keeps the name of a consumer that it has refused, and no backup can know its position.
+        silent = twins.case.servers > 1 and any(twins.first.system.has_refused(name) for name in twins.first.pictures)
+        if warned and not (excused or silent or "stream_skipped" in backup["warning_kinds"]):
             raise Fault("backup_untrue", f"a line with at most one queue is not consistent: {backup.get('warnings')}")
         if excused:
             return

@@ -10,6 +10,7 @@ import dataclasses
 
 from ..case import Fault, Void, arguments
 from ..picture import declared, differences, origins
+from ..system import until
 from ..twins import Refused, Twins, create_reader
 from .keys import values
 from .verbs import VERBS
@@ -90,6 +91,7 @@ class UndoTwins(Twins):
         app.history.pop(stream)
         # Nobody knows when its copies notice.
         app.set_apart(self.with_copies([stream]) - {stream}, await app.look())
+        await _reach_origins(app, stream)
         await app.connect_copies()
         joins = {
             one["consumer"]: one for one in reversed(self._steps()) if one["do"] == "join" and one["stream"] == stream
@@ -146,6 +148,20 @@ class UndoTwins(Twins):
 
     def tally(self):
         return [*super().tally(), *self.outcomes]
+
+
+async def _reach_origins(app, stream):
+    """For a while, the origins still show the consumers of the deleted copy as connected."""
+
+    async def reached():
+        info = await app.system.ask(f"STREAM.INFO.{stream}")
+        if "error" in info:
+            return False
+        links = [one for one in (info.get("mirror"), *info.get("sources", ())) if one]
+        heard = [one for one in links if (one["active"] >= 0 and not one["lag"]) or one["name"] in app.apart]
+        return len(heard) == len(origins(info["config"]))
+
+    await until(reached, "copy_cut_off", f"the new {stream} reaches its origins")
 
 
 async def _played(app, step):
