@@ -201,6 +201,18 @@ def test_redeliver_sends_the_returned_messages_and_no_finished_live_one(scene):
     assert said == {"ALL": (5, 0), "B": (2, 0), "ONCE": (5, 3)}
 
 
+def test_redeliver_sends_no_live_message_that_a_new_consumer_has_skipped(scene):
+    scene.create()
+    scene.send(2)
+    scene.back_up()
+    scene.purge()
+    scene.send(1, word="new")
+    create_consumers(scene.endpoint, "S", ["W"], deliver_policy="new")
+    scene.merge(redeliver=True)
+    scene.send(1, word="later")
+    assert scene.drain("W") == [1, 2, 4]
+
+
 def test_the_options_say_which_messages_return_and_an_erased_one_stays_out(scene):
     scene.create()
     scene.send(5, "S.a")

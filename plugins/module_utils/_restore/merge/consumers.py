@@ -194,8 +194,9 @@ class Consumers:
         if not passed:
             return Placed(consumer)
         gets = due.count if len(passed) == len(due.first) else len(passed)
-        # A work queue no longer has what was finished.
-        worked = state["delivered"]["consumer_seq"] and self._retention != "workqueue"
+        # What it has skipped at its start counts as finished. A work queue no longer has what was finished.
+        skipped = config.get("deliver_policy", "all") not in ("all", "by_start_sequence")
+        worked = (state["delivered"]["consumer_seq"] or skipped) and self._retention != "workqueue"
         finished = live.between(passed[0], delivered).count - len(state.get("pending") or ()) if worked else 0
         repeats = max(finished, 0) + due.finished
         most = _MOST_PENDING
