@@ -51,7 +51,10 @@ async def merge_account(twins, backup, options):
         entry = entries.get(name, {"status": "skipped"})
         twins.log.append(f"    {name}: {entry.get('merge')}")
         twins.named[name] = set(entry.get("warning_kinds") or ())
-        moves = name in unsettled or _copies_again(entry)
+        # A mirror that began again can take the returned end of its origin before its own turn.
+        origin = picture.config.get("mirror", {}).get("name") if name in twins.reborn else None
+        ends = entries.get(origin, {}).get("merge", {}).get("sequences") or [[0, 0]]
+        moves = name in unsettled or _copies_again(entry) or ends[-1][1] > live[name].last_seq
         one = merges[name] = Merge(name, twins, entry, options, picture, live[name], seen[name], moves)
         twins.outcomes.append(f"merge: {entry.get('error') or entry['status']}")
         twins.outcomes += [f"history: {one.said['history']}"] if entry["status"] == "merged" else []
@@ -180,10 +183,11 @@ class Merge:
         if not self.now:
             raise self.fault("merge_lost", "it does not exist")
         self.kept = {self.moved(seq): replace(one, seq=self.moved(seq)) for seq, one in self.live.messages.items()}
+        copying = self.unsettled and self.entry["status"] == "unchanged"
         self.returned = {
             seq: one
             for seq, one in self.backup.messages.items()
-            if self.now.messages.get(seq) == one != self.kept.get(seq)
+            if self.now.messages.get(seq) == one != self.kept.get(seq) and not (copying and seq > self.live.last_seq)
         }
 
     def moved(self, seq):
