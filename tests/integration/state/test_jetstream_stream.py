@@ -145,7 +145,7 @@ def test_the_documented_permissions_are_enough(make_server: MakeServer) -> None:
     text = (CHECKOUT / "docs" / "permissions.md").read_text(encoding="utf-8")
     section = text.partition("## Declared streams")[2].partition("\n#")[0]
     rows = re.findall(r"^\| `(\$JS\S+)` \|", section, re.MULTILINE)
-    assert len(rows) == 8
+    assert len(rows) == 9
     least = [subject for subject in rows if "LIST" not in subject and "MSG.GET" not in subject]
 
     def user(name: str, subjects: list[str]) -> User:
