@@ -19,7 +19,7 @@ from integration.archive.kit import Following, sets
 from integration.pipeline import Pipeline, Stage, stage
 from integration.rounds import backup_account, create_stream, delete_all, restore_account, statuses, warnings
 from integration.runbook import Runbooks
-from servers import Server, oracle, wait_for
+from servers import Cluster, Server, oracle, wait_for
 from servers.ansible import ModuleProcess
 from servers.fixtures import MakeCluster, MakeServer
 from servers.gate import Gate, Message
@@ -103,7 +103,19 @@ def lost_by_module(endpoint: Endpoint, work: Pipeline, path: Any, **options: Any
 def lost_by_command_line(endpoint: Endpoint, work: Pipeline, path: Path, cli: Cli) -> list[str]:
     delete_all(endpoint)
     cli.run(endpoint, "account", "restore", path.resolve())
+    if isinstance(endpoint, Cluster):
+        wait_for(lambda: replicas_agree(endpoint), 60, "the data on all replicas")
     return work.lost(endpoint)
+
+
+def replicas_agree(cluster: Cluster) -> bool:
+    """The command line ends before that. A consumer on a replica that is still empty says that nothing is pending."""
+    accounts = (node.monitor("/jsz?acc=APP&streams=true").get("account_details") or () for node in cluster.nodes)
+    ends = [
+        {one["name"]: one["state"]["last_seq"] for account in found for one in account.get("stream_detail") or ()}
+        for found in accounts
+    ]
+    return all(one == ends[0] for one in ends)
 
 
 def said(path: Path) -> bool:
