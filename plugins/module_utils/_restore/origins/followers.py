@@ -349,7 +349,8 @@ async def wait_until_deletable(js: JetStream, config: Json, restored: t.Collecti
     """
     for name in sorted(origins(config, _domain(js))) if js.clustered and js.line.resets_consumers else ():
         origin = None
-        with contextlib.suppress(*UNSEEN):
+        # An origin that this run has restored must answer. Otherwise the wait would be left out when it matters.
+        with contextlib.suppress(*(() if name in restored else UNSEEN)):
             origin = await js.find_stream(name)
         if origin is None or not is_queue(origin.config):
             continue
