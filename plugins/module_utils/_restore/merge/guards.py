@@ -97,11 +97,16 @@ def _copies_new_life(plan: MergePlan, follower: Follower) -> bool:
     return new and {one.identity for one in follower.copied.values()} == {name_hash(old.created)}
 
 
+async def _followers_of_old_life(js: JetStream, job: RestoreJob, plan: MergePlan) -> list[Follower]:
+    """The copies of a stream that began again, without those that are known to copy its new life."""
+    followers = await followers_of(js, plan.name, job.target.streams) if plan.history.offset else ()
+    return [one for one in followers if not _copies_new_life(plan, one)]
+
+
 async def notes_on_followers(js: JetStream, job: RestoreJob, plan: MergePlan) -> list[Note]:
     """Warnings about mirrors and sourcing streams whose positions mean other messages after the merge."""
-    followers = await followers_of(js, plan.name, job.target.streams) if plan.history.offset else ()
     again, notes = plan.question.recopied.first_again if plan.question.recopied else 0, []
-    for one in (one for one in followers if not _copies_new_life(plan, one)):
+    for one in await _followers_of_old_life(js, job, plan):
         if not _waits_in_backup(plan, one):
             why = ", which means another message after the merge. It can miss messages, or copy some twice"
         elif 0 < again <= one.last:
@@ -118,9 +123,8 @@ async def notes_on_followers(js: JetStream, job: RestoreJob, plan: MergePlan) ->
 
 async def notes_on_stranded(js: JetStream, job: RestoreJob, plan: MergePlan) -> list[Note]:
     """If nothing returns, a stream keeps the sequences of its new life. Warnings about copies that are beyond these."""
-    followers = await followers_of(js, plan.name, job.target.streams) if plan.history.offset else ()
     notes = []
-    for one in (one for one in followers if not _copies_new_life(plan, one)):
+    for one in await _followers_of_old_life(js, job, plan):
         # Before 2.15, only its messages say how far a stream has copied.
         unseen = one.may_be_further and not js.line.source_identity
         last = max(one.last, plan.question.stored.backup.up_to) if unseen else one.last

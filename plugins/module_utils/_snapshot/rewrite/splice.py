@@ -18,7 +18,7 @@ from ..codec.varint import read_uvarint
 from ..data import MOST_BLOCK, Allowance, allowance
 from ..errors import FormatError
 from ..increments.chain import ChainSnapshot
-from ..ranges import Ranges
+from ..ranges import HIGHEST, Ranges
 from ..reader import Snapshot
 from ..v1.blocks import block_number
 from ..v1.index import StreamIndex
@@ -39,7 +39,7 @@ _HAS_HEADER = 1 << 31
 _ERASED = 1 << 63
 _TOMBSTONE = 1 << 62
 _COMPRESSED = b"cmp\x01"
-_ALL = Ranges(((0, (1 << 64) - 1),))
+_ALL = Ranges(((0, HIGHEST),))
 
 
 def known_state(snapshot: Snapshot) -> bool:
