@@ -90,6 +90,7 @@ class Work:
             if _reads(info, message) and merge.moved(seq) in merge.now.messages:
                 if live:
                     due, may = _open(live, memory, message, merge.live), _unfinished(memory, seq)
+                    due = due and not _ended_by_loss(live, memory, message, merge.live)
                     # With its new sequence, a message can be behind the start of a consumer.
                     may = may or (merge.offset and seq not in memory.finished and "opt_start_seq" in info["config"])
                 elif merge.reborn and message != merge.backup.messages.get(seq):
@@ -145,3 +146,9 @@ def _open(info, memory, message, picture):
         return message.seq > info["delivered"]["stream_seq"] and _survives(info, message, picture)
     given_up = 0 < info["config"]["max_deliver"] <= memory.counts.get(message.seq, 0)
     return message.seq not in memory.finished and not given_up
+
+
+def _ended_by_loss(info, memory, message, picture):
+    """A server acknowledges a pending message that is removed. With `ack_policy: all`, that ends the earlier ones."""
+    floor, removed = info["ack_floor"]["stream_seq"], memory.seen - memory.finished - set(picture.messages)
+    return info["config"]["ack_policy"] == "all" and any(message.seq < seq <= floor for seq in removed)
