@@ -180,6 +180,8 @@ def changes(live: Json, wanted: Json, fields: t.Sequence[Field]) -> list[Change]
     names = [*known, *sorted({*live, *wanted} - known.keys() - {"name"})]
     # The server takes this field from the origin, whatever is declared, unless it cannot see the origin.
     taken = {"mirror_direct"} if wanted.get("mirror") and not wanted["mirror"].get("external") else set()
+    if wanted.get("mirror") and live.get("mirror") and not live.get("duplicate_window"):
+        taken.add("duplicate_window")  # servers drop the window of a mirror: a cluster at once, others at a restart
     return [
         Change(name, live.get(name), wanted.get(name), known.get(name))
         for name in names

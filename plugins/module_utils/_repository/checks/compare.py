@@ -45,7 +45,9 @@ def normal_config(config: Json) -> Json:
 
 def config_differences(wanted: Json, found: Json) -> list[str]:
     """The fields in which two configurations differ, as `"field: backup X, stream Y"`."""
-    keys = [key for key in {*wanted, *found} if wanted.get(key) != found.get(key)]
+    keys = {key for key in {*wanted, *found} if wanted.get(key) != found.get(key)}
+    if wanted.get("mirror") and found.get("mirror"):
+        keys.discard("duplicate_window")  # servers drop the window of a mirror: a cluster at once, others at a restart
     one, other = (normal_config({key: config.get(key) for key in keys}) for config in (wanted, found))
     return [
         f"{key}: backup {_shown(one.get(key))}, stream {_shown(other.get(key))}"
