@@ -17,6 +17,8 @@ Json = dict[str, t.Any]
 NO_ROOM = 1
 #: Streams with these names hold a key-value bucket or an object store.
 BUCKETS = ("KV_", "OBJ_")
+#: Seconds after which a copy has lost its origin. An idle origin sends a heartbeat each second.
+SILENT_ORIGIN = 3
 
 
 def is_queue(config: t.Mapping[str, t.Any]) -> bool:

@@ -15,8 +15,8 @@ import typing as t
 
 from .._base.files import DATA, MANIFEST_FILE, read_bytes, read_pieces
 from .._base.shapes import check, one_of, record, too_new
-from .._base.times import with_both_names, with_long_names
-from .._nats.model import ConsumerInfo, Json, StreamInfo
+from .._base.times import SECOND, with_both_names, with_long_names
+from .._nats.model import SILENT_ORIGIN, ConsumerInfo, Json, StreamInfo
 from . import formats
 from .checks.suspect import Suspicion
 from .errors import InvalidBackupError, NewerBackupError
@@ -29,8 +29,6 @@ _READ_FROM = "_read_from"
 _BLOCK = 256 * 1024
 _CANONICAL = json.JSONEncoder(sort_keys=True, separators=(",", ":"), check_circular=False)
 _DIGITS = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
-# Nanoseconds. An idle origin sends a heartbeat each second.
-_SILENT = 3_000_000_000
 
 
 def canonical(content: t.Any) -> bytes:
@@ -319,7 +317,7 @@ def source_records(info: StreamInfo, *, with_identity: bool) -> tuple[SourceReco
     for key, source in reported_sources(info).items():
         # Until the first message arrives, the server reports no position, and goes by the configuration.
         seq = int(source.get("seq") or 0) or (starts[key] - 1 if with_identity else 0)
-        heard = 0 <= int(source.get("active") or 0) < _SILENT and not source.get("error")
+        heard = 0 <= int(source.get("active") or 0) < SILENT_ORIGIN * SECOND and not source.get("error")
         records.append(SourceRecord(key, seq, info.last_seq, bool(source.get("lag")) or not heard))
     return tuple(sorted(records, key=lambda record: record.key))
 

@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import time
 
 from ..._base.progress import meter
@@ -14,11 +15,9 @@ from ..._base.waiting import until
 from ..._nats.account_limits import replicas_of
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, PermissionDeniedError, RequestTimeoutError
-from ..._nats.model import StreamInfo
+from ..._nats.model import SILENT_ORIGIN, StreamInfo
 from .sources import entries
 
-# Origins send a heartbeat each second.
-_STALLED = 3.0
 _ELECTION, _PAUSE = 15.0, 0.2
 
 
@@ -30,25 +29,32 @@ async def resume_copying(js: JetStream, info: StreamInfo) -> str:
     if not (js.line.copies_stall and replicas_of(info.config) > 1 and entries(info.config)):
         return ""
     with meter.waiting(f"Waiting for the origins of {info.name}"):
-        if not await _stalls(js, info.name):
-            return ""
-        try:
-            await js.call(f"STREAM.LEADER.STEPDOWN.{info.name}", what=f"step-down of the leader of {info.name}")
-            if not await _stalls(js, info.name):
-                return ""
-        except (ApiError, PermissionDeniedError, RequestTimeoutError):
-            pass
+        silent = await _silence(js, info.name)
+        if silent is not None and silent > SILENT_ORIGIN:
+            with contextlib.suppress(ApiError, PermissionDeniedError, RequestTimeoutError):
+                await js.call(f"STREAM.LEADER.STEPDOWN.{info.name}", what=f"step-down of the leader of {info.name}")
+                silent = await _silence(js, info.name)
+    if silent is None:
+        return (
+            f"it has had no leader for {_ELECTION:g} s, so nothing shows that it copies. Check that its servers run,"
+            f" and then: nats stream info {info.name}."
+        )
+    if silent <= SILENT_ORIGIN:
+        return ""
     return (
         f"it has stopped copying, as servers of {js.line} do when a copy gets its replicas. Let its leader step down:"
         f" nats stream cluster step-down {info.name}."
     )
 
 
-async def _stalls(js: JetStream, name: str) -> bool:
-    """Whether an origin that it has heard stays silent. One that it has never heard is still being asked."""
+async def _silence(js: JetStream, name: str) -> float | None:
+    """The longest silence of its origins, in seconds; `None` if the stream has no leader.
+
+    An origin that it has never heard is still being asked, and does not count.
+    """
     began = time.monotonic()
 
-    async def silence() -> float | None:
+    async def look() -> float | None:
         try:
             now = await js.stream_info(name)
         except (ApiError, RequestTimeoutError):  # its group elects a leader
@@ -60,7 +66,6 @@ async def _stalls(js: JetStream, name: str) -> bool:
 
     def decided(seconds: float | None) -> bool:
         waited = time.monotonic() - began
-        return seconds is not None and (seconds < waited or waited > _STALLED)
+        return seconds is not None and (seconds < waited or waited > SILENT_ORIGIN)
 
-    last = await until(silence, decided, _ELECTION, pause=_PAUSE)
-    return last is not None and last > _STALLED
+    return await until(look, decided, _ELECTION, pause=_PAUSE)
