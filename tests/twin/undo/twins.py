@@ -30,7 +30,7 @@ class UndoTwins(Twins):
     def __init__(self, case, directory, collections):
         super().__init__(case, directory, collections)
         self.parted, self.by_value, self.reborn, self.at_backup = set(), set(), {}, {}
-        self.outcomes, self._ends, self._restored = [], {}, False
+        self.outcomes, self._ends, self._before_start, self._restored = [], {}, {}, False
 
     async def play(self):
         """On 2.15, a new replicated mirror can break when it skips to the first message of its origin."""
@@ -98,6 +98,8 @@ class UndoTwins(Twins):
         }
         for name in before.consumers if consumers else ():
             await app.do(joins[name])
+            if joins[name]["config"].get("deliver_policy") in ("new", "last", "last_per_subject"):
+                self._before_start[stream, name] = list(app.pictures[stream].messages.values())
         if origins(config):
             self.parted.add(stream)
 
@@ -140,7 +142,8 @@ class UndoTwins(Twins):
         """In a stream that began again, a message can be before the start that the application gave its consumer."""
         picture = self.second.pictures[stream]
         start = picture.consumers[consumer]["config"].get("opt_start_seq", 0) if stream in self.reborn else 0
-        return {seq: one for seq, one in picture.messages.items() if seq >= start}
+        skipped = self._before_start.get((stream, consumer), ())
+        return {seq: one for seq, one in picture.messages.items() if seq >= start and one not in skipped}
 
     def same_shape(self, name):
         wanted, found = self._pair(name)
