@@ -313,7 +313,7 @@ class Merge:
         copies = {_copy_of(one) for one in self.kept.values()} - {None}
         for one in missing:
             # The limits may have no place because of older live messages.
-            crowd = [replace(other, seq=one.seq + 1) for other in now.values() if not other.header("Nats-Rollup")]
+            crowd = [replace(_without_rollup(other), seq=one.seq + 1) for other in now.values()]
             full = (self.said["removed"] or self.said["replaced"]) and pushed_out(
                 one, crowd + [one for one in later if one.header("Nats-Rollup")], self.now
             )
@@ -321,6 +321,11 @@ class Merge:
                 raise self.fault("merge_lost", f"it lacks {one} of the backup")
         if len(missing) > sum(self.said["removed"].values()) + self.said["replaced"] and not self.unsettled:
             raise self.fault("merge_untrue", f"it does not count {missing[:6]}, which stay out")
+
+
+def _without_rollup(message):
+    """Of the same size, but it removes nothing."""
+    return replace(message, headers=tuple((name.replace("Rollup", "rollup"), value) for name, value in message.headers))
 
 
 def _copy_of(message):
