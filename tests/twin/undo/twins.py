@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import copy
 import dataclasses
+import re
 
 from ..case import Fault, Void, arguments
 from ..picture import declared, differences, origins
@@ -30,21 +31,23 @@ class UndoTwins(Twins):
     def __init__(self, case, directory, collections):
         super().__init__(case, directory, collections)
         self.parted, self.by_value, self.reborn, self.at_backup = set(), set(), {}, {}
-        self.outcomes, self._ends, self._before_start, self._restored = [], {}, {}, False
+        self.outcomes, self._ends, self._before_start, self._written = [], {}, {}, set()
 
     async def play(self):
-        """On 2.15, a new replicated mirror can break when it skips to the first message of its origin."""
+        """On 2.15, the leader of an empty mirror skips to the start of its origin alone. Its replicas break at that."""
         try:
             await super().play()
         except Fault as fault:
-            untouched = (self.first,) if self._restored else (self.first, self.second)
-            if any("failed to apply delete range" in line for app in untouched for line in app.system.complaints()):
+            if _broken(self.first) or _broken(self.second) - self._written:
                 raise Void(f"a mirror that a plain client has created: {fault}") from fault
             raise
 
     async def run(self, name, options, check=False):
-        self._restored |= name.endswith("_restore")
-        return await super().run(name, options, check)
+        result = await super().run(name, options, check)
+        if name.endswith("_restore") and not check:
+            alone = ("unchanged", "skipped")
+            self._written |= {one["stream"] for one in result.get("streams", ()) if one["status"] not in alone}
+        return result
 
     def remember(self, backup):
         self.at_backup = copy.deepcopy(self.second.memories)
@@ -151,6 +154,10 @@ class UndoTwins(Twins):
 
     def tally(self):
         return [*super().tally(), *self.outcomes]
+
+
+def _broken(app):
+    return set(re.findall(r"failed to apply delete range \S+ for 'APP > (\S+)'", "\n".join(app.system.complaints())))
 
 
 async def _reach_origins(app, stream):
