@@ -95,7 +95,9 @@ class Work:
                     may = may or (merge.offset and seq not in memory.finished and "opt_start_seq" in info["config"])
                 elif merge.reborn and message != merge.backup.messages.get(seq):
                     due, may = merge.moved(seq) >= info["config"].get("opt_start_seq", 0), True
-                    due = due and _survives(info, message, merge.live)
+                    # A new mirror also has what the old one had removed before the backup.
+                    removed = "mirror" in merge.live.config and seq <= merge.backup.last_seq and not merge.offset
+                    due = due and _survives(info, message, merge.live) and not removed
                 else:
                     due, may = False, _unfinished(self._twins.at_backup[self._name, consumer], seq)
                 needed |= {merge.moved(seq)} if due else set()
