@@ -12,7 +12,7 @@ import re
 from ..case import Fault, Void, arguments
 from ..picture import declared, differences, origins
 from ..system import until
-from ..twins import Refused, Twins, create_reader
+from ..twins import Refused, Twins, consumers_of, create_reader
 from .keys import values
 from .verbs import VERBS
 
@@ -31,7 +31,7 @@ class UndoTwins(Twins):
     def __init__(self, case, directory, collections):
         super().__init__(case, directory, collections)
         self.parted, self.by_value, self.reborn, self.at_backup = set(), set(), {}, {}
-        self.outcomes, self._ends, self._before_start, self._written = [], {}, {}, set()
+        self.outcomes, self._backed_up, self._before_start, self._written = [], {}, {}, set()
 
     async def play(self):
         """On 2.15, the leader of an empty mirror skips to the start of its origin alone. Its replicas break at that."""
@@ -51,7 +51,7 @@ class UndoTwins(Twins):
 
     def remember(self, backup):
         self.at_backup = copy.deepcopy(self.second.memories)
-        self._ends = {name: one.last_seq for name, one in backup.pictures.items()}
+        self._backed_up = backup.pictures
 
     def with_copies(self, names):
         found = set(names)
@@ -73,7 +73,9 @@ class UndoTwins(Twins):
                 await self._create_again(**arguments(loss))
             else:
                 await self.alone([loss])
-            if before.last_seq > self._ends.get(name, 0):
+            saved = self._backed_up.get(name)
+            others = name in self.reborn and saved and consumers_of(before) != consumers_of(saved)
+            if others or before.last_seq > (saved.last_seq if saved else 0):
                 self.parted.add(name)  # it may have lost what no backup has
 
     async def _create_again(self, stream, consumers):
