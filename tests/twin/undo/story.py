@@ -97,6 +97,7 @@ def _without_late_deletions(case):
     """Servers delete given-up messages of some queues when they like, also on the first twin.
 
     Each replica of an interest stream does. And after a partial purge or a rollup, the acknowledgement of a copy does.
+    A copy can also delete a message that a consumer holds back for `replay_policy: original`.
     """
     steps = [step for phase in PHASES for step in getattr(case, phase)]
     forgetting = {one["stream"] for one in steps if one["do"] == "purge" and {"key", "keep", "up_to"} & set(one)}
@@ -108,9 +109,13 @@ def _without_late_deletions(case):
         if one["name"] in forgetting & copied or (one["retention"] == "interest" and one.get("num_replicas", 1) > 1)
     }
 
+    shared = {one["name"] for one in filter(is_queue, case.streams)} & copied
+
     def patient(step):
-        if step["do"] != "join" or step["stream"] not in names:
+        if step["do"] != "join":
             return step
-        return {**step, "config": {key: value for key, value in step["config"].items() if key != "max_deliver"}}
+        left_out = {"max_deliver": names, "replay_policy": shared}
+        config = {key: value for key, value in step["config"].items() if step["stream"] not in left_out.get(key, ())}
+        return {**step, "config": config}
 
     return dataclasses.replace(case, **{phase: list(map(patient, getattr(case, phase))) for phase in PHASES})
