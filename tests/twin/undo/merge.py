@@ -208,16 +208,18 @@ class Merge:
         config, twin = self.live.config, self.twins.first.pictures[self.name]
         roomier = config.get("allow_rollup_hdrs") and max(config["max_msgs"], config["max_bytes"]) > 0
         roomier = roomier and any(seq < min(twin.messages, default=twin.last_seq + 1) for seq in self.returned)
-        # Nothing shows what a rollup has removed, once it is gone itself.
-        gone = (one for seq, one in self.seen.items() if seq not in self.live.messages)
-        forgotten = any(one.header("Nats-Rollup") and (self.reborn or one.seq > self.backup.last_seq) for one in gone)
+        # Nothing shows what a message has pushed out, once it is gone itself.
+        later = {seq: one for seq, one in self.seen.items() if self.reborn or seq > self.backup.last_seq}
+        gone = [replace(one, seq=self.now.last_seq + 1) for seq, one in later.items() if seq not in self.live.messages]
+        crowd = [*self.now.messages.values(), *gone]
+        forgotten = gone and any(pushed_out(one, crowd, self.now) for one in self.returned.values())
         # A queue with other jobs has other room, and its workers give up others.
         return (
             self.left
             or part
             or elsewhere
             or roomier
-            or (forgotten and self.returned)
+            or forgotten
             or self.said["removed"]
             or (self.live.queue and (self.reborn or self.said["jobs_again"]))
         )
