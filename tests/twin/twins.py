@@ -186,8 +186,12 @@ class Twins:
             if name not in self.first.pictures or name not in self.second.pictures:
                 raise Fault("streams_differ", f"only one twin has {name}")
             wanted, found = self._pair(name)
-            copies = [(*one.header("Nats-Stream-Source").split(" ")[:2], one.data) for one in found.messages.values()]
-            copies = [one for one in copies if one[0]]
+            # Two lives of an origin can have markers, which have no data, at the same sequence.
+            copies = [
+                (*mark.split(" ")[:2], one.subject, one.header("KV-Operation"), one.data)
+                for one in found.messages.values()
+                if (mark := one.header("Nats-Stream-Source"))
+            ]
             if len(set(copies)) < len(copies):
                 raise Fault("copied_twice", f"{name}: {list(found.messages.values())}")
             if name in self.loose or wanted.ticking or found.ticking:
