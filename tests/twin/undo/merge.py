@@ -55,6 +55,9 @@ async def merge_account(twins, backup, options):
         origin = picture.config.get("mirror", {}).get("name") if name in twins.reborn else None
         ends = entries.get(origin, {}).get("merge", {}).get("sequences") or [[0, 0]]
         moves = name in unsettled or _copies_again(entry) or ends[-1][1] > live[name].last_seq
+        if _counts_again(live[name], seen[name], entries):
+            moves = True
+            twins.parted.add(name)
         one = merges[name] = Merge(name, twins, entry, options, picture, live[name], seen[name], moves)
         twins.outcomes.append(f"merge: {entry.get('error') or entry['status']}")
         twins.outcomes += [f"history: {one.said['history']}"] if entry["status"] == "merged" else []
@@ -71,6 +74,13 @@ def _entries(result):
 
 def _copies_again(entry):
     return any("may yet copy returning messages" in text for text in entry.get("warnings", ()))
+
+
+def _counts_again(live, seen, entries):
+    """An interest stream only counts a copy that nobody waits for. It keeps no position, so it can count it again."""
+    sources = live.config.get("sources", ())
+    merged = any(entries.get(one["name"], {}).get("status") == "merged" for one in (live.config, *sources))
+    return bool(sources) and merged and live.config["retention"] == "interest" and live.last_seq not in (0, *seen)
 
 
 def _takes(options, subject):
