@@ -319,7 +319,7 @@ class Merge:
         missing = [one for one in missing if _takes(self.options, one.subject) and work.waits_for(one)]
         # Every live message of a new life is later than the backup, also if nothing has moved it.
         shift = self.backup.last_seq if self.reborn and self.entry["status"] != "merged" else 0
-        later = [replace(one, seq=self.moved(seq) + shift) for seq, one in self.seen.items()]
+        later = [replace(one, seq=seq + self.offset + shift) for seq, one in self.seen.items()]
         later += [replace(one, seq=seq + shift) for seq, one in now.items()]
         later = list({one.seq: one for one in (*missing, *later)}.values())
         copies = {_copy_of(one) for one in self.kept.values()} - {None}
