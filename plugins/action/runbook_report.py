@@ -6,10 +6,12 @@
 
 from __future__ import annotations
 
+import contextlib
 import json
 import typing as t
 
 from ansible.errors import AnsibleError
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.files import replace_files
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import shown
 from ansible_collections.natsops.jetstream.plugins.module_utils._render.report import last, markdown, terminal
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.aside import taken_back
@@ -109,16 +111,18 @@ class ActionModule(RunbookAction):
         return self._also("backup_metrics", given, "The metrics were not written", task_vars)
 
     def _also(self, module: str, options: Json, trouble: str, task_vars: t.Any) -> list[str]:
-        done = self._execute_module(
-            module_name=f"natsops.jetstream.jetstream_{module}", module_args=options, task_vars=task_vars
-        )
+        done = self.execute(f"natsops.jetstream.jetstream_{module}", options, task_vars)
         failure = [f"{trouble}: {sentence_of(done)}"] if done.get("failed") else []
         return [*texts(done.get("warnings")), *failure]
 
     def _write(self, files: Json, task_vars: t.Any) -> str:
         """Write the files on the host; return why that was not possible."""
+        if all(name.startswith(("/", "~/")) for name in files) and self.is_like_its_modules(task_vars):
+            with contextlib.suppress(OSError, UnicodeError):  # the module says what is wrong
+                replace_files(files)
+                return ""
         try:
-            done = self._execute_module("natsops.jetstream.runbook_write", {"files": files}, task_vars=task_vars)
+            done = self.execute("natsops.jetstream.runbook_write", {"files": files}, task_vars)
         except AnsibleError as exc:
             return str(exc)
         return sentence_of(done) if done.get("failed") else ""

@@ -6,15 +6,14 @@
 
 from __future__ import annotations
 
-import gc
 import typing as t
 
 from ansible import constants
-from ansible.plugins.action import ActionBase
 from ansible.utils.display import Display
 from ansible.utils.vars import merge_hash
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.times import ASYNC
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.aside import keep_warnings, set_aside
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.installed import ModuleAction
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.play_hosts import misplaced_hosts
 
 _OWN_ROLES = "natsops.jetstream."
@@ -28,17 +27,7 @@ ALWAYS_WHOLE = tuple(
 )
 
 
-class PackingAction(ActionBase):  # type: ignore[misc]
-    """An action that has Ansible pack modules. It runs in a worker process, which ends with its task."""
-
-    def run(self, tmp: t.Any = None, task_vars: t.Any = None) -> dict[str, t.Any]:
-        """Begin the task."""
-        # Ansible parses each file that it packs. By default, Python spends a third of that time looking for garbage.
-        gc.set_threshold(100_000)
-        return dict(super().run(tmp, task_vars))
-
-
-class SentenceAction(PackingAction):
+class SentenceAction(ModuleAction):
     """Runs the module as always, and then prints its `msg`."""
 
     _supports_check_mode = True
@@ -81,7 +70,7 @@ class SentenceAction(PackingAction):
 
     def run_module(self, args: dict[str, t.Any], task_vars: dict[str, t.Any], *, wrap_async: bool) -> dict[str, t.Any]:
         """Run the module with these arguments, as Ansible's own action plugin does."""
-        return dict(self._execute_module(module_args=args, task_vars=task_vars, wrap_async=wrap_async))
+        return self.execute(self._task.action, args, task_vars, wrap_async=wrap_async)
 
 
 def several_hosts(task_vars: dict[str, t.Any]) -> str:

@@ -138,7 +138,7 @@ async def run(verb: str, url: str, path: str, stream: str) -> None:
     from ansible_collections.natsops.jetstream.plugins.module_utils._nats.options import make_options
     from ansible_collections.natsops.jetstream.plugins.module_utils._nats.session import Session
 
-    options = make_options({"servers": [url], "user": "app", "password": os.environ["BENCH_PASSWORD"]})
+    options = make_options({**json.loads(os.environ["BENCH_LOGIN"]), "servers": [url]})
     async with Session(options) as session:
         if verb.endswith("_set"):
             await back_up_set(session, path, verb.partition("_")[0])

@@ -1,11 +1,9 @@
 # Copyright (c) 2026, The natsops.jetstream authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The least that Python with nats-py has to do for one large stream. It uses nothing of the collection.
+"""The least that Python with nats-py has to do for the drill of one large stream. It uses nothing of the collection.
 
-usage: least_large.py backup URL PATH STREAM       (receive, hash, write, sync)
-       least_large.py restore URL PATH STREAM      (hash, then send)
-       least_large.py drill URL PATH STREAM BINARY (start a server, restore, and receive every message; compare nothing)
+usage: least_large.py drill URL PATH STREAM BINARY (start a server, restore, and receive every message; compare nothing)
 """
 
 from __future__ import annotations
@@ -19,7 +17,6 @@ import socket
 import subprocess
 import sys
 import tempfile
-from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 DATA = "stream.arc.s2"
@@ -33,33 +30,6 @@ async def connect(url: str) -> Any:
 
     client.DEFAULT_BUFFER_SIZE = MIB
     return await nats.connect(url, user="app", password=os.environ["BENCH_PASSWORD"])
-
-
-async def backup(url: str, path: str, stream: str) -> None:
-    client, ended, digest = await connect(url), asyncio.Event(), hashlib.sha256()
-    os.mkdir(path)
-    descriptor, begin_sync = os.open(f"{path}/{DATA}", os.O_WRONLY | os.O_CREAT), ctypes.CDLL(None).sync_file_range
-
-    def write(chunk: bytes) -> None:
-        os.write(descriptor, chunk)
-        digest.update(chunk)
-        if os.lseek(descriptor, 0, os.SEEK_CUR) % (8 * MIB) < len(chunk):
-            begin_sync(descriptor, ctypes.c_int64(0), ctypes.c_int64(0), 2)
-
-    async def take(message: Any) -> None:
-        if not message.data:
-            assert (message.headers or {}).get("Status", "204") == "204", message.headers
-            ended.set()
-        thread.submit(write, message.data)
-        if message.reply:
-            await client.publish(message.reply)
-
-    with ThreadPoolExecutor(1) as thread:
-        await client.subscribe("chunks", cb=take, pending_bytes_limit=0)
-        request = {"deliver_subject": "chunks", "chunk_size": 256 * 1024, "window_size": 32 * MIB}
-        await client.request(f"$JS.API.STREAM.SNAPSHOT.{stream}", json.dumps(request).encode(), timeout=30)
-        await ended.wait()
-    os.fsync(descriptor)
 
 
 async def restore(url: str, path: str, stream: str) -> None:
@@ -121,5 +91,4 @@ if __name__ == "__main__":
     # As the collection does: the C library keeps the memory of chunks.
     ctypes.CDLL(None).mallopt(-3, 8 * MIB)
     ctypes.CDLL(None).mallopt(-1, 16 * MIB)
-    verbs: dict[str, Any] = {"backup": backup, "restore": restore, "drill": drill}
-    asyncio.run(verbs[sys.argv[1]](*sys.argv[2:]))
+    asyncio.run(drill(*sys.argv[2:]))

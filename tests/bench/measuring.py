@@ -80,10 +80,10 @@ class Failed(RuntimeError):
         self.figure = figure
 
 
-def measure(command: list[str], log: Path) -> Figure:
+def measure(command: list[str], log: Path, **variables: str) -> Figure:
     """Run a process to its end. Raises Failed with its output when it fails."""
     environment = {**os.environ, "PYTHONPATH": os.pathsep.join([*HIDING, str(collections_path())])}
-    environment.update(BENCH_PASSWORD=PASSWORD, ANSIBLE_COLLECTIONS_PATH=str(collections_path()))
+    environment.update(variables, BENCH_PASSWORD=PASSWORD, ANSIBLE_COLLECTIONS_PATH=str(collections_path()))
     environment.update(ANSIBLE_HOME=str(log.with_name("ansible")), ANSIBLE_REMOTE_TMP=str(log.with_name("ansible")))
     # Compiling is a part of the column ansible-playbook, on every machine.
     environment.pop("PYTHONDONTWRITEBYTECODE", None)
@@ -123,14 +123,16 @@ class Bench:
         self._log = directory / "output"
 
     def cli(self, *words: str) -> Figure:
-        """The command line's figures."""
-        arguments = [f"--server={self.url}", *self.endpoint.setup.cli_arguments("app")]
-        return measure([str(nats_cli()), *arguments, *words], self._log)
+        """The command line's figures. `sync` follows a backup, so that both sides end with their data on the disk."""
+        command = [str(nats_cli()), f"--server={self.url}", *self.endpoint.setup.cli_arguments("app"), *words]
+        writes = words[0] == "backup" and words[1] in ("stream", "account")
+        return measure(["sh", "-c", '"$@" && sync', "sh", *command] if writes else command, self._log)
 
     def engine(self, *words: str) -> Figure:
         """The engine's figures."""
         verb, *rest = words
-        return measure([sys.executable, str(ENGINE), verb, self.url, *rest], self._log)
+        login = json.dumps(self.endpoint.connection("app"))
+        return measure([sys.executable, str(ENGINE), verb, self.url, *rest], self._log, BENCH_LOGIN=login)
 
     def least(self, program: str, verb: str, *words: str) -> Figure:
         """The figures of least_small.py or least_large.py: a row's floor."""

@@ -25,9 +25,11 @@ from servers import Options, Server
 from servers.ansible import COLLECTION, playbook_environment
 
 TIMED = Path(__file__).with_name("timed")
+PING = "one task: `ping`"
 PARTS = ("pack", "compile", "import", "work")
 COLUMNS = {
     "wall": "{:.2f} s",
+    "ratio": "**{:.2f}**",
     "CPU": "{:.2f} s",
     "Ansible and its tasks": "{:.2f} s",
     **dict.fromkeys(PARTS, "{:.2f} s"),
@@ -38,10 +40,10 @@ COLUMNS = {
 }
 
 
-def parts(directory: Path, tasks: list[dict[str, Any]], **settings: Any) -> dict[str, float]:
-    """Run a play with Ansible's default settings. Returns a figure for each of COLUMNS."""
+def parts(directory: Path, play: dict[str, Any]) -> dict[str, float]:
+    """Run a play with Ansible's default settings. Returns a figure for each of COLUMNS but the ratio."""
     playbook, log = directory / "play.yml", directory / "timed"
-    playbook.write_text(json.dumps([{"hosts": "localhost", "gather_facts": False, "tasks": tasks, **settings}]))
+    playbook.write_text(json.dumps([play]))
     log.write_text("")
     environment = playbook_environment(directory, PYTHONPATH=str(TIMED), NATSOPS_TIMED=str(log))
     command = [sys.executable, "-m", "ansible", "playbook", str(playbook)]
@@ -70,34 +72,40 @@ def _round(bench: Bench) -> Iterator[tuple[str, dict[str, float]]]:
     """Each play once, with its title."""
     login = bench.endpoint.connection("app")
 
-    def module(name: str, **options: Any) -> tuple[str, dict[str, float]]:
-        task = {f"{COLLECTION}.jetstream_{name}": {**login, **options}}
-        return f"one task: `jetstream_{name}`", parts(bench.directory, [task])
+    def tasks(*given: dict[str, Any]) -> dict[str, float]:
+        return parts(bench.directory, {"hosts": "localhost", "gather_facts": False, "tasks": list(given)})
 
-    def role(name: str) -> tuple[str, dict[str, float]]:
-        # As the playbooks of the collection call it.
-        task = {"ansible.builtin.import_role": {"name": f"{COLLECTION}.{name}", "rolespec_validate": False}}
+    def module(name: str, **options: Any) -> tuple[str, dict[str, float]]:
+        return f"one task: `jetstream_{name}`", tasks({f"{COLLECTION}.jetstream_{name}": {**login, **options}})
+
+    def runbook(name: str, *, packed: bool) -> tuple[str, dict[str, float]]:
         variables = {
             "jetstream_accounts": [{"name": "APP", **login}],
             "jetstream_repository": repository,
             "jetstream_reports": bench.path("reports"),
+            "natsops_pack_modules": packed,
         }
-        return f"the role `{name}`, one account", parts(bench.directory, [task], vars=variables)
+        play = {"ansible.builtin.import_playbook": f"{COLLECTION}.{name}", "vars": variables}
+        return f"the playbook `{name}`{', packed' if packed else ''}", parts(bench.directory, play)
 
-    kept, repository = bench.path("kept"), bench.path("repository")
-    yield "floor: no task", parts(bench.directory, [])
-    yield "floor: one task, `ping`", parts(bench.directory, [{"ansible.builtin.ping": {}}])
+    kept = bench.path("kept")
+    yield "no task", tasks()
+    yield PING, tasks({"ansible.builtin.ping": {}})
     yield module("stream_backup", stream="TINY", path=kept)
-    yield module("account_backup", path=bench.path("account"))
-    yield role("backup")
     bench.delete("TINY")
     yield module("stream_restore", path=kept)
-    bench.delete("TINY")
-    yield role("restore")
+    for packed in (False, True):
+        repository = bench.path("repository")
+        yield runbook("backup", packed=packed)
+        bench.delete("TINY")
+        yield runbook("restore", packed=packed)
 
 
 def table(count: int) -> Iterator[str]:
-    """The lines of a Markdown table with the medians of `count` rounds. All times but the first are CPU times."""
+    """The lines of a Markdown table with the medians of `count` rounds.
+
+    The ratio is the time of `ping` over that of the row. All later times are CPU times.
+    """
     found: dict[str, list[dict[str, float]]] = {}
     with tempfile.TemporaryDirectory(prefix="natsops-bench-") as directory, Server(Options()) as server:
         asyncio.run(fill(server, "TINY", MIB // 16))
@@ -106,6 +114,9 @@ def table(count: int) -> Iterator[str]:
                 found.setdefault(title, []).append(figures)
     yield f"| play | {' | '.join(COLUMNS)} |"
     yield "|---|" + "---:|" * len(COLUMNS)
+    ping = statistics.median(one["wall"] for one in found[PING])
     for title, rounds in found.items():
-        cells = [form.format(statistics.median(one[name] for one in rounds)) for name, form in COLUMNS.items()]
+        medians = {name: statistics.median(one[name] for one in rounds) for name in rounds[0]}
+        medians["ratio"] = ping / medians["wall"]
+        cells = [form.format(medians[name]) for name, form in COLUMNS.items()]
         yield f"| {title} | {' | '.join(cells)} |"

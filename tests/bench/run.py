@@ -39,23 +39,61 @@ from servers.binaries import nats_cli, nats_server
 from servers.object_store import ObjectStore
 from servers.proxy import Proxy
 
+GIB = 1024 * MIB
+
+
+def main_rows(bench: Bench, count: int, only: set[str]) -> Iterator[Row]:
+    """The main job: backup and restore of one stream of 1 GB, on loopback and over a long link."""
+    title = "one stream of 1 GB"
+    asyncio.run(fill(bench.endpoint, "BIG", GIB))
+    kept = bench.path("kept")
+    bench.engine("backup", kept, "BIG")
+    if "backup" in only:
+        yield Row(f"{title}, backup", "wall ≥ 1.15", *_backups(bench, count), None)
+    if "tls" in only:
+        yield Row(f"{title}, backup, TLS and a credentials file", "", *_backups(bench, count), None)
+    with Proxy(int(bench.url.rpartition(":")[2]), delay=0.025) as proxy:
+        far = Bench(bench.endpoint, bench.directory, proxy.url)
+        if "far" in only:
+            yield Row(f"{title}, backup, 50 ms round trip", "wall ≥ 2", *_backups(far, count), None)
+        if "far_restore" in only:
+            yield Row(f"{title}, restore, 50 ms round trip", "", *_restores(far, 1, kept), None)
+    if "restore" in only:
+        yield Row(f"{title}, restore", "wall ≥ 1.05", *_restores(bench, count, kept), None)
+    if "tls" in only:
+        yield Row(f"{title}, restore, TLS and a credentials file", "", *_restores(bench, count, kept), None)
+
+
+def _backups(bench: Bench, count: int) -> list[Side]:
+    return rounds(
+        count,
+        lambda: bench.cli("backup", "stream", "BIG", bench.path("cli"), "--no-progress"),
+        lambda: bench.engine("backup", bench.path("engine"), "BIG"),
+    )
+
+
+def _restores(bench: Bench, count: int, kept: str) -> list[Side]:
+    return rounds(
+        count,
+        lambda: _fresh(bench, lambda: bench.cli("backup", "restore", "stream", kept, "--no-progress")),
+        lambda: _fresh(bench, lambda: bench.engine("restore", kept, "BIG")),
+    )
+
+
+def _fresh(bench: Bench, run: Callable[[], Any]) -> Any:
+    """Run a restore after the stream has gone. The server answers before it has removed the files."""
+    bench.delete("BIG")
+    time.sleep(1)
+    os.sync()
+    return run()
+
 
 def big_rows(bench: Bench, count: int, only: set[str], size: int) -> Iterator[Row]:
-    """One large stream: backup and restore on loopback, restore over a long link."""
+    """Other work with one large stream."""
     title = f"one stream of {size // MIB} MB"
     asyncio.run(fill(bench.endpoint, "BIG", size))
     kept = bench.path("kept")
     bench.engine("backup", kept, "BIG")
-    if "backup" in only:
-        cli, engine, floor = rounds(
-            count,
-            lambda: bench.cli("backup", "stream", "BIG", bench.path("cli"), "--no-progress"),
-            lambda: bench.engine("backup", bench.path("engine"), "BIG"),
-            lambda: bench.least("large", "backup", bench.path("least"), "BIG"),
-        )
-        whole = bench.play("stream_backup", stream="BIG", path=bench.path("play"))
-        yield Row(f"{title}, backup", "wall ≥ 0.95, CPU ≥ 1.1", cli, engine, whole, floor)
-
     if "progress" in only:
         # Both sides are ours: the first shows nothing, the second looks at the progress every second.
         silent, shown = rounds(
@@ -64,44 +102,11 @@ def big_rows(bench: Bench, count: int, only: set[str], size: int) -> Iterator[Ro
             lambda: bench.played("stream_backup", stream="BIG", path=bench.path("shown"), progress="line"),
         )
         yield Row(f"{title}, backup by a playbook, without and with live progress", "≥ 0.98", silent, shown, None)
-
-    def fresh(run: Callable[[], Any]) -> Any:
-        bench.delete("BIG")
-        return run()
-
-    if "restore" in only:
-        cli, engine, floor = rounds(
-            count,
-            lambda: fresh(lambda: bench.cli("backup", "restore", "stream", kept, "--no-progress")),
-            lambda: fresh(lambda: bench.engine("restore", kept, "BIG")),
-            lambda: fresh(lambda: bench.least("large", "restore", kept, "BIG")),
-        )
-        whole = fresh(lambda: bench.play("stream_restore", path=kept))
-        yield Row(f"{title}, restore", "wall ≥ 1.1, CPU ≥ 0.8", cli, engine, whole, floor)
-    if "far" in only:
-        port = int(bench.url.rpartition(":")[2])
-        with Proxy(port, delay=0.025) as proxy:
-            far = Bench(bench.endpoint, bench.directory, proxy.url)
-            cli, engine, floor = rounds(
-                count,
-                lambda: far.cli("backup", "stream", "BIG", far.path("cli"), "--no-progress"),
-                lambda: far.engine("backup", far.path("engine"), "BIG"),
-                lambda: far.least("large", "backup", far.path("least"), "BIG"),
-            )
-            yield Row(f"{title}, backup, 50 ms round trip", "wall ≥ 10", cli, engine, None, floor)
-            cli, engine = rounds(
-                1,
-                lambda: fresh(lambda: far.cli("backup", "restore", "stream", kept, "--no-progress")),
-                lambda: fresh(lambda: far.engine("restore", kept, "BIG")),
-            )
-            whole = fresh(lambda: far.play("stream_restore", path=kept))
-        yield Row(f"{title}, restore, 50 ms round trip", "wall ≥ 60", cli, engine, whole)
-    bench.delete("BIG")
     if "drill" in only:
         # Not beside the command line, which has none: beside the plain restore.
         plain, engine, floor = rounds(
             count,
-            lambda: fresh(lambda: bench.engine("restore", kept, "BIG")),
+            lambda: _fresh(bench, lambda: bench.engine("restore", kept, "BIG")),
             lambda: measure(
                 [sys.executable, str(ENGINE), "drill", str(nats_server()), kept], bench.directory / "output"
             ),
@@ -164,7 +169,13 @@ def measured(only: set[str], count: int, size: int, without: str) -> Iterator[Ro
             (directory / "hiding").mkdir()
             (directory / "hiding" / f"{without}.py").write_text("raise ImportError")
             HIDING.append(str(directory / "hiding"))
-        if only & {"backup", "progress", "restore", "far", "drill", "verify"}:
+        if only & {"backup", "restore", "far", "far_restore"}:
+            with Server(Options()) as server:
+                yield from main_rows(Bench(server, directory), count, only - {"tls"})
+        if "tls" in only:
+            with Server(Options(tls="server", auth="jwt")) as server:
+                yield from main_rows(Bench(server, directory), count, {"tls"})
+        if only & {"progress", "drill", "verify"}:
             with Server(Options()) as server:
                 yield from big_rows(Bench(server, directory), count, only, size)
         if "undo" in only:
@@ -197,12 +208,12 @@ def measured(only: set[str], count: int, size: int, without: str) -> Iterator[Ro
 
 def main() -> None:
     """Measure what is asked for; print each row when it is known."""
-    every = ["backup", "progress", "restore", "far", "drill", "verify", "copy", "encrypted", "fetch", "account"]
+    every = ["backup", "progress", "restore", "far", "tls", "drill", "verify", "copy", "encrypted", "fetch", "account"]
     every += ["again", "single", "cluster", "look", "places", "follow", "playbook", "undo", *sorted(continuous.ROWS)]
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("--rounds", type=int, default=3)
-    parser.add_argument("--only", default=",".join(every), help=f"rows to measure: {', '.join(every)}")
-    parser.add_argument("--large", action="store_true", help="1 GB instead of 300 MB, to see that memory does not grow")
+    parser.add_argument("--only", default=",".join(every), help=f"rows to measure: {', '.join(every)}, far_restore")
+    parser.add_argument("--large", action="store_true", help="1 GB also in the rows that have 300 MB")
     parser.add_argument("--seconds", type=int, default=60, help="how long each row of `follow` runs")
     parser.add_argument("--without", choices=["google_crc32c"], help="hide this library, to see what it gains")
     options = parser.parse_args()
@@ -213,7 +224,7 @@ def main() -> None:
         f" nats-server {Options().version}, nats CLI 0.5.1; medians of {options.rounds}\n\n{heading()}",
         flush=True,
     )
-    for row in measured(only, options.rounds, (1024 if options.large else 300) * MIB, options.without):
+    for row in measured(only, options.rounds, GIB if options.large else 300 * MIB, options.without):
         print(line(row), flush=True)
     tables = {
         "places": copies.traffic(options.rounds),

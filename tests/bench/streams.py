@@ -20,7 +20,7 @@ SMALL_MESSAGES = 10
 
 
 async def fill(endpoint: Server | Cluster, stream: str, size: int) -> None:
-    """A stream of about `size` bytes of messages: half of them JSON, half random."""
+    """A stream of about `size` bytes of messages: half of the bytes are JSON, half are random."""
     client = await nats.connect(endpoint.urls, **endpoint.auth("app"))
     js = client.jetstream()
     await js.add_stream(name=stream, subjects=[f"{stream.lower()}.>"])
@@ -33,7 +33,7 @@ async def fill(endpoint: Server | Cluster, stream: str, size: int) -> None:
     sent = count = 0
     while sent < size:
         start = rng.randrange(0, MIB - 16384)
-        body = noise[start : start + 16384] if count % 2 else rows[count // 2 % 64]
+        body = noise[start : start + 8192] if count % 2 else rows[count // 2 % 64]
         await client.publish(f"{stream.lower()}.{count % 10}", body)
         sent, count = sent + len(body), count + 1
         if count % 200 == 0:

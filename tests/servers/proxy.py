@@ -1,7 +1,7 @@
 # Copyright (c) 2026, The natsops.jetstream authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A TCP proxy on loopback that delays, stalls or drops a link.
+"""A TCP proxy on loopback that delays, slows, stalls or drops a link.
 
 In a test: `with Proxy(server.port, delay=0.025) as proxy: …`, clients connect to `proxy.url`. As a program:
 `python -m servers.proxy TARGET_PORT [--listen PORT] [--delay ONE_WAY_SECONDS]`.
@@ -12,6 +12,7 @@ from __future__ import annotations
 import argparse
 import asyncio
 import contextlib
+import socket
 import sys
 import threading
 from collections.abc import Callable
@@ -24,6 +25,8 @@ Direction = Literal["up", "down"]
 _READ = 256 * 1024
 # A direction stops reading while this much is under way, so that a slow reader is felt at the other end.
 _IN_FLIGHT = 64 * 1024 * 1024
+# The same for a link with a rate, and what its sockets may hold.
+_SLOW_READ, _SLOW_IN_FLIGHT = 16 * 1024, 256 * 1024
 _T = TypeVar("_T")
 
 
@@ -33,6 +36,7 @@ class _Flow:
 
     delay: float
     bytes: int = 0
+    free_at: float = 0.0
     limit: int | None = None
     at_limit: Literal["stall", "cut"] = "stall"
     open: asyncio.Event = field(default_factory=asyncio.Event)
@@ -42,6 +46,7 @@ class Proxy:
     """A proxy with its own thread in front of `target_port` of 127.0.0.1.
 
     delay: one-way delay in seconds, for both directions; or delay_up and delay_down (up: towards the server).
+    rate: bytes in a second, in each direction, for all connections together.
     """
 
     def __init__(
@@ -52,7 +57,9 @@ class Proxy:
         delay_up: float | None = None,
         delay_down: float | None = None,
         listen_port: int = 0,
+        rate: float = 0.0,
     ) -> None:
+        self._rate = rate
         self.target_port = target_port
         self.port = listen_port
         self._delays = {
@@ -201,6 +208,8 @@ class Proxy:
             return
         pair = {writer, far_writer}
         self._writers |= pair
+        for end in pair if self._rate else ():
+            end.get_extra_info("socket").setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, _SLOW_IN_FLIGHT)
         try:
             await asyncio.gather(
                 self._pipe(reader, far_writer, self._flows["up"]), self._pipe(far_reader, writer, self._flows["down"])
@@ -216,7 +225,8 @@ class Proxy:
     async def _pipe(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter, flow: _Flow) -> None:
         loop = asyncio.get_running_loop()
         queue: asyncio.Queue[tuple[float, bytes]] = asyncio.Queue()
-        room = asyncio.Semaphore(_IN_FLIGHT // _READ)
+        size, most = (_SLOW_READ, _SLOW_IN_FLIGHT) if self._rate else (_READ, _IN_FLIGHT)
+        room = asyncio.Semaphore(most // size)
 
         async def forward() -> None:
             while True:
@@ -243,8 +253,9 @@ class Proxy:
         async def collect() -> None:
             while True:
                 await room.acquire()
-                data = await reader.read(_READ)
-                queue.put_nowait((loop.time() + flow.delay, data))
+                data = await reader.read(size)
+                flow.free_at = max(flow.free_at, loop.time()) + (len(data) / self._rate if self._rate else 0)
+                queue.put_nowait((flow.free_at + flow.delay, data))
                 if not data:
                     return
 

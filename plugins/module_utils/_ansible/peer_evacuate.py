@@ -39,7 +39,7 @@ from .._cluster.watch import Watch
 from .._nats.answers import peer_id
 from .._nats.api import JetStream
 from .._nats.errors import NatsError, OptionsError, PermissionDeniedError
-from .._restore.preflight.permissions import may_publish
+from .._nats.subjects import may_publish
 from .argspec import ArgumentSpec
 from .module import Context, Outcome
 from .shared.cluster import changing, server_name, wait_options

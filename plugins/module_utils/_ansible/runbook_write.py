@@ -6,10 +6,7 @@
 
 from __future__ import annotations
 
-import os
-import typing as t
-
-from .._base.files import replace_file
+from .._base.files import replace_files
 from .argspec import ArgumentSpec
 from .module import Context, Outcome
 
@@ -21,12 +18,5 @@ async def write(context: Context) -> Outcome:
     """The work of runbook_write."""
     files = context.params["files"]
     if not context.check_mode:
-        _write(files)
+        replace_files(files)
     return Outcome(changed=bool(files))
-
-
-def _write(files: t.Mapping[str, str]) -> None:
-    for name, text in files.items():
-        path = os.path.abspath(os.path.expanduser(name))
-        os.makedirs(os.path.dirname(path), mode=0o700, exist_ok=True)
-        replace_file(path, text.encode())

@@ -41,6 +41,8 @@ def tune() -> None:
         sys.path_hooks.insert(0, _Packed)
         for path in [one for one in sys.path_importer_cache if one.startswith(_UTILS)]:
             del sys.path_importer_cache[path]
+    # By default, Python looks for garbage after every 700 new objects. A module makes hardly any.
+    gc.set_threshold(20_000)
     # Python would search all objects for garbage before it ends.
     atexit.register(gc.freeze)
     # The C library would give the memory of each chunk back to the system, and ask for it again for the next one.

@@ -42,6 +42,7 @@ from .._snapshot.states import is_recreated, of_backup
 from .account import AccountOptions
 from .order import Positions
 from .sets import SetBackup
+from .stream import glance
 
 # How many failed intervals and how many warnings the result lists.
 _LISTED = 100
@@ -375,6 +376,9 @@ class Interval(SetBackup):
             reason = "it waits for its next full backup"
             return StreamResult(info.name, "unchanged", self._place(info.name), track.manifest, reason=reason)
         first = not track.looked
+        if self._same and track.manifest and track.manifest.state.get("last_seq") != info.state.get("last_seq"):
+            # A thread costs more than this look. The manifest is parsed only if its file has other bytes now.
+            self._glanced[info.name] = glance(self._place(info.name), info.name, known=track.manifest)
         result = await super()._back_up(info, slots, staging, committer, writer)
         if result.status == "unchanged":
             track.seen = (info.created, info.config, info.state)

@@ -38,7 +38,7 @@ from .._snapshot.report import SnapshotReport
 from .._snapshot.v2.reader import read_entries
 from .positions import early_edits, hold_positions
 from .preflight import Source, read_sources, server_of
-from .receive import Received, Receiver, Transfer
+from .receive import Received, Receiver, Transfer, fitted
 
 # The data has this name until its format is known.
 _DATA = "data"
@@ -84,8 +84,9 @@ async def transfer(js: JetStream, source: Source, options: BackupOptions, stage:
     """Take a snapshot into the empty directory `stage` and check it. Raises BackupError, NatsError, OSError."""
     started = now()
     data = os.path.join(stage, _DATA)
-    sources = await read_sources(js, source.info)
-    snapshot, notes = await _receive(js, source, options, data, worker)
+    async with fitted(js, source.info, options.transfer) as sizes:
+        sources = await read_sources(js, source.info)
+        snapshot, notes = await _receive(js, source, options, sizes, data, worker)
     name, state = source.info.name, snapshot.state
     check = functools.partial(_checked, source, options, data, snapshot)
     try:
@@ -107,12 +108,12 @@ async def transfer(js: JetStream, source: Source, options: BackupOptions, stage:
 
 
 async def _receive(
-    js: JetStream, source: Source, options: BackupOptions, data: str, worker: Worker
+    js: JetStream, source: Source, options: BackupOptions, sizes: Transfer, data: str, worker: Worker
 ) -> tuple[Received, list[Note]]:
     """Receive the snapshot; returns it and warnings."""
 
     async def receive(*, consumers: bool) -> Received:
-        receiver = Receiver(js, source.info.name, options.transfer, worker)
+        receiver = Receiver(js, source.info, sizes, worker)
         amend = functools.partial(early_edits, source) if source.held and source.consumers else None
         return await receiver.receive(data, consumers=consumers, health_check=options.health_check, amend=amend)
 

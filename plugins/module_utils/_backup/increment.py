@@ -9,12 +9,14 @@ from __future__ import annotations
 import contextlib
 import dataclasses
 import hashlib
+import io
+import itertools
 import os
 import time
 import typing as t
 
 from .._base.directories import link_file, remove_path
-from .._base.files import DATA, create_file, open_file, write_new
+from .._base.files import DATA, create_file, read_pieces, write_chunks, write_new
 from .._base.notes import Note
 from .._base.threads import Worker, in_thread
 from .._base.times import format_ns, now
@@ -39,7 +41,7 @@ from .._snapshot.reader import open_snapshot
 from .._snapshot.v2.reader import Message
 from .._snapshot.v2.writer import V2Writer
 from .preflight import Source, read_sources, server_of
-from .receive import Receiver, Transfer
+from .receive import Receiver, Transfer, fitted
 from .tail.model import AT_ANY_COST, Before, ContinuityError, DeniedError, Head, Limits, TailError
 from .tail.read import read_tail
 
@@ -51,6 +53,8 @@ _EMPTY = {"messages": 0, "bytes": 0, "first_seq": 0, "last_seq": 0, "consumer_co
 # Bytes of a stream. For a larger one, each increment would cost too much.
 _SMALL = 8 << 20
 _COPY = 1 << 20
+# So few bytes are read without a thread, and written from memory. A change of the thread would cost more.
+_SHORT = 16 * 1024
 
 
 async def take_increment(
@@ -70,10 +74,10 @@ async def take_increment(
     started = now()
     manifest = t.cast("Manifest", before.manifest)
     try:
-        last = await worker.call(lambda: moment_before(before))
+        last = moment_before(before) if _ends_short(manifest) else await worker.call(lambda: moment_before(before))
     except (FormatError, OSError) as exc:
         return Note("continuity_broken", f"its last increment cannot be read: {exc}")
-    writer = await worker.call(lambda: IncrementWriter(before, stage))
+    writer = IncrementWriter(before, stage)
     done = False
     try:
         gone = None if manifest.deleted is None else Ranges((one, other) for one, other in manifest.deleted)
@@ -83,7 +87,7 @@ async def take_increment(
             js,
             source.info,
             known,
-            lambda messages: worker.call(lambda: writer.messages(messages)),
+            lambda messages: None if writer.keeps(messages) else worker.call(lambda: writer.messages(messages)),
             consumers=source.consumers is not None and not source.held,
             limits=limits or Limits(),
         )
@@ -265,7 +269,8 @@ async def with_given_up(
         return tuple(records)
     path = os.path.join(stage, "consumers")
     try:
-        snapshot = await Receiver(js, info.name, Transfer(), worker).receive(path, consumers=True, health_check=False)
+        async with fitted(js, info, Transfer()) as sizes:
+            snapshot = await Receiver(js, info, sizes, worker).receive(path, consumers=True, health_check=False)
         await worker.call(snapshot.writer.finish)
         source_snapshot = await worker.call(lambda: open_snapshot(path, known=_SMALL))
     except (SnapshotError, FormatError, ApiError, PermissionDeniedError, RequestTimeoutError):
@@ -304,6 +309,13 @@ def _remove(path: str) -> None:
 # Writes the directory of a backup with one more increment. The files of the earlier backup become hard links.
 
 
+def _ends_short(manifest: Manifest) -> bool:
+    if manifest.chain is None:
+        return True
+    name = tails_of(manifest)[-1]
+    return any(file.name == name and file.size - manifest.chain["last_at"] < _SHORT for file in manifest.files)
+
+
 def moment_before(backup: Backup) -> Moment | None:
     """The last moment of a backup's increments; `None` for a full backup. Raises FormatError and OSError."""
     manifest = t.cast("Manifest", backup.manifest)
@@ -315,7 +327,7 @@ def moment_before(backup: Backup) -> Moment | None:
 class IncrementWriter:
     """Writes an increment behind the backup `before` into the empty directory `stage`.
 
-    Call `messages` as often as needed, then `finish`. The calls may come from a thread.
+    Call `keeps`, or else `messages`, as often as needed, then `finish`. The calls may come from a thread.
     """
 
     def __init__(self, before: Backup, stage: str) -> None:
@@ -323,22 +335,41 @@ class IncrementWriter:
         self._manifest = t.cast("Manifest", before.manifest)
         self._stage = stage
         self._new = os.path.join(stage, "new")
-        self._file = create_file(self._new)
-        self._writer = TailWriter(self._file)
+        self._kept: list[Message] = []
+        self._room = _SHORT
+        self._file: t.BinaryIO = io.BytesIO()
+        self._writer: TailWriter | None = None
+        #: The number of messages so far.
+        self.count = 0
 
-    @property
-    def count(self) -> int:
-        """The number of messages so far."""
-        return self._writer.count
+    def keeps(self, messages: t.Sequence[Message]) -> bool:
+        """Take the next messages if the increment is still short enough for the memory. This touches no file."""
+        if self._writer is not None:
+            return False
+        self._room -= sum(one.payload_size + len(one.header) + len(one.subject) for one in messages)
+        if self._room < 0:
+            return False
+        self._kept += messages
+        self.count += len(messages)
+        return True
 
     def messages(self, messages: t.Sequence[Message]) -> None:
         """Write the next messages."""
+        if self._writer is None:
+            self._file = create_file(self._new)
+            self._writer = self._begin()
         self._writer.messages(messages)
+        self.count += len(messages)
+
+    def _begin(self) -> TailWriter:
+        writer = TailWriter(self._file)
+        writer.messages(self._kept)
+        return writer
 
     def abandon(self) -> None:
         """Remove what was written."""
         self._file.close()
-        with contextlib.suppress(FileNotFoundError):  # a failed `finish` may have renamed it
+        with contextlib.suppress(FileNotFoundError):  # it was in memory, or a failed `finish` has renamed it
             os.unlink(self._new)
 
     def finish(self, moment: Moment, manifest: Manifest) -> tuple[Manifest, int]:
@@ -347,20 +378,19 @@ class IncrementWriter:
         Returns the finished manifest, and the size of the increment in bytes. Raises FormatError if an earlier
         increment is damaged, and OSError.
         """
-        position = self._writer.finish(moment)
-        self._file.close()
-        size = os.path.getsize(self._new)
+        position = (self._writer or self._begin()).finish(moment)
+        size = self._file.tell()
         before = {file.name: file for file in self._manifest.files}
         tails = tails_of(self._manifest)
         joined = count_to_join([before[name].size for name in tails], size)
         kept, last = tails[: len(tails) - joined], tails[len(tails) - joined :]
         files = [self._link(before[name], name) for name in before if name not in last]
-        name = TAILS[len(kept)]
-        position += self._join([before[one] for one in last], os.path.join(self._stage, name))
+        files.append(self._join([before[one] for one in last], TAILS[len(kept)]))
+        position += files[-1].size - size
         chain = self._manifest.chain or _new_chain(self._manifest)
         manifest = dataclasses.replace(
             manifest,
-            files=(*files, digest_of(os.path.join(self._stage, name))),
+            files=tuple(files),
             chain={**chain, "moments": chain["moments"] + 1, "last_at": position},
         )
         write_new(os.path.join(self._stage, MANIFEST), manifest.dump())
@@ -372,21 +402,31 @@ class IncrementWriter:
         link_file(source, target, DATA)
         return dataclasses.replace(file, name=own)
 
-    def _join(self, earlier: t.Sequence[FileDigest], target: str) -> int:
-        """Move the increment to `target`, behind the content of earlier files. Returns the bytes before it."""
-        if not earlier:
-            os.rename(self._new, target)
-            return 0
-        with create_file(target) as file:
-            file.write(BEGIN)
-            for one in earlier:
-                # Damage must not get a new digest that fits.
-                if _copy(os.path.join(self._before.path, one.name), file) != one.sha256:
-                    raise FormatError("tail_invalid", "it was changed after it was written", one.name)
-            begin = file.tell()
-            _copy(self._new, file)
-        os.unlink(self._new)
-        return begin - len(BEGIN)
+    def _join(self, earlier: t.Sequence[FileDigest], name: str) -> FileDigest:
+        """Make the file `name` of the content of earlier files, with the increment behind it."""
+        target = os.path.join(self._stage, name)
+        if isinstance(self._file, io.BytesIO):
+            own: t.Iterable[bytes] = (self._file.getvalue()[len(BEGIN) :],)
+        else:
+            self._file.close()
+            if not earlier:
+                os.rename(self._new, target)
+                return digest_of(target)
+            own = _increments(self._new)
+        hasher, size = hashlib.sha256(), 0
+
+        def pieces() -> t.Iterator[bytes]:
+            nonlocal size
+            files = (_increments(os.path.join(self._before.path, one.name), one) for one in earlier)
+            for piece in itertools.chain((BEGIN,), *files, own):
+                hasher.update(piece)
+                size += len(piece)
+                yield piece
+
+        write_chunks(target, pieces(), sync=False)
+        if self._writer is not None:
+            os.unlink(self._new)
+        return FileDigest(name, size, hasher.hexdigest())
 
 
 def _new_chain(base: Manifest) -> Json:
@@ -399,11 +439,13 @@ def _new_chain(base: Manifest) -> Json:
     return {**chain, **{key: records for key, records in more.items() if records}}
 
 
-def _copy(path: str, file: t.BinaryIO) -> str:
-    """Append the increments of a file to another one. Returns the SHA-256 of the whole file."""
-    with open_file(path, DATA) as source:
-        hasher = hashlib.sha256(source.read(len(BEGIN)))
-        while block := source.read(_COPY):
-            hasher.update(block)
-            file.write(block)
-    return hasher.hexdigest()
+def _increments(path: str, expected: FileDigest | None = None) -> t.Iterator[bytes]:
+    """A file without its beginning. Raises FormatError at its end if it is not as `expected`."""
+    hasher, skip = hashlib.sha256(), len(BEGIN)
+    for piece in read_pieces(path, DATA, _COPY if expected is None else min(_COPY, expected.size)):
+        hasher.update(piece)
+        yield piece[skip:]
+        skip = max(skip - len(piece), 0)
+    # Damage must not get a new digest that fits.
+    if expected is not None and hasher.hexdigest() != expected.sha256:
+        raise FormatError("tail_invalid", "it was changed after it was written", expected.name)

@@ -8,7 +8,9 @@ from __future__ import annotations
 
 import asyncio
 import collections
+import contextlib
 import dataclasses
+import functools
 import os
 import re
 import time
@@ -28,9 +30,11 @@ from .._nats.errors import (
     ProtocolError,
     RequestTimeoutError,
 )
-from .._nats.hops import chunk_size, first_patience, suspicion, unheard
-from .._nats.model import Json
+from .._nats.flow import MOST, USUAL
+from .._nats.hops import chunk_size, first_patience, is_far, suspicion, unheard
+from .._nats.model import Json, StreamInfo
 from .._nats.release_lines import ServerText
+from .._nats.window import open_window
 from .._repository.errors import SnapshotError, StalledError
 from .._snapshot.check.quick import QuickCheck
 from .._snapshot.report import SnapshotReport
@@ -38,9 +42,12 @@ from .._snapshot.report import SnapshotReport
 # Bytes that may be acknowledged and not yet written. Beyond it, acknowledgements wait for the disk.
 HIGH_WATER = 4 << 20
 _PROGRESS = 1024
-_CHUNK = 256 * 1024
-# A server gives up after 2 s without an acknowledgement, so one is sent this often even if the disk is slow.
-_ACK_EVERY = 0.5
+_CHUNK, _LARGEST_CHUNK = 256 * 1024, 1 << 20
+# From this version on, a server takes the size of the window. Older ones do not know the field, and 2.12 refuses it.
+_TAKES_WINDOW = (2, 12, 5)
+# A server gives up after 5 s without an acknowledgement, and an older one after 2 s. So one is sent this often, even if
+# the disk is slow.
+_ACK_EVERY, _ACK_OLDER_EVERY = 1.5, 0.5
 _MOST_WAITING = 32 << 20
 # Servers before 2.15 take one snapshot of a stream at a time. If its receiver is killed, it ends after 2 to 5 s.
 _BUSY_PATIENCE = 15.0
@@ -57,6 +64,9 @@ _MOST_CONSUMERS = 10_000
 _SYNC_EVERY = 8 << 20
 # Bytes at the end of the file that can still be amended, because the check has not seen them.
 _OPEN = 4 << 20
+# A smaller snapshot stays in memory until its end. A change of the thread would cost more than its writing.
+_SMALL = 64 * 1024
+Chunk = t.Union[bytes, memoryview]
 #: Gets the path of a snapshot, or of its beginning. Returns what to replace, in order: offset, length, new bytes.
 Amend = t.Callable[[str], t.Sequence[tuple[int, int, bytes]]]
 
@@ -65,13 +75,30 @@ Amend = t.Callable[[str], t.Sequence[tuple[int, int, bytes]]]
 class Transfer:
     """How to move the data: sizes in bytes, times in seconds. `timeout` 0: no limit for the whole transfer.
 
-    `chunk_size` 0: as large as every server on the way accepts.
+    `chunk_size` 0: as large as every server on the way accepts. The usual `window_size` is fitted to the link.
     """
 
     chunk_size: int = 0
-    window_size: int = 8 << 20
+    window_size: int = USUAL
     stall_timeout: float = 30.0
     timeout: float = 0.0
+
+
+@contextlib.asynccontextmanager
+async def fitted(js: JetStream, info: StreamInfo, transfer: Transfer) -> t.AsyncIterator[Transfer]:
+    """Wait for room on the link. Gives the sizes with which to receive the stream. Raises ConnectionLostError."""
+    if transfer.window_size != USUAL:
+        yield transfer
+        return
+    # Only the link to the first server is measured.
+    beyond = is_far(js) or (info.cluster or {}).get("name") not in (None, js.connection.info.get("cluster"))
+    fixed = js.line.version < _TAKES_WINDOW
+    least = USUAL if fixed else transfer.chunk_size
+    async with open_window(js, info.bytes, USUAL if beyond or fixed else MOST, least=least) as window:
+        # An older server may need several acknowledgements before it goes on.
+        largest = _CHUNK if fixed or info.bytes < USUAL else _LARGEST_CHUNK
+        size = chunk_size(js, transfer.chunk_size, window.chunk(_CHUNK, largest))
+        yield dataclasses.replace(transfer, chunk_size=size, window_size=window.size)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -86,9 +113,10 @@ class Received:
 class Receiver:
     """Receives one snapshot into a file. One use only."""
 
-    def __init__(self, js: JetStream, stream: str, transfer: Transfer, worker: Worker) -> None:
+    def __init__(self, js: JetStream, info: StreamInfo, transfer: Transfer, worker: Worker) -> None:
         self._js = js
-        self._stream = stream
+        self._stream = stream = info.name
+        self._large = info.bytes > _CHUNK
         self._transfer = transfer
         self._size = chunk_size(js, transfer.chunk_size, _CHUNK)
         self._worker = worker
@@ -113,7 +141,8 @@ class Receiver:
         inbox = connection.new_inbox()
         self._order = ChunkOrder(self._stream, inbox)
         unwatch = connection.watch(self._on_connection)
-        subscription = await connection.subscribe(inbox, self._on_chunk)
+        subscribe = connection.subscribe_direct if self._large else connection.subscribe_raw
+        subscription = await subscribe(inbox, self._on_chunk)
         try:
             answer = await self._request(inbox, consumers, health_check)
             self._order.most = most_bytes(answer["state"])
@@ -136,8 +165,7 @@ class Receiver:
             "jsck": health_check,
             "chunk_size": self._size,
         }
-        if self._js.line.version >= (2, 12, 5):
-            # Older versions do not know the field, and 2.12 refuses unknown fields.
+        if self._js.line.version >= _TAKES_WINDOW:
             request["window_size"] = self._transfer.window_size
         # With a health check the server reads everything before it answers.
         timeout = max(self._transfer.stall_timeout, self._js.connection.options.request_timeout)
@@ -168,7 +196,9 @@ class Receiver:
     async def _wait(self) -> None:
         stall, total = self._transfer.stall_timeout, self._transfer.timeout
         end = time.monotonic() + total if total else float("inf")
-        while True:
+        every = _ACK_EVERY if self._js.line.version >= _TAKES_WINDOW else _ACK_OLDER_EVERY
+        most = max(_MOST_WAITING, self._transfer.window_size + 2 * HIGH_WATER)
+        while not self._done.done():
             now = time.monotonic()
             waiting = self._writer.pending if self._writer else 0
             last = self._wrote if waiting > HIGH_WATER else self._last
@@ -196,12 +226,10 @@ class Receiver:
                     f"stream {self._stream}: no data arrived for {stall:g} s after {self._order.count} chunks. The"
                     f" server or the link to it stalled. Run again.{suspicion(self._js, self._size)}"
                 )
-            done, _pending = await asyncio.wait({self._done}, timeout=min(wait, _ACK_EVERY))
-            if done:
-                self._done.result()
-                return
-            if self._held and time.monotonic() - self._acked > _ACK_EVERY and waiting < _MOST_WAITING:
-                await self._acknowledge(self._held.popleft())
+            await asyncio.wait({self._done}, timeout=min(wait, _ACK_OLDER_EVERY))
+            if self._held and time.monotonic() - self._acked > every and waiting < most:
+                self._acknowledge(self._held.popleft())
+        self._done.result()
 
     def _fail(self, error: Exception) -> None:
         if not self._done.done():
@@ -223,35 +251,38 @@ class Receiver:
             else error
         )
 
-    async def _on_chunk(self, message: t.Any) -> None:
+    def _on_chunk(self, _subject: bytes, reply_to: bytes, headers: bytes, data: Chunk) -> None:
         if self._done.done() or self._writer is None:
             return
-        if not message.data:
-            self._on_end(message.headers or {})
+        if not data:
+            self._on_end(headers)
             return
+        reply = reply_to.decode(errors="replace")
         try:
-            self._order.accept(len(message.data), message.reply)
+            self._order.accept(len(data), reply)
         except NatsError as exc:
             self._fail(exc)
             return
-        self._gained += len(message.data)
-        meter.moved(self._stream, len(message.data))
+        self._gained += len(data)
+        self._js.connection.flow.arrived(len(data))
+        meter.moved(self._stream, len(data))
         if self._gained >= _PROGRESS:
             self._last, self._gained = time.monotonic(), 0
-        self._writer.write(message.data)
-        if message.reply:
+        self._writer.write(data)
+        if reply:
             if self._writer.pending <= HIGH_WATER:
-                await self._acknowledge(message.reply)
+                self._acknowledge(reply)
             else:
-                self._held.append(message.reply)
+                self._held.append(reply)
 
-    def _on_end(self, headers: t.Mapping[str, str]) -> None:
-        status = headers.get("Status", "")
+    def _on_end(self, headers: bytes) -> None:
+        # The first line is as in `NATS/1.0 408 No Flow Response`.
+        text = headers.partition(b"\r\n")[0].partition(b" ")[2].decode(errors="replace").strip()
+        status = text[:3]
         if status in ("", "204"):
             if not self._done.done():
                 self._done.set_result(None)
             return
-        text = f"{status} {headers.get('Description', '')}".strip()
         hint = "The server could not read the stream; see its log." if status == "500" else "Run again."
         if status == "408" and self._held:
             hint = "The disk here is too slow; choose another path."
@@ -259,8 +290,13 @@ class Receiver:
             hint += suspicion(self._js, self._size)
         self._fail(SnapshotError(f"stream {self._stream}: the server ended the snapshot: {text}. {hint}"))
 
-    async def _acknowledge(self, reply: str) -> None:
+    def _acknowledge(self, reply: str) -> None:
         self._acked = time.monotonic()
+        task = asyncio.ensure_future(self._publish(reply))
+        self._acks.add(task)
+        task.add_done_callback(self._acks.discard)
+
+    async def _publish(self, reply: str) -> None:
         try:
             await self._js.connection.publish(reply)
         except NatsError as exc:
@@ -270,9 +306,7 @@ class Receiver:
         """The disk has caught up: send the acknowledgements that waited for it."""
         self._wrote = time.monotonic()
         while self._held and self._writer is not None and self._writer.pending <= HIGH_WATER:
-            task = asyncio.ensure_future(self._acknowledge(self._held.popleft()))
-            self._acks.add(task)
-            task.add_done_callback(self._acks.discard)
+            self._acknowledge(self._held.popleft())
 
 
 def most_bytes(state: Json) -> int:
@@ -343,7 +377,8 @@ class DataWriter:
         amend: Amend | None = None,
     ) -> None:
         self._amend = amend
-        self._unchecked: collections.deque[bytes] = collections.deque()
+        self._unchecked: collections.deque[Chunk] = collections.deque()
+        self._kept: list[Chunk] = []
         self._open = 0
         self._worker = worker
         self._loop = asyncio.get_running_loop()
@@ -357,13 +392,24 @@ class DataWriter:
         self.pending = 0
         self.received = 0
 
-    def write(self, chunk: bytes) -> None:
-        """Queue a chunk."""
+    def write(self, chunk: Chunk) -> None:
+        """Queue a chunk. Its bytes must never change."""
         self.pending += len(chunk)
         self.received += len(chunk)
-        self._worker.put(lambda: self._write(chunk))
+        self._kept.append(chunk)
+        if self.received >= _SMALL:
+            for one in self._kept:
+                self._worker.put(functools.partial(self._write_and_tell, one))
+            self._kept.clear()
 
-    def _write(self, chunk: bytes) -> None:
+    def _write_and_tell(self, chunk: Chunk) -> None:
+        self._write(chunk)
+        if self._error is not None:
+            self._tell(self._on_error, self._error)
+        elif not self._failed:
+            self._tell(self._written, len(chunk))
+
+    def _write(self, chunk: Chunk) -> None:
         if self._failed:
             return
         try:
@@ -377,9 +423,6 @@ class DataWriter:
             self._check_up_to(_OPEN if self._amend else 0)
         except Exception as exc:  # the event loop ends the snapshot with this error
             self._failed, self._error = True, exc
-            self._tell(self._on_error, exc)
-        else:
-            self._tell(self._written, len(chunk))
 
     def _check_up_to(self, left: int) -> None:
         """Check what was written, without the last `left` bytes."""
@@ -416,6 +459,8 @@ class DataWriter:
         Raises the first error of the writes.
         """
         try:
+            while self._kept:
+                self._write(self._kept.pop(0))
             if self._amend and self._check.size and self._descriptor is not None and self._error is None:
                 self._amend_open(self._amend, self._descriptor)
             self._check_up_to(0)

@@ -13,6 +13,7 @@ import stat
 import typing as t
 
 from .._base.directories import lacking_room, remove_path
+from .._base.files import DATA, file_size
 from .._base.notes import Note
 from .._base.progress import meter
 from .._base.threads import Worker, in_thread
@@ -35,7 +36,17 @@ from .._repository.errors import (
     VerificationError,
 )
 from .._repository.local.commit import Committer
-from .._repository.local.directory import MANIFEST, Staging, check_directory_path, os_errors
+from .._repository.local.directory import (
+    BACKUP_JSON,
+    BASE_JSON,
+    DATA_V1,
+    DATA_V2,
+    MANIFEST,
+    STREAM_FILES,
+    Staging,
+    check_directory_path,
+    os_errors,
+)
 from .._repository.local.stream_directory import directory_of, foreign_entries
 from .._repository.manifest import Manifest, digest_of, load_manifest, tails_of
 from .._repository.results import StreamResult
@@ -140,8 +151,8 @@ async def _decide(
             return source, None, StreamResult(info.name, "unchanged", path, known, warnings=source.notes)
     # In a thread of its own: in the writer's, a large backup would hold up the chunks of other streams.
     level = "none" if only_glances(options) else options.verify
-    previous = None
-    if os.path.lexists(path):  # noqa: ASYNC240  a thread costs far more than this look
+    previous = described(path, known) if known is not None and level == "none" else None
+    if previous is None and os.path.lexists(path):  # noqa: ASYNC240  a thread costs far more than this look
         previous = await in_thread(
             lambda stop: check_previous(path, info.name, level, force=options.force, write=write, stop=stop)
         )
@@ -468,10 +479,11 @@ def _new(source: Source, before: Manifest) -> int:
 # Looks at a backup without decoding its data. That is enough to see whether its stream has changed since.
 
 
-def glance(path: str, stream: str, *, digests: bool = False) -> Manifest | None:
+def glance(path: str, stream: str, *, digests: bool = False, known: Manifest | None = None) -> Manifest | None:
     """The manifest of a good backup of the stream, if the files beside it have the sizes that it lists.
 
     `digests`: they must also have its digests. A backup that is large, or was never checked, then counts as unusual.
+    `known`: as in `load_manifest`.
 
     `None` if anything is unusual: then the backup needs a closer look. That is also so if somebody has checked or
     drilled it, because a check can have found damage.
@@ -479,7 +491,7 @@ def glance(path: str, stream: str, *, digests: bool = False) -> Manifest | None:
     try:
         with os.scandir(path) as entries:
             there = {entry.name: entry.stat(follow_symlinks=False) for entry in entries}
-        manifest = load_manifest(path) if MANIFEST in there else None
+        manifest = load_manifest(path, known) if MANIFEST in there else None
     except (OSError, InvalidBackupError):
         return None
     if manifest is None or manifest.stream != stream or manifest.suspect is not None:
@@ -488,6 +500,25 @@ def glance(path: str, stream: str, *, digests: bool = False) -> Manifest | None:
     sizes = {name: one.st_size for name, one in there.items() if stat.S_ISREG(one.st_mode)}
     whole = len(sizes) == len(there) and sizes == {file.name: file.size for file in manifest.files}
     return manifest if whole and (not digests or _intact(path, manifest)) else None
+
+
+def described(path: str, manifest: Manifest) -> Backup | None:
+    """What a check of the level `none` finds, after a `glance` that found `manifest`. Nothing is parsed again.
+
+    `None` if the backup needs that check.
+    """
+    files = {file.name: file for file in manifest.files}
+    about, data = files.get(BASE_JSON) or files.get(BACKUP_JSON), files.keys() & {DATA_V1, DATA_V2}
+    if about is None or len(data) != 1 or not files.keys() <= set(STREAM_FILES):
+        return None
+    try:
+        if digest_of(os.path.join(path, about.name)) != about:
+            return None
+        file = os.path.join(path, *data)
+        size = file_size(file, DATA)
+    except OSError:
+        return None
+    return Backup(path, "none", manifest.stream, manifest.config, manifest.state, manifest, file, size)
 
 
 def _intact(path: str, manifest: Manifest) -> bool:

@@ -380,7 +380,15 @@ def open_emptied(path: AnyPath) -> int:
         raise explained(exc, path) from exc
 
 
-def write_all(descriptor: int, content: bytes) -> None:
+def replace_files(texts: t.Mapping[str, str]) -> None:
+    """`replace_file` for each path, which may begin with `~`. Creates their directories."""
+    for name, text in texts.items():
+        path = os.path.abspath(os.path.expanduser(name))
+        os.makedirs(os.path.dirname(path), mode=0o700, exist_ok=True)
+        replace_file(path, text.encode())
+
+
+def write_all(descriptor: int, content: bytes | memoryview) -> None:
     """Write every byte."""
     view = memoryview(content)
     while view:

@@ -7,6 +7,7 @@
 from __future__ import annotations
 
 import datetime
+import functools
 import re
 import time
 from collections.abc import Mapping
@@ -29,6 +30,8 @@ ASYNC = "NATSOPS_ASYNC"
 # Read and write RFC 3339. A datetime has only microseconds, so times of messages are nanoseconds since 1970.
 
 
+# The times of a stream come again in each answer about it, and in its files.
+@functools.lru_cache(2048)
 def _parse(text: str, *, strict: bool) -> tuple[datetime.datetime, str]:
     """The whole seconds, and the digits of the fraction."""
     match = _FORM.fullmatch(text)

@@ -67,6 +67,7 @@ class JetStream:
         self.api_level = 0
         self.domain = ""
         self.permissions: Json = {}
+        self.knows_user = False
         self.link = Link(self)
 
     @property
@@ -223,7 +224,7 @@ class JetStream:
             data = await self.connection.repeated(ask)
         except NatsError:
             return {}
-        self.permissions = data.get("permissions") or {}
+        self.permissions, self.knows_user = data.get("permissions") or {}, bool(data)
         return data
 
     async def _is_system_account(self) -> bool:

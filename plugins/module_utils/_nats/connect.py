@@ -102,6 +102,22 @@ class _Cancellable:
         await super()._process_pong()  # type: ignore[misc]
 
 
+class _Uncopied:
+    """Sends the chunks of a restore as they are. The library would copy each twice, to put it behind its line."""
+
+    async def _send_publish(self: t.Any, subject: str, reply: str, payload: t.Any, size: int, headers: t.Any) -> None:
+        # A WebSocket makes a frame of each piece.
+        if not isinstance(payload, memoryview) or headers or not hasattr(self._transport, "_io_writer"):
+            await super()._send_publish(subject, reply, bytes(payload), size, headers)  # type: ignore[misc]
+            return
+        line = f"PUB {subject} {reply} {size}\r\n".encode()
+        self._pending += (line, payload)
+        self._pending_data_size += len(line) + size
+        await self._send_command(b"\r\n")
+        if self._flush_queue.empty():
+            await self._flush_pending()
+
+
 def _make_client(secure: bool) -> t.Any:
     """Return a client that uses the last INFO of the server. After the login, INFO has the limits of the account.
 
@@ -109,7 +125,7 @@ def _make_client(secure: bool) -> t.Any:
     `raw`: by the number of a subscription, who gets its messages as they came. `owner`: the connection that uses it.
     """
 
-    class LastInfoClient(_Cancellable, nats_client.Client):
+    class LastInfoClient(_Cancellable, _Uncopied, nats_client.Client):
         first_info: t.Any = None
         owner: Connection | None = None
 

@@ -18,6 +18,7 @@ import re
 import typing as t
 
 from .._base.waiting import within
+from .direct import DirectReader, Receive, take_over
 from .errors import (
     ConnectError,
     ConnectionLostError,
@@ -27,6 +28,7 @@ from .errors import (
     ProtocolError,
     RequestTimeoutError,
 )
+from .flow import MOST, Flow
 from .library import nats_errors
 from .options import Options
 from .subjects import checked_as, require_sendable
@@ -36,6 +38,8 @@ T = t.TypeVar("T")
 _TRIES = 3
 # Seconds between checks whether the client has closed.
 _LOOK_EVERY = 0.5
+# Bytes of transfers that have to arrive during a request's time limit, so that its answer can still be behind them.
+_MOVING = 64 * 1024
 Handler = t.Callable[[t.Any], t.Awaitable[None]]
 Watcher = t.Callable[[NatsError], None]
 # Gets subject, reply subject, header block and payload of a message. It must not raise. The connection waits for what
@@ -60,9 +64,14 @@ class Subscription:
     """A subscription. `inner`: that of the library, on `client`."""
 
     subject: str
-    handler: Handler
+    handler: Handler | None
     client: t.Any = None
     inner: t.Any = None
+
+    @property
+    def number(self) -> int:
+        """What the server calls it."""
+        return int(self.inner._id)  # noqa: SLF001  nats-py tells the number nowhere else
 
 
 class Connection:
@@ -86,6 +95,8 @@ class Connection:
         self._largest = 0
         self._too_large = False
         self._guard: asyncio.Task[None] | None = None
+        self._direct: DirectReader | None = None
+        self.flow = Flow()
         self.lost: NatsError | None = None
         self.losses = 0
 
@@ -163,6 +174,7 @@ class Connection:
         if "expired" in str(getattr(self._client, "last_error", None) or "").lower():
             cause = "The server closed it, since the credentials have expired. Get new ones, then run again."
         self.losses += 1
+        self.flow.forget()
         self.lost = ConnectionLostError(f"{self._was_lost()} {cause}")
         for _subject, future, _accept in list(self._pending.values()):
             if not future.done():
@@ -220,7 +232,7 @@ class Connection:
         for subscription in list(self._lasting):
             await self._listen(client, subscription)
         await self._close_client()
-        self._client, self.lost, self._too_large = client, None, False
+        self._client, self.lost, self._too_large, self._direct = client, None, False, None
         client.owner = self
         self._guard = asyncio.ensure_future(self._look())
 
@@ -264,11 +276,18 @@ class Connection:
         self._pending[token] = (subject, future, accept)
         seconds = self._options.request_timeout if timeout is None else timeout
 
-        def expire() -> None:
-            if not future.done():
+        behind = self.flow.carried + MOST
+        timer: asyncio.TimerHandle
+
+        def expire(carried: int) -> None:
+            nonlocal timer
+            if carried + _MOVING <= self.flow.carried < behind:
+                # The link is slow, and the answer waits behind the chunks of a transfer.
+                timer = loop.call_later(seconds, expire, self.flow.carried)
+            elif not future.done():
                 future.set_exception(RequestTimeoutError(f"No answer to {subject} within {seconds:g} s."))
 
-        timer = loop.call_later(seconds, expire)
+        timer = loop.call_later(seconds, expire, self.flow.carried)
         try:
             reply = f"{self._inbox}.{token}"
             await self.publish(subject, payload, reply=reply, headers=headers)
@@ -283,7 +302,7 @@ class Connection:
         return message
 
     async def publish(
-        self, subject: str, payload: bytes = b"", *, reply: str = "", headers: dict[str, str] | None = None
+        self, subject: str, payload: bytes | memoryview = b"", *, reply: str = "", headers: dict[str, str] | None = None
     ) -> None:
         """Send one message. Raises ConnectionLostError, and NatsError for an invalid subject or size.
 
@@ -307,7 +326,7 @@ class Connection:
                 f"The connection was lost while sending to {subject}: {exc}."
             ) from exc
 
-    async def subscribe(self, subject: str, handler: Handler, *, lasting: bool = False) -> Subscription:
+    async def subscribe(self, subject: str, handler: Handler | None, *, lasting: bool = False) -> Subscription:
         """Subscribe. `handler` gets all messages in order, one at a time. Raises ConnectionLostError.
 
         `lasting`: it goes on after a loss of the connection, without the messages in between.
@@ -331,18 +350,30 @@ class Connection:
 
     async def subscribe_raw(self, subject: str, take: Take) -> Subscription:
         """Subscribe. `take` gets each message as it came, at once. This is several times as fast as `subscribe`."""
+        subscription = await self.subscribe(subject, None)
+        subscription.client.raw[subscription.number] = take
+        return subscription
 
-        async def never(_message: t.Any) -> None: ...
-
-        subscription = await self.subscribe(subject, never)
-        subscription.client.raw[subscription.inner._id] = take  # noqa: SLF001  nats-py tells the number nowhere else
+    async def subscribe_direct(self, subject: str, receive: Receive) -> Subscription:
+        """As `subscribe_raw`, for large messages. Where the connection allows it, their bytes are not copied."""
+        subscription = await self.subscribe_raw(subject, receive)
+        if self._direct is None or not self._direct.active:
+            await asyncio.sleep(0)  # the library takes what has arrived
+            self._direct = take_over(self._client) if self._direct is None or not self._direct.active else self._direct
+        if self._direct is not None and subscription.client is self._client:
+            self._direct.receivers[subscription.number] = receive
         return subscription
 
     async def unsubscribe(self, subscription: Subscription) -> None:
         """End a subscription. A lost connection is fine."""
         if subscription in self._lasting:
             self._lasting.remove(subscription)
-        subscription.client.raw.pop(subscription.inner._id, None)  # noqa: SLF001
+        subscription.client.raw.pop(subscription.number, None)
+        direct = self._direct if subscription.client is self._client else None
+        if direct is not None:
+            direct.receivers.pop(subscription.number, None)
+            if not direct.receivers:
+                direct.step_aside()
         with contextlib.suppress(nats_errors.Error, OSError):
             await subscription.inner.unsubscribe()
 

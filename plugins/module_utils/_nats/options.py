@@ -325,8 +325,8 @@ def take_apart(server: str) -> tuple[str, Login | None]:
         host, port, parts = None, None, urllib.parse.urlsplit("nats:")
     if not host or parts.scheme not in SCHEMES or port == 0 or "@" in parts.path:
         raise OptionsError(
-            f"servers: {shown!r} is not the address of a server. Write it as nats://host:port (or tls://, ws://, wss://);"
-            " in a user or password, write reserved characters such as '@', ':' and '/' percent-encoded."
+            f"servers: {shown!r} is not the address of a server. Write it as nats://host:port (or tls://, ws://,"
+            " wss://); in a user or password, write reserved characters such as '@', ':' and '/' percent-encoded."
         )
     clean = urllib.parse.urlunsplit(parts._replace(netloc=host_port))
     if not has_user:

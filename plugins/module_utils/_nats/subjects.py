@@ -60,6 +60,18 @@ def covers(wide: str, narrow: str) -> bool:
     return len(mine) == len(theirs)
 
 
+def may_publish(permissions: Json, subject: str) -> bool:
+    """Whether permissions, as a server reports them, allow to publish to a subject without wildcards."""
+    allow, deny = _patterns(permissions, "allow"), _patterns(permissions, "deny")
+    return (not allow or any(matches(subject, one) for one in allow)) and not any(matches(subject, one) for one in deny)
+
+
+def _patterns(permissions: Json, kind: str) -> list[str]:
+    publish = permissions.get("publish")
+    found: t.Any = publish.get(kind) if isinstance(publish, dict) else None
+    return [one for one in found if isinstance(one, str)] if isinstance(found, list) else []
+
+
 def filters_of(config: t.Mapping[str, t.Any]) -> tuple[str, ...]:
     """The filters of a consumer or a source. Without one, it takes all subjects."""
     transformed = [one.get("src") or ">" for one in config.get("subject_transforms") or ()]

@@ -24,10 +24,11 @@ from .local.directory import MANIFEST, TAILS
 
 FORMAT = 1
 _NUMBERED = record({"manifest": one_of(FORMAT)})
-# Where a loaded manifest keeps the SHA-256 of its file.
+# Where a manifest that was loaded or dumped keeps the SHA-256 of its file.
 _READ_FROM = "_read_from"
 _BLOCK = 256 * 1024
 _CANONICAL = json.JSONEncoder(sort_keys=True, separators=(",", ":"), check_circular=False)
+_plain = json.JSONEncoder(check_circular=False).encode
 _DIGITS = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
 
 
@@ -38,7 +39,7 @@ def canonical(content: t.Any) -> bytes:
 
 def readable(content: t.Mapping[str, t.Any]) -> bytes:
     """JSON with one line for each key. Indenting everything would be slow for accounts with many streams."""
-    lines = (f" {json.dumps(key)}: {json.dumps(value)}" for key, value in content.items())
+    lines = [f" {_plain(key)}: {_plain(value)}" for key, value in content.items()]
     return ("{\n" + ",\n".join(lines) + "\n}\n").encode()
 
 
@@ -184,7 +185,9 @@ class Manifest:
 
     def dump(self) -> bytes:
         """The file's content. It ends with a digest of everything before it."""
-        return readable({**self._body(), "digest": self.digest})
+        content = readable({**self._body(), "digest": self.digest})
+        vars(self)[_READ_FROM] = hashlib.sha256(content).digest()
+        return content
 
     @functools.cached_property
     def digest(self) -> str:

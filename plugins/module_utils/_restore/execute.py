@@ -48,7 +48,7 @@ from .origins.sources import same_but_starts
 from .origins.wait import reaches_origins, wait_for_streams
 from .preflight.relax import Relaxed, keep_publishers_out, relax, relax_after
 from .recover.recreated import held_subjects
-from .send import Sender
+from .send import Sender, fitted
 from .verify.restored import verify_restored
 
 _ATTEMPTS = 4
@@ -294,6 +294,16 @@ class Execution:
         await asyncio.sleep(seconds_until_dropped(self._js))
 
     async def _send(self, config: Json, delivery: Delivery) -> StreamInfo:
+        # Before the request: after it, the server waits only 5 s for data.
+        async with fitted(self._js, self._job.backup.size, self._upload) as (upload, arrived):
+            subject = await self._announce(config)
+            data = await delivery.data(config)
+            sender = Sender(self._js, self._plan.name, subject, upload)
+            answer = await sender.send(data.read, arrived, small=self._job.backup.size <= _SMALL)
+        return StreamInfo.parse(read_answer(answer, f"restore of {self._plan.name}", "the restore's end", STREAM))
+
+    async def _announce(self, config: Json) -> str:
+        """Ask the server to restore the stream. Returns the subject that takes the data."""
         metadata = {**(config.get("metadata") or {}), compare.MARKER: self._presence.marker}
         request = {"config": {**config, "metadata": metadata}, "state": self._job.backup.state}
         timeout = max(30.0, self._js.connection.options.request_timeout)
@@ -303,7 +313,7 @@ class Execution:
             self._announced = True
             if self._job.replaced is not None:
                 self._job.replaced.sent = True
-            subject = await self._js.restore(self._plan.name, request, timeout=timeout)
+            return await self._js.restore(self._plan.name, request, timeout=timeout)
         except MisdirectedError:
             raise
         except RequestTimeoutError as exc:
@@ -322,10 +332,6 @@ class Execution:
             replace = self._job.options.on_conflict == "replace"
             await clear_hidden_stream(self._js, request["config"], self._presence, replace=replace)
             raise OccupiedError(exc.message) from exc
-        data = await delivery.data(config)
-        sender = Sender(self._js, self._plan.name, subject, self._upload)
-        answer = await sender.send(data.read, small=self._job.backup.size <= _SMALL)
-        return StreamInfo.parse(read_answer(answer, f"restore of {self._plan.name}", "the restore's end", STREAM))
 
     async def _clean_up(self) -> None:
         if self._announced:  # otherwise the server refused at once and created nothing

@@ -7,6 +7,7 @@
 from __future__ import annotations
 
 import asyncio
+import collections
 import contextlib
 import dataclasses
 import time
@@ -16,8 +17,10 @@ from .._base.progress import meter
 from .._base.waiting import Deadline
 from .._nats.api import JetStream
 from .._nats.errors import ConnectionLostError, NatsError, PermissionDeniedError, ProtocolError
+from .._nats.flow import USUAL
 from .._nats.hops import chunk_size, suspicion, unheard
 from .._nats.shapes import read_answer
+from .._nats.window import open_window
 from .._repository.errors import RestoreError, StalledError
 
 # Seconds to send the first chunk again. The server can answer before it is ready to receive data.
@@ -25,7 +28,8 @@ _FIRST_CHUNK_PATIENCE, _FIRST_CHUNK_STEP = 4.0, 0.02
 _READ = 1 << 20
 # A large chunk costs about as much work as a small one. A link with a long delay needs many bytes on their way.
 _CHUNK = 512 * 1024
-_UNDER_WAY = 8 << 20
+# The server waits 5 s for a whole chunk, also on a link that was not measured.
+_CAREFUL = 128 * 1024
 # Seconds between questions whether the server is still alive, and seconds to wait for its last answer.
 _ASK_EVERY = 10.0
 _GRACE = 2.0
@@ -41,6 +45,18 @@ class Upload:
     timeout: float = 3600.0
 
 
+@contextlib.asynccontextmanager
+async def fitted(js: JetStream, size: int, upload: Upload) -> t.AsyncIterator[tuple[Upload, t.Callable[[], None]]]:
+    """Wait for room on the link. Gives how to send `size` bytes, and what to call when they have arrived."""
+    if upload.in_flight:
+        yield upload, lambda: None
+        return
+    # With more, the questions of other restores would wait too long for a server with a slow disk.
+    async with open_window(js, size, USUAL) as window:
+        chunk = chunk_size(js, upload.chunk_size, window.chunk(_CAREFUL, _CHUNK))
+        yield dataclasses.replace(upload, chunk_size=chunk, in_flight=max(window.size // chunk, 1)), window.close
+
+
 class Sender:
     """Sends one snapshot. One use only."""
 
@@ -53,7 +69,7 @@ class Sender:
         self._size = chunk_size(js, upload.chunk_size, _CHUNK)
         self._suspicion = suspicion(js, self._size)
         self._unheard = unheard(js)
-        self._slots = upload.in_flight or max(_UNDER_WAY // self._size, 1)
+        self._slots = upload.in_flight or max(USUAL // self._size, 1)
         self._window = asyncio.Semaphore(self._slots)
         loop = asyncio.get_running_loop()
         self._failed: asyncio.Future[None] = loop.create_future()
@@ -62,14 +78,19 @@ class Sender:
         self._inbox = ""
         self._sent = 0
         self._open = Unanswered(stream, subject)
+        self._sizes: collections.deque[int] = collections.deque()
         self._answered = 0
         self._last = time.monotonic()
         self._end = self._last + upload.timeout
 
-    async def send(self, read: t.Callable[[int], bytes], *, small: bool = False) -> bytes:
+    async def send(
+        self, read: t.Callable[[int], bytes], arrived: t.Callable[[], None], *, small: bool = False
+    ) -> bytes:
         """Send the data that `read` returns; returns the server's last answer, a stream_create_response.
 
-        `small`: read without a thread. Raises RestoreError, StalledError, and the errors of the connection.
+        `arrived` is called when the server has all of it. `small`: read without a thread.
+
+        Raises RestoreError, StalledError, and the errors of the connection.
         """
         self._inbox = self._connection.new_inbox()
         unwatch = self._connection.watch(self._on_connection)
@@ -78,6 +99,7 @@ class Sender:
             await self._send_chunks(read, small)
             if self._sent > 1:
                 await self._wait(self._drained(), self._upload.stall_timeout)
+            arrived()
             await self._connection.publish(self._subject, b"", reply=f"{self._inbox}.end")
             return await self._wait_for_the_end()
         except BaseException:
@@ -114,14 +136,14 @@ class Sender:
         size, most = self._size, max(_READ // self._size, 1) * self._size
         while block := read(most) if small else await loop.run_in_executor(None, read, most):
             for start in range(0, len(block), size):
-                chunk = block[start : start + size]
+                chunk = memoryview(block)[start : start + size]
                 if not self._sent:
                     await self._send_first(chunk)
                 else:
                     await self._slot()
                     await self._publish(chunk)
 
-    async def _send_first(self, chunk: bytes) -> None:
+    async def _send_first(self, chunk: memoryview) -> None:
         deadline = Deadline(_FIRST_CHUNK_PATIENCE)
         while True:
             self._first = asyncio.get_running_loop().create_future()
@@ -134,10 +156,11 @@ class Sender:
                 text = f"stream {self._stream}: the server accepted the restore, but does not receive the data: {text}"
                 raise RestoreError(text if word else f"{text}{self._suspicion}", error=word or "restore_dropped")
 
-    async def _publish(self, chunk: bytes) -> None:
+    async def _publish(self, chunk: memoryview) -> None:
         self._sent += 1
         meter.moved(self._stream, len(chunk))
         self._open.add(self._sent)
+        self._sizes.append(len(chunk))
         await self._connection.publish(self._subject, chunk, reply=f"{self._inbox}.{self._sent}")
 
     async def _slot(self) -> None:
@@ -205,6 +228,7 @@ class Sender:
         except NatsError as exc:
             self._fail(exc)
             return
+        self._connection.flow.arrived(self._sizes.popleft())
         if index == "1" and not self._first.done():
             self._first.set_result(not dropped)
             if dropped:

@@ -21,7 +21,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices im
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.connection_options import CONNECTION
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import shown
 from ansible_collections.natsops.jetstream.plugins.module_utils._store.place import Login, StoreError, parse_place
-from ansible_collections.natsops.jetstream.plugins.plugin_utils.sentence import PackingAction
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.installed import LOOKING, ModuleAction
 
 from .command_line import HIDDEN, without_logins
 from .report import Json, plain
@@ -54,7 +54,7 @@ _FROM_TEXT: dict[str, t.Callable[[str], t.Any]] = {
 }
 
 
-class RunbookAction(PackingAction):
+class RunbookAction(ModuleAction):
     """An action that runs modules of its own."""
 
     _supports_check_mode = True
@@ -89,6 +89,8 @@ class RunbookAction(PackingAction):
             task.args, task.failed_when = {**self._defaults(name, login), **given}, [False]
             if not self._task.no_log:
                 Display().v(describe_call(name, given, check_mode=bool(task.check_mode)))
+            if name in LOOKING and self.is_like_its_modules(task_vars):
+                return _readable(self.execute(name, task.args, task_vars))
             result = self.other(name, task).run(task_vars=task_vars)
             return _readable(result)
 

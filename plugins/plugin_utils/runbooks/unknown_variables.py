@@ -27,6 +27,7 @@ SHARED = (
         )
     ),
     "natsops_hosts",
+    "natsops_pack_modules",
 )
 # These change no stream and no server. A backup that is refused protects nothing, so they only warn.
 _HARMLESS = ("archive", "assess", "backup", "drill", "site_status", "verify")

@@ -127,6 +127,8 @@ SNAPSHOT = r"\$JS\.API\.STREAM\.SNAPSHOT\..*"
 ACCOUNT = r"\$JS\.API\.INFO"
 BACKUP_ONE, BACKUP_ALL, RESTORE = "jetstream_stream_backup", "jetstream_account_backup", "jetstream_stream_restore"
 ELSEWHERE = "ORDERS.new"
+#: The chunks of such a stream are read without nats-py.
+LARGE = {INFO_OF: told({**STREAM, "state": {**STREAM["state"], "bytes": 500_000}})}
 
 #: The lie, the module, what it answers instead, the word of the error, and what the sentence says.
 LIES: list[tuple[str, str, dict[str, Script], str, str]] = [
@@ -277,9 +279,10 @@ def options(module: str, url: str, path: Path) -> dict[str, Any]:
     return {**QUICK, **name, "servers": [url], "path": str(path)}
 
 
-def test_an_honest_server_is_believed(tmp_path: Path) -> None:
+@pytest.mark.parametrize("size", [{}, LARGE], ids=["small", "large"])
+def test_an_honest_server_is_believed(size: dict[str, Script], tmp_path: Path) -> None:
     """What the lies differ from works, so that each is refused for itself."""
-    with Liar(HONEST) as liar:
+    with Liar({**size, **HONEST}) as liar:
         result = run_module(BACKUP_ONE, options(BACKUP_ONE, liar.url, tmp_path / "backup"))
     assert not result.get("failed"), result
     assert (tmp_path / "backup" / "stream.arc.s2").read_bytes() == DATA
@@ -290,7 +293,14 @@ def test_there_are_at_least_twenty() -> None:
     assert len({lie for lie, *_rest in LIES}) == len(LIES) >= 20
 
 
-@pytest.mark.parametrize(("lie", "module", "scripts", "word", "sentence"), LIES, ids=[lie for lie, *_rest in LIES])
+EVERY = LIES + [
+    (f"{lie}, of a large stream", module, {**LARGE, **scripts}, *rest)
+    for lie, module, scripts, *rest in LIES
+    if SNAPSHOT in scripts
+]
+
+
+@pytest.mark.parametrize(("lie", "module", "scripts", "word", "sentence"), EVERY, ids=[lie for lie, *_rest in EVERY])
 def test_a_lie_ends_soon_with_one_sentence(
     lie: str, module: str, scripts: dict[str, Script], word: str, sentence: str, tmp_path: Path
 ) -> None:

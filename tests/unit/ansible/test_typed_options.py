@@ -213,7 +213,10 @@ def test_the_users_own_variables_are_left_alone():
 def test_the_shared_variables_are_those_that_the_roles_read():
     text = "".join(path.read_text(encoding="utf-8") for path in ROOT.glob("roles/*/[dt]*/*.yml"))
     modules = {path.stem for path in ROOT.glob("plugins/modules/*.py")}
-    assert set(re.findall(r"(?<![\w.])jetstream_\w+", text)) - modules == set(SHARED) - {"natsops_hosts"}
+    assert set(re.findall(r"(?<![\w.])jetstream_\w+", text)) - modules == set(SHARED) - {
+        "natsops_hosts",
+        "natsops_pack_modules",
+    }
 
 
 def test_a_value_that_ansible_has_cut_is_refused():

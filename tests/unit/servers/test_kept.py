@@ -18,7 +18,11 @@ from servers.ansible import KEPT, play
 
 def test_a_module_is_packed_and_compiled_once(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("NATSOPS_KEPT", str(tmp_path))
-    task = {"natsops.jetstream.jetstream_backup_info": {"path": str(tmp_path)}}
+    task = {
+        "natsops.jetstream.jetstream_backup_info": {"path": str(tmp_path / "empty")},
+        "vars": {"natsops_pack_modules": True},
+    }
+    (tmp_path / "empty").mkdir()
     seen = []
     for _time in range(2):
         played = play([task])

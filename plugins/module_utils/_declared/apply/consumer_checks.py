@@ -17,10 +17,9 @@ from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, PermissionDeniedError, TooLargeError
 from ..._nats.known_fields import UnsupportedField, unsupported_consumer_fields, unsupported_consumer_values
 from ..._nats.model import ConsumerInfo, Json, StreamInfo, is_queue
-from ..._nats.subjects import covers, filters_of, overlaps
+from ..._nats.subjects import covers, filters_of, may_publish, overlaps
 from ..._restore.live.position import last_before
 from ..._restore.origins.sources import entries
-from ..._restore.preflight.permissions import may_publish
 from ..declaration import consumer_request, request
 from ..fields import CONSUMER_FIELDS
 from ..normal import normal_stream

@@ -6,12 +6,9 @@
 
 from __future__ import annotations
 
-import typing as t
-
 from ..._nats.api import JetStream
 from ..._nats.errors import PermissionDeniedError
-from ..._nats.model import Json
-from ..._nats.subjects import matches
+from ..._nats.subjects import may_publish
 from .relax import probe_name
 
 
@@ -43,15 +40,3 @@ def require_rights(js: JetStream, name: str, *, replaces: bool, keeps: bool) -> 
                 f"This user has no permission to publish to {subject}, and the restore needs it. Nothing was changed."
                 f" Grant it (see docs/permissions.md), then run again.{without}"
             )
-
-
-def may_publish(permissions: Json, subject: str) -> bool:
-    """Whether permissions, as a server reports them, allow to publish to a subject without wildcards."""
-    allow, deny = _patterns(permissions, "allow"), _patterns(permissions, "deny")
-    return (not allow or any(matches(subject, one) for one in allow)) and not any(matches(subject, one) for one in deny)
-
-
-def _patterns(permissions: Json, kind: str) -> list[str]:
-    publish = permissions.get("publish")
-    found: t.Any = publish.get(kind) if isinstance(publish, dict) else None
-    return [one for one in found if isinstance(one, str)] if isinstance(found, list) else []

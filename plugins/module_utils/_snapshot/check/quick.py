@@ -14,6 +14,7 @@ import hashlib
 import re
 from array import array
 from collections import deque
+from concurrent.futures import Future, ThreadPoolExecutor
 from dataclasses import replace
 from typing import Any, Callable
 
@@ -27,6 +28,7 @@ from ..v2.reader import MAGIC, Entry, EntryOrder, EntryParser, read_entries, rea
 _BOUND = 1024 * 1024
 _MOST_PROBLEMS = 20
 _MOST_WAITING = 64
+_MOST_HASHING = 8
 _STOPPED = "the check was stopped"
 #: Called with the number of bytes of the file that were checked since the last call. Half checked counts as half.
 Moved = Callable[[float], None]
@@ -83,9 +85,9 @@ class QuickCheck:
 
         After damage, only size and digest are updated.
 
-        bytes objects are kept without a copy. Other types are copied first.
+        What is read-only is kept without a copy, and must not change. Other data is copied first.
         """
-        if not isinstance(data, bytes):
+        if not memoryview(data).readonly:
             data = bytes(data)
         if self._digest:
             self._digest.update(data)
@@ -165,13 +167,22 @@ def quick_file(
     stop is called now and then; if it returns True, the check ends with FormatError "stopped". known: the bytes of the
     stream, by its state. They limit how much of the file is decoded.
     """
-    check = QuickCheck()
-    for data in pieces_of(path):
-        if stop is not None and stop():
-            raise FormatError("stopped", _STOPPED)
-        check.feed(data)
-        moved(len(data))
-    return settle_end(path, check.finish(), stop, known)
+    check, digest = QuickCheck(hashed=False), hashlib.sha256()
+    with ThreadPoolExecutor(1, "natsops-digest") as thread:
+        hashing: deque[Future[None]] = deque()
+        for data in pieces_of(path):
+            if stop is not None and stop():
+                raise FormatError("stopped", _STOPPED)
+            # The digest takes longest, so it runs beside the rest. A small file needs no thread.
+            if check.size < _BOUND:
+                digest.update(data)
+            else:
+                hashing.append(thread.submit(digest.update, data))
+            if len(hashing) > _MOST_HASHING:
+                hashing.popleft().result()
+            check.feed(data)
+            moved(len(data))
+    return settle_end(path, replace(check.finish(), sha256=digest.hexdigest()), stop, known)
 
 
 def bounded(report: SnapshotReport, known: int) -> SnapshotReport:

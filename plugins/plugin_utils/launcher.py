@@ -1,0 +1,68 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Starts a module from the installed collection, in the Python that the user chose. See installed.py.
+
+usage: launcher.py FILES CACHE MODULE, with the module's arguments on standard input
+"""
+
+from __future__ import annotations
+
+import contextlib
+import gc
+import importlib
+import marshal
+import os
+import sys
+import types
+from importlib.machinery import SOURCE_SUFFIXES, FileFinder, SourceFileLoader
+from importlib.util import source_hash
+
+#: The first line of the output. Without it, nothing of the module has run.
+STARTED = "natsops.jetstream: started\n"
+_HASH = 8
+
+
+class CachedLoader(SourceFileLoader):
+    """Keeps bytecode in `cache`, since an installed collection may be read-only. It goes by content, not by times."""
+
+    cache = ""
+
+    def get_code(self, fullname: str) -> types.CodeType:
+        """The code of a file, which is compiled only if the cache has none for exactly this source."""
+        source = self.get_data(self.path)
+        kept = os.path.join(self.cache, fullname)
+        with contextlib.suppress(OSError):
+            content = self.get_data(kept)
+            if content[:_HASH] == source_hash(source + content[_HASH:]):
+                found: types.CodeType = marshal.loads(content[_HASH:])  # noqa: S302  only this user can write there
+                return found
+        # Tracebacks find a relative name on Python's path.
+        code = compile(source, f"{fullname.replace('.', os.sep)}.py", "exec", dont_inherit=True)
+        content = marshal.dumps(code)
+        self.set_data(kept, source_hash(source + content) + content)  # in one step, and only if it is possible
+        return code
+
+
+def main(files: str, cache: str, name: str) -> None:
+    """Run the module `name`. `files`: the directory that stands in for Ansible's archive."""
+
+    def finder(path: str) -> FileFinder:
+        if not path.startswith(files):
+            raise ImportError(path)
+        return FileFinder(path, (CachedLoader, SOURCE_SUFFIXES))
+
+    gc.set_threshold(20_000)  # imports leave no garbage
+    CachedLoader.cache = os.path.join(cache, f"{sys.implementation.cache_tag}-{sys.flags.optimize}")
+    sys.path_hooks.insert(0, finder)
+    own = os.path.dirname(os.path.realpath(__file__))
+    sys.path[:] = [files, *(one for one in sys.path if one not in ("", ".", own))]
+    basic = importlib.import_module("ansible.module_utils.basic")
+    vars(basic).update(_ANSIBLE_ARGS=sys.stdin.buffer.read(), _ANSIBLE_PROFILE="legacy")
+    os.write(sys.stdout.fileno(), STARTED.encode())
+    importlib.import_module(name).main()
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])
