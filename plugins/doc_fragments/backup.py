@@ -69,8 +69,8 @@ options:
     description:
       - Size of the pieces that the server sends, in bytes. At least 1024, at most 1048576 and the C(max_payload) that
         the server has for the account.
-      - By default 256 KiB, but never more than that C(max_payload). If the data goes through a leafnode (with
-        O(domain) or an API prefix), 64 KiB.
+      - By default it is fitted to the stream and the link, and never more than that C(max_payload). If the data goes
+        through a leafnode (with O(domain) or an API prefix), at most 64 KiB.
       - Every server on the way must accept this size. If a hub gets more than its own C(max_payload), it closes the
         connection of the whole leafnode, for all clients.
     type: int
@@ -78,6 +78,8 @@ options:
     description:
       - How many bytes the server may send before the module acknowledges them, at most 33554432. Servers before
         2.12.5 use their own value.
+      - The default is fitted to the link. A slow one gets less, and a long one more. Large streams wait for each other if
+        the link has no room for all. Any other value is used as it is, for each stream.
     type: int
     default: 8388608
   stall_timeout:

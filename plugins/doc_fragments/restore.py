@@ -209,14 +209,14 @@ options:
   in_flight:
     description:
       - How many chunks to send before the first one is acknowledged, from 1 to 1024.
-      - By default as many chunks as make 8 MiB.
+      - By default as many chunks as make 8 MiB, or fewer on a slow link. Large streams then wait for each other.
     type: int
   chunk_size:
     description:
       - Size of a chunk in bytes. At least 1024, at most 1048576 and the C(max_payload) that the server has for the
         account.
-      - By default 512 KiB, but never more than that C(max_payload). If the data goes through a leafnode (with
-        O(domain) or an API prefix), 64 KiB.
+      - By default up to 512 KiB, as the link allows, and never more than that C(max_payload). If the data goes through
+        a leafnode (with O(domain) or an API prefix), at most 64 KiB.
       - Every server on the way must accept this size. If a hub gets more than its own C(max_payload), it closes the
         connection of the whole leafnode, for all clients.
     type: int

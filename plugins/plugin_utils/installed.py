@@ -5,17 +5,17 @@
 """Runs the modules of this collection on the controller from where they are installed.
 
 Ansible would read and pack their files in each run, and Python would compile them in each task. That takes longer than
-most modules do.
+most modules do. So Ansible gets `launcher.py` in place of its archive. Everything else is done by Ansible as always.
 """
 
 from __future__ import annotations
 
 import contextlib
+import dataclasses
 import gc
 import importlib
 import json
 import os
-import shlex
 import sys
 import typing as t
 
@@ -23,9 +23,8 @@ from ansible import constants, release
 from ansible.module_utils.common.validation import check_type_bool
 from ansible.plugins.action import ActionBase
 from ansible.utils.display import Display
-from ansible.vars.clean import remove_internal_keys
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.cache import cache_directory
-from ansible_collections.natsops.jetstream.plugins.module_utils._base.files import write_new
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.files import SMALL, read_bytes, write_new
 from ansible_collections.natsops.jetstream.plugins.plugin_utils import launcher
 
 Json = dict[str, t.Any]
@@ -34,16 +33,25 @@ SETTING = "natsops_pack_modules"
 #: Modules of Ansible that only read, and need no action of their own.
 LOOKING = ("ansible.builtin.find", "ansible.builtin.stat")
 _ANSIBLE = os.path.dirname(os.path.realpath(release.__file__))
-_PLUGINS = os.path.dirname(os.path.dirname(os.path.realpath(launcher.__file__)))
+_LAUNCHER = os.path.realpath(launcher.__file__)
+_PLUGINS = os.path.dirname(os.path.dirname(_LAUNCHER))
 _PACKAGE = "ansible_collections.natsops.jetstream.plugins"
-_DISCOVERED = "discovered_interpreter_python"
-_DISCOVERY = ("auto", "auto_legacy", "auto_silent", "auto_legacy_silent")
-# From 2.19 on, a module's arguments and its result are written by a profile.
-_PROFILES = tuple(int(part) for part in release.__version__.split(".")[:2]) >= (2, 19)
+# A module with nothing to pack. Ansible chooses or discovers its Python as for any other.
+_EMPTY = "natsops_empty"
+# A file in the playbook's directory must not pass for a part of Python's library.
+_SCRIPT = "import sys\nsys.path[:] = [one for one in sys.path if one not in ('', '.')]\nexec({!a})\nmain{!a}\n"
+# From 2.19 on, a built module is a dataclass, and its arguments are written by a profile.
+_NEWER = tuple(int(part) for part in release.__version__.split(".")[:2]) >= (2, 19)
+
+
+class NotStartedError(Exception):
+    """Nothing of the module has run. Its Python is too old, or in a container that does not have the files."""
 
 
 class ModuleAction(ActionBase):  # type: ignore[misc]
     """An action that runs modules. It runs in a worker process, which ends with its task."""
+
+    _installed = False
 
     def run(self, tmp: t.Any = None, task_vars: t.Any = None) -> Json:
         """Begin the task."""
@@ -53,95 +61,96 @@ class ModuleAction(ActionBase):  # type: ignore[misc]
 
     def execute(self, name: str, args: Json, task_vars: Json, *, wrap_async: bool = False) -> Json:
         """Run a module of this collection or one of LOOKING, and return its result."""
-        if self._is_plain_and_local(task_vars):
-            done = self._run_installed(name, dict(args), task_vars)
-            if done is not None:
-                return done
+        self._installed = self._is_plain_and_local(task_vars)
+        try:
+            if self._installed:
+                with contextlib.suppress(NotStartedError):
+                    return dict(self._execute_module(name, args, task_vars=task_vars))
+        finally:
+            self._installed = False
         return dict(self._execute_module(name, args, task_vars=task_vars, wrap_async=wrap_async))
 
     def is_like_its_modules(self, task_vars: Json) -> bool:
         """Whether a module would be this process again: the same host, user, Python and environment."""
-        plain = self._is_plain_and_local(task_vars) and not any(self._task.environment or ())
-        return plain and self._interpreter(task_vars) == sys.executable
-
-    def _host_variables(self, task_vars: Json) -> t.Any:
-        host = self._task.delegate_to
-        return task_vars["ansible_delegated_vars"][host] if host else task_vars
+        if not self._is_plain_and_local(task_vars) or any(self._task.environment or ()):
+            return False
+        built = self._empty_module(task_vars)
+        return bool((built[0].shebang if _NEWER else built[1]) == f"#!{sys.executable}")
 
     def _is_plain_and_local(self, task_vars: Json) -> bool:
-        """Whether the module runs here as this user, and nothing is asked for that only Ansible's own way does."""
+        """Whether the module runs here as this user, and nothing is asked for that needs Ansible's archive."""
         if self._connection.transport != "local" or self._connection.become or self._task.async_val:
             return False
         limit = constants.config.get_config_value("PYTHON_MODULE_RLIMIT_NOFILE", variables=task_vars)
         if limit or constants.DEFAULT_KEEP_REMOTE_FILES:
             return False
         try:
-            return not check_type_bool(self._templar.template(task_vars.get(SETTING, False)))
+            return not check_type_bool(self._templar.template(task_vars.get(SETTING, False))) and bool(_linked_files())
         except TypeError:
             Display().warning(f"{SETTING} is neither true nor false. The modules are packed, as with true.")
             return False
 
-    def _interpreter(self, task_vars: Json) -> str:
-        """The command of the Python that Ansible would use."""
-        variables = self._host_variables(task_vars)
-        wanted = constants.config.get_config_value("INTERPRETER_PYTHON", variables=variables)
-        wanted = self._templar.template(wanted)
-        wanted = wanted.strip() if isinstance(wanted, str) else ""
-        if wanted not in _DISCOVERY:
-            return wanted
-        if _DISCOVERED not in variables.get("ansible_facts", ()):
-            self._configure_module("ansible.builtin.ping", {}, task_vars)  # this has Ansible look for one
-        return str(variables.get("ansible_facts", {}).get(_DISCOVERED) or "")
+    def _empty_module(self, task_vars: Json) -> t.Any:
+        self._shared_loader_obj.module_loader.add_directory(_linked_files())
+        return super()._configure_module(f"ansible.legacy.{_EMPTY}", {}, task_vars)
 
-    def _run_installed(self, name: str, args: Json, task_vars: Json) -> Json | None:
-        """The result of the module. `None` if it has not begun: a Python in a container does not see the files."""
-        found = self._shared_loader_obj.module_loader.find_plugin_with_context(
-            name, collection_list=self._task.collections
+    def _configure_module(self, module_name: str, module_args: Json, task_vars: Json) -> t.Any:
+        if not self._installed:
+            return super()._configure_module(module_name, module_args, task_vars)
+        loader = self._shared_loader_obj.module_loader
+        found = loader.find_plugin_with_context(module_name, collection_list=self._task.collections)
+        package = "ansible" if module_name in LOOKING else _PACKAGE
+        call = (
+            _linked_files(),
+            os.path.join(cache_directory() or constants.DEFAULT_LOCAL_TMP, "bytecode"),
+            f"{package}.modules.{str(found.resolved_fqcn).rpartition('.')[2]}",
+            _encoded({"ANSIBLE_MODULE_ARGS": module_args}),
         )
-        package = "ansible" if name in LOOKING else _PACKAGE
-        module = f"{package}.modules.{str(found.resolved_fqcn).rpartition('.')[2]}"
-        python = self._interpreter(task_vars)
-        try:
-            files = _linked_files()
-        except OSError:
-            return None
-        if not python:
-            return None
-        self._update_module_args(name, args, task_vars)
-        cache = os.path.join(cache_directory() or constants.DEFAULT_LOCAL_TMP, "bytecode")
-        words = (os.path.realpath(launcher.__file__), files, cache, module)
-        command = f"{self._compute_environment_string()} {python} {shlex.join(words)}".strip()
-        Display().vvv(f"Using module file {found.plugin_resolved_path}, without packing it")
-        ran = self._low_level_execute_command(command, in_data=_encoded({"ANSIBLE_MODULE_ARGS": args}))
-        _before, started, output = ran["stdout"].partition(launcher.STARTED)
-        if not started:
-            return None
-        done = self._parse_returned_data({**ran, "stdout": output}, *(("legacy",) if _PROFILES else ()))
-        remove_internal_keys(done)
-        if self._discovered_interpreter_key:
-            done["ansible_facts"] = {self._discovered_interpreter_key: python}
-        return dict(done)
+        script = _SCRIPT.format(read_bytes(_LAUNCHER, SMALL), call).encode()
+        built = self._empty_module(task_vars)
+        if _NEWER:
+            return dataclasses.replace(built[0], module_style="new", b_module_data=script), found.plugin_resolved_path
+        return "new", built[1], script, found.plugin_resolved_path
+
+    def _is_pipelining_enabled(self, *words: t.Any, **named: t.Any) -> bool:
+        # Without it, four more shells would make a directory for the script, and remove it.
+        return self._installed or bool(super()._is_pipelining_enabled(*words, **named))
+
+    def _parse_returned_data(self, res: Json, *more: t.Any) -> t.Any:
+        if self._installed:
+            _before, started, output = res["stdout"].partition(launcher.STARTED)
+            if not started:
+                raise NotStartedError
+            res = {**res, "stdout": output}
+        return super()._parse_returned_data(res, *more)
 
 
 def _encoded(document: Json) -> bytes:
     """JSON as Ansible sends it to a module: with the content of vaults, and without marks."""
     library: t.Any = importlib.import_module("ansible.module_utils.common.json")
-    if _PROFILES:
+    if _NEWER:
         encoder = library.get_module_encoder("legacy", library.Direction.CONTROLLER_TO_MODULE)
         return json.dumps(document, cls=encoder).encode()
     return json.dumps(document, cls=library.AnsibleJSONEncoder, vault_to_text=True).encode()
 
 
 def _linked_files() -> str:
-    """A directory of this run with what Ansible's archive would have, as links. Raises OSError.
+    """A directory of this run with what Ansible's archive would have, as links. Empty if it cannot be made.
 
     The libraries of the controller are not in it: they may be made for another Python.
     """
     files = os.path.join(constants.DEFAULT_LOCAL_TMP, "natsops-files")
-    if os.path.isdir(files):
-        return files
-    new = f"{files}-{os.getpid()}"
+    if not os.path.isdir(files):
+        # If the worker of another host is faster, its directory stays.
+        with contextlib.suppress(OSError):
+            _link_files(f"{files}-{os.getpid()}")
+            os.rename(f"{files}-{os.getpid()}", files)
+    return files if os.path.isdir(files) else ""
+
+
+def _link_files(new: str) -> None:
     os.makedirs(os.path.join(new, "ansible"), 0o700)
+    write_new(os.path.join(new, f"{_EMPTY}.py"), b"#!/usr/bin/python\n")
     write_new(os.path.join(new, "ansible", "__init__.py"), f"__version__ = {release.__version__!r}\n".encode())
     place = new
     for package in _PACKAGE.split("."):
@@ -151,6 +160,3 @@ def _linked_files() -> str:
     for package in ("modules", "module_utils"):
         os.symlink(os.path.join(_ANSIBLE, package), os.path.join(new, "ansible", package))
         os.symlink(os.path.join(_PLUGINS, package), os.path.join(place, package))
-    with contextlib.suppress(OSError):  # the worker of another host was faster
-        os.rename(new, files)
-    return files

@@ -2,9 +2,9 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Starts a module from the installed collection, in the Python that the user chose. See installed.py.
+"""Starts a module from the installed collection, in the Python that the user chose.
 
-usage: launcher.py FILES CACHE MODULE, with the module's arguments on standard input
+installed.py sends this file to that Python, with a call of `main` behind it.
 """
 
 from __future__ import annotations
@@ -45,7 +45,7 @@ class CachedLoader(SourceFileLoader):
         return code
 
 
-def main(files: str, cache: str, name: str) -> None:
+def main(files: str, cache: str, name: str, arguments: bytes) -> None:
     """Run the module `name`. `files`: the directory that stands in for Ansible's archive."""
 
     def finder(path: str) -> FileFinder:
@@ -56,13 +56,10 @@ def main(files: str, cache: str, name: str) -> None:
     gc.set_threshold(20_000)  # imports leave no garbage
     CachedLoader.cache = os.path.join(cache, f"{sys.implementation.cache_tag}-{sys.flags.optimize}")
     sys.path_hooks.insert(0, finder)
-    own = os.path.dirname(os.path.realpath(__file__))
-    sys.path[:] = [files, *(one for one in sys.path if one not in ("", ".", own))]
+    sys.path.insert(0, files)
+    # Otherwise Python could find another copy of the collection, or none.
+    os.stat(os.path.join(files, *name.split(".")) + ".py")
     basic = importlib.import_module("ansible.module_utils.basic")
-    vars(basic).update(_ANSIBLE_ARGS=sys.stdin.buffer.read(), _ANSIBLE_PROFILE="legacy")
+    vars(basic).update(_ANSIBLE_ARGS=arguments, _ANSIBLE_PROFILE="legacy")
     os.write(sys.stdout.fileno(), STARTED.encode())
     importlib.import_module(name).main()
-
-
-if __name__ == "__main__":
-    main(*sys.argv[1:])

@@ -42,6 +42,8 @@ from .receive import Received, Receiver, Transfer, fitted
 
 # The data has this name until its format is known.
 _DATA = "data"
+# Bytes of a stream that is checked and written without a thread.
+_SMALL = 64 * 1024
 # Limits for naming the missing sequences: how many to look at, and how many deleted ones the server may list.
 _MOST_LOOKED_AT = 1_000_000
 _MOST_DELETED = 100_000
@@ -103,8 +105,9 @@ async def transfer(js: JetStream, source: Source, options: BackupOptions, stage:
             notes.append(judgement.suspicion.sentence(name))
         return _write_manifest(js, source, options, stage, snapshot, report, judgement, started, notes, sources)
 
-    # One job for all of it: for a small stream, each change of the thread costs as much as a step.
-    return await worker.call(conclude)
+    # For a small stream, each change of the thread costs as much as a step.
+    small = snapshot.writer.in_memory and int(state.get("bytes") or 0) < _SMALL and options.verify != "full"
+    return conclude() if small else await worker.call(conclude)
 
 
 async def _receive(

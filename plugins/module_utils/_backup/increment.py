@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
+import functools
 import hashlib
 import io
 import itertools
@@ -119,7 +120,8 @@ async def take_increment(
             deleted=None,
             sources=sources,
         )
-        written, size = await worker.call(lambda: writer.finish(moment, about))
+        finish = functools.partial(writer.finish, moment, about)
+        written, size = finish() if writer.is_small else await worker.call(finish)
         done = True
     except ContinuityError as exc:
         return Note("continuity_broken", exc.reason)
@@ -341,6 +343,11 @@ class IncrementWriter:
         self._writer: TailWriter | None = None
         #: The number of messages so far.
         self.count = 0
+
+    @property
+    def is_small(self) -> bool:
+        """Whether `finish` has little to do, even if it has to copy every file."""
+        return self._writer is None and sum(file.size for file in self._manifest.files) < _COPY
 
     def keeps(self, messages: t.Sequence[Message]) -> bool:
         """Take the next messages if the increment is still short enough for the memory. This touches no file."""

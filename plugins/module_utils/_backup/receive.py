@@ -392,12 +392,17 @@ class DataWriter:
         self.pending = 0
         self.received = 0
 
+    @property
+    def in_memory(self) -> bool:
+        """Whether the worker has got nothing so far. Then any thread may call `finish`."""
+        return self.received < _SMALL
+
     def write(self, chunk: Chunk) -> None:
         """Queue a chunk. Its bytes must never change."""
         self.pending += len(chunk)
         self.received += len(chunk)
         self._kept.append(chunk)
-        if self.received >= _SMALL:
+        if not self.in_memory:
             for one in self._kept:
                 self._worker.put(functools.partial(self._write_and_tell, one))
             self._kept.clear()

@@ -25,8 +25,8 @@ _LEAST = 128 * 1024
 _SECONDS = 2.0
 # Bytes in a second that a window has to allow. No server sends a snapshot much faster.
 _FASTEST = 640 * MIB
-# Bytes of a transfer that show the rate, if it could not be measured before.
-_SAMPLE = 4 * MIB
+# Bytes or seconds of a large transfer that show the rate, if it could not be measured before.
+_SAMPLE, _SAMPLE_SECONDS = 4 * MIB, 5.0
 
 
 @dataclasses.dataclass(frozen=True)
@@ -69,17 +69,19 @@ class Flow:
 
     def forget(self) -> None:
         """The connection was lost, perhaps for its load. The next link gets no more than is usual."""
-        self.probed, self._sample = True, None
-        self.speed = Speed(min((self.speed or _ASSUMED).rate, _ASSUMED.rate))
+        self._sample = None
+        if self.speed is not None:
+            self.speed = Speed(min(self.speed.rate, _ASSUMED.rate))
 
     def arrived(self, size: int) -> None:
         """Count a chunk."""
         self.carried += size
-        if self.speed is not None:
+        # Between small streams, the link is mostly idle.
+        if self.speed is not None or self.taken < _SAMPLE:
             return
         now = time.monotonic()
         began, before = self._sample = self._sample or (now, self.carried)
-        if self.carried - before >= _SAMPLE and now > began:
+        if now > began and (self.carried - before >= _SAMPLE or now - began >= _SAMPLE_SECONDS):
             self.speed = Speed((self.carried - before) / (now - began))
             self._changed.set()
 
@@ -88,11 +90,11 @@ class Flow:
         while self.taken and self.taken + size > (self.speed or _ASSUMED).capacity + SPARE:
             self._changed.clear()
             await self._changed.wait()
-        if size >= _SAMPLE and self.taken < _SAMPLE:
-            self._sample = None  # between small streams, the link is mostly idle
         self.taken += size
 
     def give_back(self, size: int) -> None:
         """The reverse of `take`."""
         self.taken -= size
+        if self.taken < _SAMPLE:
+            self._sample = None
         self._changed.set()

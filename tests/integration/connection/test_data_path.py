@@ -42,7 +42,9 @@ def assert_the_command_line_restores(server, *directories):
     for one in directories:
         before = oracle.dump(server, one.name)
         rounds.delete(server, [one.name])
-        wait_until(lambda one=one: not list(server.store.glob(f"jetstream/*/streams/*{one.name}")), "its files are gone")
+        wait_until(
+            lambda one=one: not list(server.store.glob(f"jetstream/*/streams/*{one.name}")), "its files are gone"
+        )
         command = [nats_cli(), *server.cli_arguments(), "backup", "restore", "stream", one]
         subprocess.run(command, check=True, capture_output=True)
         assert oracle.dump(server, one.name) == before

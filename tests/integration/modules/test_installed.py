@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import getpass
 import shutil
 import subprocess
 import sys
@@ -25,12 +26,12 @@ def server():
 
 
 def python_that_notes(tmp_path, before=""):
-    """An interpreter that writes its arguments into a file."""
+    """An interpreter that notes how it was started. A packed module is a file, and the launcher is its input."""
     script, log = tmp_path / "python", tmp_path / "calls"
-    script.write_text(f'#!/bin/sh\necho "$1" >> {log}\n{before}\nexec {sys.executable} "$@"\n')
+    script.write_text(f'#!/bin/sh\necho "$#" >> {log}\n{before}\nexec {sys.executable} "$@"\n')
     script.chmod(0o755)
     return {"ansible_python_interpreter": str(script)}, lambda: [
-        "installed" if line.endswith("launcher.py") else "packed" for line in log.read_text().splitlines()
+        "installed" if line == "0" else "packed" for line in log.read_text().splitlines()
     ]
 
 
@@ -63,16 +64,16 @@ def test_async_and_become_go_the_way_of_ansible(server, tmp_path):
     sudo = tmp_path / "sudo"
     sudo.write_text('#!/bin/sh\nwhile [ "$1" != /bin/sh ]; do shift; done\nexec "$@"\n')
     sudo.chmod(0o755)
-    become = {"become": True, "become_user": "root", "vars": {**python, "ansible_become_exe": str(sudo)}}
+    become = {"become": True, "become_user": getpass.getuser(), "vars": {**python, "ansible_become_exe": str(sudo)}}
     tasks = [{INFO: {}, "async": 60, "poll": 1, "vars": python}, {INFO: {}, **become}]
-    settings = {"ANSIBLE_BECOME_ALLOW_SAME_USER": "true", "ANSIBLE_PIPELINING": "true"}
+    settings = {"ANSIBLE_BECOME_ALLOW_SAME_USER": "true"}
     played = play(tasks, defaults=server.connection(), env=settings)
     assert [one["account"] for one in played.results] == ["APP", "APP"], played.output
     assert set(calls()) == {"packed"}
 
 
-def test_a_python_that_cannot_see_the_collection_gets_the_module_packed(server, tmp_path):
-    python, calls = python_that_notes(tmp_path, 'case "$1" in *launcher.py) echo No such file >&2; exit 2;; esac')
+def test_a_python_that_cannot_start_the_launcher_gets_the_module_packed(server, tmp_path):
+    python, calls = python_that_notes(tmp_path, "[ $# = 0 ] && exec < /dev/null")
     (result,) = play([{INFO: {}, "vars": python}], defaults=server.connection()).results
     assert result["account"] == "APP"
     assert calls() == ["installed", "packed"]
@@ -104,8 +105,10 @@ def test_kept_bytecode_is_used_only_if_it_is_whole_and_of_this_source(tmp_path):
     def started(word):
         (files / "own.py").write_text(f"def main():\n    print({word!r})\n")
         shutil.copystat(files / "ansible" / "__init__.py", files / "own.py")
-        command = [sys.executable, CHECKOUT / "plugins/plugin_utils/launcher.py", files, cache, "own"]
-        return subprocess.run(command, input="", capture_output=True, text=True, check=True).stdout.split()[-1]
+        script = (CHECKOUT / "plugins/plugin_utils/launcher.py").read_text() + f"main('{files}', '{cache}', 'own', b'')"
+        return subprocess.run(
+            [sys.executable], input=script, capture_output=True, text=True, check=True
+        ).stdout.split()[-1]
 
     assert started("first") == "first"
     (kept,) = cache.glob("*/own")
