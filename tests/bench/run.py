@@ -45,7 +45,7 @@ GIB = 1024 * MIB
 def main_rows(bench: Bench, count: int, only: set[str]) -> Iterator[Row]:
     """The main job: backup and restore of one stream of 1 GB, on loopback and over a long link."""
     title = "one stream of 1 GB"
-    asyncio.run(fill(bench.endpoint, "BIG", GIB))
+    asyncio.run(fill(bench.endpoint, "BIG", GIB, every=6))  # it compresses to a half
     kept = bench.path("kept")
     bench.engine("backup", kept, "BIG")
     if "backup" in only:

@@ -19,8 +19,8 @@ SMALL_STREAMS = int(os.environ.get("BENCH_STREAMS", "400"))
 SMALL_MESSAGES = 10
 
 
-async def fill(endpoint: Server | Cluster, stream: str, size: int) -> None:
-    """A stream of about `size` bytes of messages: half of the bytes are JSON, half are random."""
+async def fill(endpoint: Server | Cluster, stream: str, size: int, every: int = 2) -> None:
+    """A stream of about `size` bytes of messages. One of `every` is random, and the others are JSON."""
     client = await nats.connect(endpoint.urls, **endpoint.auth("app"))
     js = client.jetstream()
     await js.add_stream(name=stream, subjects=[f"{stream.lower()}.>"])
@@ -33,7 +33,7 @@ async def fill(endpoint: Server | Cluster, stream: str, size: int) -> None:
     sent = count = 0
     while sent < size:
         start = rng.randrange(0, MIB - 16384)
-        body = noise[start : start + 8192] if count % 2 else rows[count // 2 % 64]
+        body = noise[start : start + 16384] if count % every == 1 else rows[(count - count // every) % 64]
         await client.publish(f"{stream.lower()}.{count % 10}", body)
         sent, count = sent + len(body), count + 1
         if count % 200 == 0:

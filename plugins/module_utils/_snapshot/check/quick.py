@@ -28,7 +28,7 @@ from ..v2.reader import MAGIC, Entry, EntryOrder, EntryParser, read_entries, rea
 _BOUND = 1024 * 1024
 _MOST_PROBLEMS = 20
 _MOST_WAITING = 64
-_MOST_HASHING = 8
+_MOST_HASHING = 4
 _STOPPED = "the check was stopped"
 #: Called with the number of bytes of the file that were checked since the last call. Half checked counts as half.
 Moved = Callable[[float], None]
@@ -57,6 +57,33 @@ def _once(decode: Callable[[Frame], bytes]) -> Callable[[Frame], bytes]:
     return remembering
 
 
+class _Digest:
+    """SHA-256. It takes longer than all the rest, so a large snapshot gets a thread for it."""
+
+    def __init__(self) -> None:
+        self._digest = hashlib.sha256()
+        self._size = 0
+        self._thread: ThreadPoolExecutor | None = None
+        self._hashing: deque[Future[None]] = deque()
+
+    def update(self, data: bytes | bytearray | memoryview) -> None:
+        self._size += len(data)
+        if self._size < _BOUND:
+            self._digest.update(data)
+            return
+        # The thread ends when this object goes.
+        self._thread = self._thread or ThreadPoolExecutor(1, "natsops-digest")
+        self._hashing.append(self._thread.submit(self._digest.update, data))
+        if len(self._hashing) > _MOST_HASHING:
+            self._hashing.popleft().result()
+
+    def hexdigest(self) -> str:
+        while self._hashing:
+            self._hashing.popleft().result()
+        self._thread = None
+        return self._digest.hexdigest()
+
+
 class QuickCheck:
     """Feed it the bytes of a snapshot in order, then call finish. Use it from one thread at a time.
 
@@ -71,7 +98,7 @@ class QuickCheck:
         self.bounds = (array("Q", (0,)), array("Q", (0,)))
         self._whole = whole
         self._decode = _once(decode)
-        self._digest = hashlib.sha256() if hashed else None
+        self._digest = _Digest() if hashed else None
         self._frames = FrameParser()
         self._raw_size = 0
         self._problems: list[Problem] = []
@@ -167,22 +194,13 @@ def quick_file(
     stop is called now and then; if it returns True, the check ends with FormatError "stopped". known: the bytes of the
     stream, by its state. They limit how much of the file is decoded.
     """
-    check, digest = QuickCheck(hashed=False), hashlib.sha256()
-    with ThreadPoolExecutor(1, "natsops-digest") as thread:
-        hashing: deque[Future[None]] = deque()
-        for data in pieces_of(path):
-            if stop is not None and stop():
-                raise FormatError("stopped", _STOPPED)
-            # The digest takes longest, so it runs beside the rest. A small file needs no thread.
-            if check.size < _BOUND:
-                digest.update(data)
-            else:
-                hashing.append(thread.submit(digest.update, data))
-            if len(hashing) > _MOST_HASHING:
-                hashing.popleft().result()
-            check.feed(data)
-            moved(len(data))
-    return settle_end(path, replace(check.finish(), sha256=digest.hexdigest()), stop, known)
+    check = QuickCheck()
+    for data in pieces_of(path):
+        if stop is not None and stop():
+            raise FormatError("stopped", _STOPPED)
+        check.feed(data)
+        moved(len(data))
+    return settle_end(path, check.finish(), stop, known)
 
 
 def bounded(report: SnapshotReport, known: int) -> SnapshotReport:
