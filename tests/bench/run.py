@@ -14,6 +14,7 @@ from __future__ import annotations
 
 import argparse
 import asyncio
+import contextlib
 import datetime
 import importlib.util
 import json
@@ -52,16 +53,19 @@ def main_rows(bench: Bench, count: int, only: set[str]) -> Iterator[Row]:
         yield Row(f"{title}, backup", "wall ≥ 1.15", *_backups(bench, count), None)
     if "tls" in only:
         yield Row(f"{title}, backup, TLS and a credentials file", "", *_backups(bench, count), None)
-    with Proxy(int(bench.url.rpartition(":")[2]), delay=0.025) as proxy:
-        far = Bench(bench.endpoint, bench.directory, proxy.url)
-        if "far" in only:
+    if "far" in only:
+        with _far(bench) as far:
             yield Row(f"{title}, backup, 50 ms round trip", "wall ≥ 2", *_backups(far, count), None)
-        if "far_restore" in only:
-            yield Row(f"{title}, restore, 50 ms round trip", "", *_restores(far, 1, kept), None)
     if "restore" in only:
         yield Row(f"{title}, restore", "wall ≥ 1.05", *_restores(bench, count, kept), None)
     if "tls" in only:
         yield Row(f"{title}, restore, TLS and a credentials file", "", *_restores(bench, count, kept), None)
+
+
+@contextlib.contextmanager
+def _far(bench: Bench) -> Iterator[Bench]:
+    with Proxy(int(bench.url.rpartition(":")[2]), delay=0.025) as proxy:
+        yield Bench(bench.endpoint, bench.directory, proxy.url)
 
 
 def _backups(bench: Bench, count: int) -> list[Side]:
@@ -102,6 +106,10 @@ def big_rows(bench: Bench, count: int, only: set[str], size: int) -> Iterator[Ro
             lambda: bench.played("stream_backup", stream="BIG", path=bench.path("shown"), progress="line"),
         )
         yield Row(f"{title}, backup by a playbook, without and with live progress", "≥ 0.98", silent, shown, None)
+    if "far_restore" in only:
+        # Once, and smaller: the command line waits for each chunk.
+        with _far(bench) as far:
+            yield Row(f"{title}, restore, 50 ms round trip", "wall ≥ 60", *_restores(far, 1, kept), None)
     if "drill" in only:
         # Not beside the command line, which has none: beside the plain restore.
         plain, engine, floor = rounds(
@@ -169,13 +177,13 @@ def measured(only: set[str], count: int, size: int, without: str) -> Iterator[Ro
             (directory / "hiding").mkdir()
             (directory / "hiding" / f"{without}.py").write_text("raise ImportError")
             HIDING.append(str(directory / "hiding"))
-        if only & {"backup", "restore", "far", "far_restore"}:
+        if only & {"backup", "restore", "far"}:
             with Server(Options()) as server:
                 yield from main_rows(Bench(server, directory), count, only - {"tls"})
         if "tls" in only:
             with Server(Options(tls="server", auth="jwt")) as server:
                 yield from main_rows(Bench(server, directory), count, {"tls"})
-        if only & {"progress", "drill", "verify"}:
+        if only & {"progress", "far_restore", "drill", "verify"}:
             with Server(Options()) as server:
                 yield from big_rows(Bench(server, directory), count, only, size)
         if "undo" in only:
@@ -208,11 +216,24 @@ def measured(only: set[str], count: int, size: int, without: str) -> Iterator[Ro
 
 def main() -> None:
     """Measure what is asked for; print each row when it is known."""
-    every = ["backup", "progress", "restore", "far", "tls", "drill", "verify", "copy", "encrypted", "fetch", "account"]
+    every = [
+        "backup",
+        "progress",
+        "restore",
+        "far",
+        "tls",
+        "far_restore",
+        "drill",
+        "verify",
+        "copy",
+        "encrypted",
+        "fetch",
+        "account",
+    ]
     every += ["again", "single", "cluster", "look", "places", "follow", "playbook", "undo", *sorted(continuous.ROWS)]
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("--rounds", type=int, default=3)
-    parser.add_argument("--only", default=",".join(every), help=f"rows to measure: {', '.join(every)}, far_restore")
+    parser.add_argument("--only", default=",".join(every), help=f"rows to measure: {', '.join(every)}")
     parser.add_argument("--large", action="store_true", help="1 GB also in the rows that have 300 MB")
     parser.add_argument("--seconds", type=int, default=60, help="how long each row of `follow` runs")
     parser.add_argument("--without", choices=["google_crc32c"], help="hide this library, to see what it gains")

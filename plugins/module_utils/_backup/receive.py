@@ -46,8 +46,8 @@ _CHUNK, _LARGEST_CHUNK = 256 * 1024, 1 << 20
 # From this version on, a server takes the size of the window. Older ones do not know the field, and 2.12 refuses it.
 _TAKES_WINDOW = (2, 12, 5)
 # A server gives up after 5 s without an acknowledgement, and an older one after 2 s. So one is sent this often, even if
-# the disk is slow.
-_ACK_EVERY, _ACK_OLDER_EVERY = 1.5, 0.5
+# the disk is slow. Each brings another chunk into memory.
+_ACK_EVERY, _ACK_OLDER_EVERY = 2.5, 0.5
 _MOST_WAITING = 32 << 20
 # Servers before 2.15 take one snapshot of a stream at a time. If its receiver is killed, it ends after 2 to 5 s.
 _BUSY_PATIENCE = 15.0

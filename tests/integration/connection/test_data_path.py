@@ -123,6 +123,18 @@ def test_a_backup_to_a_slow_disk(delay, size, server_version, tmp_path, monkeypa
         assert_the_command_line_restores(server, tmp_path / "BIG")
 
 
+@pytest.mark.slow
+def test_several_backups_to_one_slow_disk(server_version, tmp_path, monkeypatch):
+    write = receive.write_all
+    monkeypatch.setattr(receive, "write_all", lambda to, data: time.sleep(len(data) / SLOW) or write(to, data))
+    with Server(Options(version=server_version)) as server:
+        for name in (*NAMES, "D"):
+            fill(server, name, 18 * MIB)
+        here("account_backup", **server.connection(), path=str(tmp_path / "all"))
+        assert_nobody_was_cut(server)
+        assert_the_command_line_restores(server, *(tmp_path / "all" / name for name in NAMES))
+
+
 def test_only_a_window_that_was_named_is_asked_for_as_it_is(tmp_path):
     """The server sees the request. A link of 200 kB in a second needs far less than the usual 8 MiB."""
 
