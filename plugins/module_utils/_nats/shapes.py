@@ -119,13 +119,11 @@ _BY_SUBJECT: tuple[tuple[str, s.Shape], ...] = (
     (r"CONSUMER\.LIST\..*", _page("consumers", _LISTED_CONSUMER)),
     (r"CONSUMER\.NAMES\..*", _page("consumers", s.name)),
 )
-_SUBJECTS = re.compile("|".join(f"(?P<n{index}>{pattern})" for index, (pattern, _shape) in enumerate(_BY_SUBJECT)))
 
 
 def shape_of(subject: str) -> s.Shape:
     """Return the shape of the answer to an API request. `subject` is without the prefix."""
-    found = _SUBJECTS.fullmatch(subject)
-    return _BY_SUBJECT[int(found.lastgroup[1:])][1] if found and found.lastgroup else s.mapping
+    return next((shape for pattern, shape in _BY_SUBJECT if re.fullmatch(pattern, subject)), s.mapping)
 
 
 def read_answer(data: bytes, what: str, subject: str, shape: s.Shape = s.mapping) -> Json:

@@ -58,7 +58,7 @@ async def fitted(js: JetStream, size: int, upload: Upload) -> t.AsyncIterator[tu
 
 
 class Sender:
-    """Sends one snapshot. One use only."""
+    """Sends one snapshot, with an `upload` from `fitted`. One use only."""
 
     def __init__(self, js: JetStream, stream: str, subject: str, upload: Upload) -> None:
         self._connection = js.connection
@@ -69,7 +69,7 @@ class Sender:
         self._size = chunk_size(js, upload.chunk_size, _CHUNK)
         self._suspicion = suspicion(js, self._size)
         self._unheard = unheard(js)
-        self._slots = upload.in_flight or max(USUAL // self._size, 1)
+        self._slots = upload.in_flight
         self._window = asyncio.Semaphore(self._slots)
         loop = asyncio.get_running_loop()
         self._failed: asyncio.Future[None] = loop.create_future()
