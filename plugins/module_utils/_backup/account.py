@@ -46,6 +46,7 @@ from .._repository.selection import Selector, Shard
 from .full import BackupOptions
 from .order import Count, Order, Positions, left_behind, other_accounts
 from .preflight import check_memory, release_line_notes
+from .slots import USUAL, Slots
 from .stream import check_sizes, glances, predict_backup, transfer_if_changed
 
 _STOPPED = "an earlier stream failed and on_error is stop"
@@ -60,7 +61,7 @@ class AccountOptions:
 
     streams: tuple[str, ...] = ("*",)
     exclude: tuple[str, ...] = ()
-    parallel: int = 4
+    parallel: int = USUAL
     on_error: str = "continue"
     prune: bool = False
     stream: BackupOptions = dataclasses.field(default_factory=BackupOptions)
@@ -184,7 +185,8 @@ class AccountBackup:
 
         Returns the results, and the newest list of the streams.
         """
-        chosen, slots = self._chosen(listing), asyncio.Semaphore(self._options.parallel)
+        chosen = self._chosen(listing)
+        slots = Slots(self._session.js, self._options.parallel, exact=self._options.on_error == "stop")
         meter.plan([info.bytes for info in chosen])
         if self._glances:
             self._glanced = await glances({info.name: self._place(info.name) for info in chosen}, self._options.stream)
@@ -315,24 +317,27 @@ class AccountBackup:
     async def _back_up(
         self,
         info: StreamInfo,
-        slots: asyncio.Semaphore,
+        slots: Slots,
         staging: Staging,
         committer: Committer | None,
         writer: Worker,
     ) -> StreamResult:
         path, options = self._place(info.name), self._options_for(info)
+        known = self._glanced.pop(info.name, None)
+        slot, snapshot_slot = slots.of(info, known if options.mode == "incremental" else None)
         with committer.expecting() if committer else contextlib.nullcontext():
-            async with slots:
+            async with slot:
                 if self._stop:
                     return StreamResult(info.name, "skipped", path, reason=_STOPPED)
                 try:
                     check_memory(self._session.js, info)
                 except BackupError as exc:
                     return StreamResult(info.name, "skipped", path, reason=exc.message, failure=exc)
-                known = self._glanced.pop(info.name, None)
                 try:
                     with meter.stream(info.name, info.bytes):
-                        result = await transfer_if_changed(self._session, info, path, options, staging, writer, known)
+                        result = await transfer_if_changed(
+                            self._session, info, path, options, staging, writer, known, snapshot_slot
+                        )
                 except NatsError as exc:
                     return await self._failure(info.name, path, exc)
         if committer is not None:

@@ -42,6 +42,7 @@ from .._snapshot.states import is_recreated, of_backup
 from .account import AccountOptions
 from .order import Positions
 from .sets import SetBackup
+from .slots import Slots
 from .stream import glance
 
 # How many failed intervals and how many warnings the result lists.
@@ -362,7 +363,7 @@ class Interval(SetBackup):
     async def _back_up(
         self,
         info: StreamInfo,
-        slots: asyncio.Semaphore,
+        slots: Slots,
         staging: Staging,
         committer: Committer | None,
         writer: Worker,

@@ -47,6 +47,7 @@ from .._store.place import StoreError
 from .._store.store import Store
 from .account import AccountOptions
 from .sets import SetBackup
+from .slots import Slots
 
 
 class PlaceBackup(SetBackup):
@@ -228,7 +229,7 @@ class PlaceBackup(SetBackup):
     async def _back_up(
         self,
         info: StreamInfo,
-        slots: asyncio.Semaphore,
+        slots: Slots,
         staging: Staging,
         committer: Committer | None,
         writer: Worker,

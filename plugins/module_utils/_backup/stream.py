@@ -53,6 +53,7 @@ from .._repository.results import StreamResult
 from .full import BackupOptions, transfer
 from .positions import torn_stream
 from .preflight import Source, check_memory, lacks_snapshots, read_stream, release_line_notes
+from .slots import Slot, no_slot
 
 _ATTEMPTS = 4
 #: The mode in which a repository goes on as it began: `auto` if its newest set has increments, else `full`.
@@ -214,10 +215,11 @@ async def transfer_if_changed(
     staging: Staging,
     writer: Worker,
     known: Manifest | None = None,
+    slot: Slot | None = None,
 ) -> StreamResult:
     """Transfer a stream that has changed into the workplace's hidden directory. The caller commits it.
 
-    `known`: what `glance` found.
+    `known`: what `glance` found. `slot`: held during a full backup.
     """
     with os_errors(path):
         source, previous, why = await _decide(session, info, path, options, write=True, known=known)
@@ -234,7 +236,8 @@ async def transfer_if_changed(
             options = dataclasses.replace(options, verify="full")
         for left in range(_ATTEMPTS - 1, -1, -1):
             try:
-                result = await session.run(lambda js: _transfer(js, source, options, staging, writer))
+                async with slot or no_slot():
+                    result = await session.run(lambda js: _transfer(js, source, options, staging, writer))
                 break
             except (SnapshotError, VerificationError) as exc:
                 # Somebody deleted a consumer while the server was reading it.

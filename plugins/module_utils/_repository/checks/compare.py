@@ -106,10 +106,10 @@ def unchanged_since(manifest: Manifest, info: StreamInfo, consumers: t.Sequence[
 
     `consumers` is `None` for a backup without consumers.
     """
-    if manifest.created != info.created or config_differences(manifest.config, info.config):
-        return False
     keys = (*_STATE, "num_deleted", "num_subjects")
     if any(manifest.state.get(key) != info.state.get(key) for key in keys if key in manifest.state):
+        return False
+    if manifest.created != info.created or config_differences(manifest.config, info.config):
         return False
     if manifest.with_consumers != (consumers is not None):
         return False
