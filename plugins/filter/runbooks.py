@@ -11,7 +11,6 @@ import typing as t
 from ansible.errors import AnsibleFilterError
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import account_directory_name
-from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import evacuate
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report import Json, sentence_of
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared import variables
 
@@ -23,6 +22,13 @@ def _account(accounts: t.Any, name: str, system: t.Any = None, ids: t.Any = None
         raise AnsibleFilterError(str(exc)) from exc
 
 
+def _safe_to_stop(after: t.Any, servers: t.Sequence[str]) -> str:
+    # Each task that uses any filter of this file would compile that runbook.
+    from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import evacuate  # noqa: PLC0415
+
+    return evacuate.safe_to_stop(after, servers)
+
+
 class FilterModule:
     """Ansible asks for the filters here."""
 
@@ -32,5 +38,5 @@ class FilterModule:
             "account": _account,
             "directory": account_directory_name,
             "runbook_failure": sentence_of,
-            "safe_to_stop": evacuate.safe_to_stop,
+            "safe_to_stop": _safe_to_stop,
         }

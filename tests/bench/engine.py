@@ -33,7 +33,7 @@ async def backup(session: Session, path: str, stream: str) -> None:
         AccountBackup,
         AccountOptions,
     )
-    from ansible_collections.natsops.jetstream.plugins.module_utils._backup.full import BackupOptions
+    from ansible_collections.natsops.jetstream.plugins.module_utils._backup.options import BackupOptions
     from ansible_collections.natsops.jetstream.plugins.module_utils._backup.stream import backup_stream
 
     if stream:
@@ -46,7 +46,7 @@ async def backup(session: Session, path: str, stream: str) -> None:
 
 async def increment(session: Session, path: str, stream: str) -> None:
     """What jetstream_stream_backup does with `mode=incremental`."""
-    from ansible_collections.natsops.jetstream.plugins.module_utils._backup.full import BackupOptions
+    from ansible_collections.natsops.jetstream.plugins.module_utils._backup.options import BackupOptions
     from ansible_collections.natsops.jetstream.plugins.module_utils._backup.stream import backup_stream
 
     done = await backup_stream(session, stream, path, BackupOptions(mode="incremental"), check=False)
@@ -71,7 +71,7 @@ async def grow(session: Session, path: str, stream: str) -> None:
 async def back_up_set(session: Session, path: str, mode: str) -> None:
     """What jetstream_account_backup does with `sets=true`."""
     from ansible_collections.natsops.jetstream.plugins.module_utils._backup.account import AccountOptions
-    from ansible_collections.natsops.jetstream.plugins.module_utils._backup.full import BackupOptions
+    from ansible_collections.natsops.jetstream.plugins.module_utils._backup.options import BackupOptions
     from ansible_collections.natsops.jetstream.plugins.module_utils._backup.sets import SetBackup
 
     run = SetBackup(session, path, AccountOptions(stream=BackupOptions(mode=mode)), check=False)

@@ -40,12 +40,15 @@ COLUMNS = {
 }
 
 
-def parts(directory: Path, play: dict[str, Any]) -> dict[str, float]:
-    """Run a play with Ansible's default settings. Returns a figure for each of COLUMNS but the ratio."""
+def parts(directory: Path, play: dict[str, Any], *, timed: bool) -> dict[str, float]:
+    """Run a play with Ansible's default settings. Returns a figure for each of COLUMNS but the ratio.
+
+    `timed`: measure the parts. That slows the modules down.
+    """
     playbook, log = directory / "play.yml", directory / "timed"
     playbook.write_text(json.dumps([play]))
     log.write_text("")
-    environment = playbook_environment(directory, PYTHONPATH=str(TIMED), NATSOPS_TIMED=str(log))
+    environment = playbook_environment(directory, PYTHONPATH=str(TIMED), NATSOPS_TIMED=str(log) if timed else "")
     command = [sys.executable, "-m", "ansible", "playbook", str(playbook)]
     before, started = resource.getrusage(resource.RUSAGE_CHILDREN), time.perf_counter()
     done = subprocess.run(command, env=environment, stdin=subprocess.DEVNULL, capture_output=True, check=False)
@@ -68,12 +71,12 @@ def parts(directory: Path, play: dict[str, Any]) -> dict[str, float]:
     }
 
 
-def _round(bench: Bench) -> Iterator[tuple[str, dict[str, float]]]:
+def _round(bench: Bench, *, timed: bool) -> Iterator[tuple[str, dict[str, float]]]:
     """Each play once, with its title."""
     login = bench.endpoint.connection("app")
 
     def tasks(*given: dict[str, Any]) -> dict[str, float]:
-        return parts(bench.directory, {"hosts": "localhost", "gather_facts": False, "tasks": list(given)})
+        return parts(bench.directory, {"hosts": "localhost", "gather_facts": False, "tasks": list(given)}, timed=timed)
 
     def module(name: str, **options: Any) -> tuple[str, dict[str, float]]:
         return f"one task: `jetstream_{name}`", tasks({f"{COLLECTION}.jetstream_{name}": {**login, **options}})
@@ -86,7 +89,7 @@ def _round(bench: Bench) -> Iterator[tuple[str, dict[str, float]]]:
             "natsops_pack_modules": packed,
         }
         play = {"ansible.builtin.import_playbook": f"{COLLECTION}.{name}", "vars": variables}
-        return f"the playbook `{name}`{', packed' if packed else ''}", parts(bench.directory, play)
+        return f"the playbook `{name}`{', packed' if packed else ''}", parts(bench.directory, play, timed=timed)
 
     kept = bench.path("kept")
     yield "no task", tasks()
@@ -104,19 +107,21 @@ def _round(bench: Bench) -> Iterator[tuple[str, dict[str, float]]]:
 def table(count: int) -> Iterator[str]:
     """The lines of a Markdown table with the medians of `count` rounds.
 
-    The ratio is the time of `ping` over that of the row. All later times are CPU times.
+    The ratio is the time of `ping` over that of the row. All later times are CPU times, from one more round.
     """
-    found: dict[str, list[dict[str, float]]] = {}
+    found: dict[str, list[float]] = {}
     with tempfile.TemporaryDirectory(prefix="natsops-bench-") as directory, Server(Options()) as server:
         asyncio.run(fill(server, "TINY", MIB // 16))
+        bench = Bench(server, Path(directory))
         for _number in range(count):
-            for title, figures in _round(Bench(server, Path(directory))):
-                found.setdefault(title, []).append(figures)
+            for title, figures in _round(bench, timed=False):
+                found.setdefault(title, []).append(figures["wall"])
+        last = dict(_round(bench, timed=True))
     yield f"| play | {' | '.join(COLUMNS)} |"
     yield "|---|" + "---:|" * len(COLUMNS)
-    ping = statistics.median(one["wall"] for one in found[PING])
-    for title, rounds in found.items():
-        medians = {name: statistics.median(one[name] for one in rounds) for name in rounds[0]}
-        medians["ratio"] = ping / medians["wall"]
-        cells = [form.format(medians[name]) for name, form in COLUMNS.items()]
+    ping = statistics.median(found[PING])
+    for title, times in found.items():
+        wall = statistics.median(times)
+        figures = {**last[title], "wall": wall, "ratio": ping / wall}
+        cells = [form.format(figures[name]) for name, form in COLUMNS.items()]
         yield f"| {title} | {' | '.join(cells)} |"

@@ -17,7 +17,7 @@ import typing as t
 
 from .._backup.account import AccountOptions
 from .._backup.continuous import Follow, Followed
-from .._backup.full import BackupOptions
+from .._backup.options import BackupOptions
 from .._backup.sets import SetBackup
 from .._backup.stream import MOST_MOMENTS
 from .._base.directories import directory, make_directories

@@ -43,11 +43,11 @@ from .._repository.local.stream_directory import (
 from .._repository.manifest import Manifest, load_manifest
 from .._repository.results import StreamResult, failed
 from .._repository.selection import Selector, Shard
-from .full import BackupOptions
+from .options import BackupOptions, check_sizes
 from .order import Count, Order, Positions, left_behind, other_accounts
 from .preflight import check_memory, release_line_notes
 from .slots import USUAL, Slots
-from .stream import check_sizes, glances, predict_backup, transfer_if_changed
+from .stream import glances, predict_backup, transfer_if_changed
 
 _STOPPED = "an earlier stream failed and on_error is stop"
 

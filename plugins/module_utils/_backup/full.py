@@ -13,7 +13,7 @@ import hashlib
 import os
 
 from .._base.files import write_new
-from .._base.notes import Critical, Note
+from .._base.notes import Note
 from .._base.threads import Worker
 from .._base.times import now
 from .._nats.api import JetStream
@@ -36,9 +36,10 @@ from .._snapshot.check.quick import settle_end
 from .._snapshot.ranges import Ranges
 from .._snapshot.report import SnapshotReport
 from .._snapshot.v2.reader import read_entries
+from .options import BackupOptions, Transfer
 from .positions import early_edits, hold_positions
 from .preflight import Source, read_sources, server_of
-from .receive import Received, Receiver, Transfer, fitted
+from .receive import Received, Receiver, fitted
 
 # The data has this name until its format is known.
 _DATA = "data"
@@ -55,31 +56,6 @@ _MOST_IN_STORE, _LEAST_IN_SNAPSHOT = 34, 13
 
 # ------------------------------------------------------------
 # Transfers one stream into an empty directory, checks what came, and writes the manifest.
-
-
-@dataclasses.dataclass(frozen=True)
-class BackupOptions:
-    """What to back up and how to check it. `config` is saved in place of the stream's own configuration.
-
-    `replaces`: the new backup takes the place of the earlier one. `mode`: `full`, `incremental` or `auto`.
-    `chain_max`: after so many increments, they are merged into a full backup; 0 for never. `chain_bytes`: also
-    when they have more bytes than this. `reads_memory`: read the messages of a stream in memory if the server makes no
-    snapshot of it. `positions`: consumers that were read earlier. The backup gets these in place of the present ones.
-    """
-
-    consumers: bool = True
-    health_check: bool = False
-    verify: str = "quick"
-    force: bool = False
-    critical: Critical = dataclasses.field(default_factory=Critical)
-    config: Json | None = None
-    transfer: Transfer = dataclasses.field(default_factory=Transfer)
-    replaces: bool = True
-    mode: str = "full"
-    chain_max: int = 0
-    chain_bytes: int = 0
-    reads_memory: bool = False
-    positions: tuple[ConsumerInfo, ...] | None = None
 
 
 async def transfer(js: JetStream, source: Source, options: BackupOptions, stage: str, worker: Worker) -> StreamResult:

@@ -41,8 +41,9 @@ from .._snapshot.ranges import Ranges
 from .._snapshot.reader import open_snapshot
 from .._snapshot.v2.reader import Message
 from .._snapshot.v2.writer import V2Writer
+from .options import Transfer
 from .preflight import Source, read_sources, server_of
-from .receive import Receiver, Transfer, fitted
+from .receive import Receiver, fitted
 from .tail.model import AT_ANY_COST, Before, ContinuityError, DeniedError, Head, Limits, TailError
 from .tail.read import read_tail
 
@@ -339,19 +340,19 @@ class IncrementWriter:
         self._new = os.path.join(stage, "new")
         self._kept: list[Message] = []
         self._room = _SHORT
-        self._file: t.BinaryIO = io.BytesIO()
-        self._writer: TailWriter | None = None
+        #: The file `new` and its writer, as soon as the increment is too long for the memory.
+        self._disk: tuple[t.BinaryIO, TailWriter] | None = None
         #: The number of messages so far.
         self.count = 0
 
     @property
     def is_small(self) -> bool:
         """Whether `finish` has little to do, even if it has to copy every file."""
-        return self._writer is None and sum(file.size for file in self._manifest.files) < _COPY
+        return self._disk is None and sum(file.size for file in self._manifest.files) < _COPY
 
     def keeps(self, messages: t.Sequence[Message]) -> bool:
         """Take the next messages if the increment is still short enough for the memory. This touches no file."""
-        if self._writer is not None:
+        if self._disk is not None:
             return False
         self._room -= sum(one.payload_size + len(one.header) + len(one.subject) for one in messages)
         if self._room < 0:
@@ -362,22 +363,20 @@ class IncrementWriter:
 
     def messages(self, messages: t.Sequence[Message]) -> None:
         """Write the next messages."""
-        if self._writer is None:
-            self._file = create_file(self._new)
-            self._writer = self._begin()
-        self._writer.messages(messages)
+        self._disk = self._disk or self._begin(create_file(self._new))
+        self._disk[1].messages(messages)
         self.count += len(messages)
 
-    def _begin(self) -> TailWriter:
-        writer = TailWriter(self._file)
+    def _begin(self, file: t.BinaryIO) -> tuple[t.BinaryIO, TailWriter]:
+        writer = TailWriter(file)
         writer.messages(self._kept)
-        return writer
+        return file, writer
 
     def abandon(self) -> None:
         """Remove what was written."""
-        self._file.close()
-        with contextlib.suppress(FileNotFoundError):  # it was in memory, or a failed `finish` has renamed it
-            os.unlink(self._new)
+        if self._disk is not None:
+            self._disk[0].close()
+        _remove(self._new)
 
     def finish(self, moment: Moment, manifest: Manifest) -> tuple[Manifest, int]:
         """End the increment, and write the manifest. `manifest` describes the stream at `moment`.
@@ -385,14 +384,15 @@ class IncrementWriter:
         Returns the finished manifest, and the size of the increment in bytes. Raises FormatError if an earlier
         increment is damaged, and OSError.
         """
-        position = (self._writer or self._begin()).finish(moment)
-        size = self._file.tell()
-        before = {file.name: file for file in self._manifest.files}
+        memory = io.BytesIO()
+        file, writer = self._disk or self._begin(memory)
+        position, size = writer.finish(moment), file.tell()
+        before = {one.name: one for one in self._manifest.files}
         tails = tails_of(self._manifest)
         joined = count_to_join([before[name].size for name in tails], size)
         kept, last = tails[: len(tails) - joined], tails[len(tails) - joined :]
         files = [self._link(before[name], name) for name in before if name not in last]
-        files.append(self._join([before[one] for one in last], TAILS[len(kept)]))
+        files.append(self._join([before[one] for one in last], TAILS[len(kept)], memory.getvalue()))
         position += files[-1].size - size
         chain = self._manifest.chain or _new_chain(self._manifest)
         manifest = dataclasses.replace(
@@ -409,29 +409,28 @@ class IncrementWriter:
         link_file(source, target, DATA)
         return dataclasses.replace(file, name=own)
 
-    def _join(self, earlier: t.Sequence[FileDigest], name: str) -> FileDigest:
-        """Make the file `name` of the content of earlier files, with the increment behind it."""
+    def _join(self, earlier: t.Sequence[FileDigest], name: str, short: bytes) -> FileDigest:
+        """Make the file `name` of earlier files, with the increment behind them. `short`: it, if it is in memory."""
         target = os.path.join(self._stage, name)
-        if isinstance(self._file, io.BytesIO):
-            own: t.Iterable[bytes] = (self._file.getvalue()[len(BEGIN) :],)
-        else:
-            self._file.close()
+        own: t.Iterable[bytes] = (short,)
+        if self._disk is not None:
+            self._disk[0].close()
             if not earlier:
                 os.rename(self._new, target)
                 return digest_of(target)
-            own = _increments(self._new)
+            own = read_pieces(self._new, DATA, _COPY)
         hasher, size = hashlib.sha256(), 0
 
         def pieces() -> t.Iterator[bytes]:
             nonlocal size
-            files = (_increments(os.path.join(self._before.path, one.name), one) for one in earlier)
-            for piece in itertools.chain((BEGIN,), *files, own):
+            files = (_verified(self._before.path, one) for one in earlier)
+            for piece in itertools.chain((BEGIN,), *map(_without_beginning, (*files, own))):
                 hasher.update(piece)
                 size += len(piece)
                 yield piece
 
         write_chunks(target, pieces(), sync=False)
-        if self._writer is not None:
+        if self._disk is not None:
             os.unlink(self._new)
         return FileDigest(name, size, hasher.hexdigest())
 
@@ -446,13 +445,19 @@ def _new_chain(base: Manifest) -> Json:
     return {**chain, **{key: records for key, records in more.items() if records}}
 
 
-def _increments(path: str, expected: FileDigest | None = None) -> t.Iterator[bytes]:
-    """A file without its beginning. Raises FormatError at its end if it is not as `expected`."""
-    hasher, skip = hashlib.sha256(), len(BEGIN)
-    for piece in read_pieces(path, DATA, _COPY if expected is None else min(_COPY, expected.size)):
-        hasher.update(piece)
+def _without_beginning(pieces: t.Iterable[bytes]) -> t.Iterator[bytes]:
+    skip = len(BEGIN)
+    for piece in pieces:
         yield piece[skip:]
         skip = max(skip - len(piece), 0)
+
+
+def _verified(directory: str, expected: FileDigest) -> t.Iterator[bytes]:
+    """The content of a file. Raises FormatError at its end if it is not as `expected`."""
+    hasher = hashlib.sha256()
+    for piece in read_pieces(os.path.join(directory, expected.name), DATA, min(_COPY, expected.size)):
+        hasher.update(piece)
+        yield piece
     # Damage must not get a new digest that fits.
-    if expected is not None and hasher.hexdigest() != expected.sha256:
+    if hasher.hexdigest() != expected.sha256:
         raise FormatError("tail_invalid", "it was changed after it was written", expected.name)

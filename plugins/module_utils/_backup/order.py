@@ -23,12 +23,13 @@ import typing as t
 
 from .._base.notes import Note
 from .._base.text import listing
+from .._nats.api import JetStream
 from .._nats.errors import ConnectionLostError, NatsError
 from .._nats.model import ConsumerInfo, Json, StreamInfo, is_queue
 from .._nats.session import Session
+from .._repository.checks.compare import keeps_position
 from .._repository.manifest import Manifest
 from .._repository.results import StreamResult
-from .positions import is_overtaken
 
 Positions = tuple[ConsumerInfo, ...]
 # How often streams are taken again. Small queues that are seldom used soon have a quiet round.
@@ -175,6 +176,26 @@ def _is_here(origin: Json) -> bool:
 
 # ------------------------------------------------------------
 # Reads the positions, follows the rounds of one run, and says what is not proven.
+
+
+async def is_overtaken(js: JetStream, manifest: Manifest, first: int) -> bool:
+    """Whether a stream that begins at `first` has lost messages that a consumer of the backup has worked on since."""
+    behind = {
+        one.name: one
+        for one in manifest.consumers
+        if keeps_position(one.config) and one.position["stream_seq"] < first - 1
+    }
+    if not behind:
+        return False
+    now = await js.consumers(manifest.stream)
+    resting = {
+        one.name
+        for one in now.items
+        if (was := behind.get(one.name))
+        and (one.delivered.get("consumer_seq"), one.num_ack_pending)
+        == (was.delivered["consumer_seq"], was.num_ack_pending)
+    }
+    return resting != behind.keys()
 
 
 class Order:

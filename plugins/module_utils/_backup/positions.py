@@ -19,6 +19,7 @@ from .._repository.manifest import ConsumerRecord, Manifest, sequences
 from .._snapshot.check.quick import QuickCheck
 from .._snapshot.errors import FormatError
 from .._snapshot.report import SnapshotConsumer, SnapshotReport
+from .order import is_overtaken
 from .preflight import Source
 
 if t.TYPE_CHECKING:
@@ -112,26 +113,6 @@ def _pieces(path: str, edits: t.Sequence[Edit]) -> t.Iterator[bytes]:
 
 # ------------------------------------------------------------
 # Finds what no position can put back: messages that are gone.
-
-
-async def is_overtaken(js: JetStream, manifest: Manifest, first: int) -> bool:
-    """Whether a stream that begins at `first` has lost messages that a consumer of the backup has worked on since."""
-    behind = {
-        one.name: one
-        for one in manifest.consumers
-        if keeps_position(one.config) and one.position["stream_seq"] < first - 1
-    }
-    if not behind:
-        return False
-    now = await js.consumers(manifest.stream)
-    resting = {
-        one.name
-        for one in now.items
-        if (was := behind.get(one.name))
-        and (one.delivered.get("consumer_seq"), one.num_ack_pending)
-        == (was.delivered["consumer_seq"], was.num_ack_pending)
-    }
-    return resting != behind.keys()
 
 
 async def torn_stream(js: JetStream, source: Source, manifest: Manifest) -> StreamInfo | None:

@@ -38,11 +38,12 @@ from .._nats.window import open_window
 from .._repository.errors import SnapshotError, StalledError
 from .._snapshot.check.quick import QuickCheck
 from .._snapshot.report import SnapshotReport
+from .options import LARGEST_CHUNK, Transfer
 
 # Bytes that may be acknowledged and not yet written. Beyond it, acknowledgements wait for the disk.
 HIGH_WATER = 4 << 20
 _PROGRESS = 1024
-_CHUNK, _LARGEST_CHUNK = 256 * 1024, 1 << 20
+_CHUNK = 256 * 1024
 # From this version on, a server takes the size of the window. Older ones do not know the field, and 2.12 refuses it.
 _TAKES_WINDOW = (2, 12, 5)
 # A server gives up after 5 s without an acknowledgement, and an older one after 2 s. So one is sent this often, even if
@@ -71,19 +72,6 @@ Chunk = t.Union[bytes, memoryview]
 Amend = t.Callable[[str], t.Sequence[tuple[int, int, bytes]]]
 
 
-@dataclasses.dataclass(frozen=True)
-class Transfer:
-    """How to move the data: sizes in bytes, times in seconds. `timeout` 0: no limit for the whole transfer.
-
-    `chunk_size` 0: as large as every server on the way accepts. The usual `window_size` is fitted to the link.
-    """
-
-    chunk_size: int = 0
-    window_size: int = USUAL
-    stall_timeout: float = 30.0
-    timeout: float = 0.0
-
-
 @contextlib.asynccontextmanager
 async def fitted(js: JetStream, info: StreamInfo, transfer: Transfer) -> t.AsyncIterator[Transfer]:
     """Wait for room on the link. Gives the sizes with which to receive the stream. Raises ConnectionLostError."""
@@ -96,7 +84,7 @@ async def fitted(js: JetStream, info: StreamInfo, transfer: Transfer) -> t.Async
     least = USUAL if fixed else transfer.chunk_size
     async with open_window(js, info.bytes, USUAL if beyond or fixed else MOST, least=least) as window:
         # An older server may need several acknowledgements before it goes on.
-        largest = _CHUNK if fixed or info.bytes < USUAL else _LARGEST_CHUNK
+        largest = _CHUNK if fixed or info.bytes < USUAL else LARGEST_CHUNK
         size = chunk_size(js, transfer.chunk_size, window.chunk(_CHUNK, largest))
         yield dataclasses.replace(transfer, chunk_size=size, window_size=window.size)
 

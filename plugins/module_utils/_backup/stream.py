@@ -18,7 +18,6 @@ from .._base.notes import Note
 from .._base.progress import meter
 from .._base.threads import Worker, in_thread
 from .._nats.api import JetStream
-from .._nats.errors import OptionsError
 from .._nats.model import StreamInfo
 from .._nats.release_lines import ServerText
 from .._nats.session import Session
@@ -50,8 +49,7 @@ from .._repository.local.directory import (
 from .._repository.local.stream_directory import directory_of, foreign_entries
 from .._repository.manifest import Manifest, digest_of, load_manifest, tails_of
 from .._repository.results import StreamResult
-from .full import BackupOptions, transfer
-from .positions import torn_stream
+from .options import BackupOptions, check_sizes
 from .preflight import Source, check_memory, lacks_snapshots, read_stream, release_line_notes
 from .slots import Slot, no_slot
 
@@ -66,22 +64,6 @@ LARGE = 64 << 20
 MOST_MOMENTS = 10_000
 MOST_SHARE = 0.5
 _SMALL = 256 * 1024
-
-
-def check_sizes(js: JetStream, options: BackupOptions) -> None:
-    """Refuse a chunk_size or window_size that the server cannot handle. Raises OptionsError."""
-    size, window = options.transfer.chunk_size, options.transfer.window_size
-    if size and not 1024 <= size <= 1 << 20:
-        raise OptionsError(f"chunk_size {size} is not between 1024 and 1048576 bytes.")
-    most = js.connection.server_max_payload
-    if size > most:
-        raise OptionsError(
-            f"chunk_size {size} is larger than the server's max_payload of {most} bytes. Choose a smaller one.",
-            error="chunk_too_large",
-        )
-    least = size or 1024
-    if not least <= window <= 32 << 20:
-        raise OptionsError(f"window_size {window} is not between chunk_size ({least}) and 33554432 bytes.")
 
 
 async def backup_stream(
@@ -295,6 +277,10 @@ async def _make(source: Source, staging: Staging, writer: Worker) -> str:
 async def _transfer(
     js: JetStream, source: Source, options: BackupOptions, staging: Staging, writer: Worker
 ) -> StreamResult:
+    # A run that finds no change would spend a tenth of its start on these.
+    from .full import transfer  # noqa: PLC0415
+    from .positions import torn_stream  # noqa: PLC0415
+
     stage = await _make(source, staging, writer)
     if lacks_snapshots(js, source.info):
         from .increment import from_messages  # noqa: PLC0415  as in _increment

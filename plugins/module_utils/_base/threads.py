@@ -7,12 +7,22 @@
 from __future__ import annotations
 
 import asyncio
+import os
 import queue
 import threading
 import typing as t
 
 Job = t.Callable[[], None]
 T = t.TypeVar("T")
+_MOST = 16
+
+
+def processors() -> int:
+    """Return the number of processors that this process may use, up to 16."""
+    affinity = getattr(os, "sched_getaffinity", None)
+    if affinity is None:
+        return min(_MOST, os.cpu_count() or 1)
+    return min(_MOST, len(affinity(0)))
 
 
 class Worker:

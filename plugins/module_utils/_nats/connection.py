@@ -357,9 +357,9 @@ class Connection:
     async def subscribe_direct(self, subject: str, receive: Receive) -> Subscription:
         """As `subscribe_raw`, for large messages. Where the connection allows it, their bytes are not copied."""
         subscription = await self.subscribe_raw(subject, receive)
+        await asyncio.sleep(0)  # the library takes what has arrived
         if self._direct is None or not self._direct.active:
-            await asyncio.sleep(0)  # the library takes what has arrived
-            self._direct = take_over(self._client) if self._direct is None or not self._direct.active else self._direct
+            self._direct = take_over(self._client)
         if self._direct is not None and subscription.client is self._client:
             self._direct.receivers[subscription.number] = receive
         return subscription

@@ -50,6 +50,12 @@ class Remote:
 
 
 Data = Union[str, os.PathLike[str], Remote]
+#: Called with the number of bytes of the file that were checked since the last call. Half checked counts as half.
+Moved = Callable[[float], None]
+
+
+def ignore(_size: float) -> None:
+    """The default for Moved."""
 
 
 def size_of(data: Data) -> int:

@@ -42,6 +42,7 @@ class Facts(RestoreFacts, total=False):
 def look(ask: Ask, own: Variables, facts: Facts) -> RestoreDecision:
     """Gather the facts, with the last picture of the lost cluster."""
     restoring.add_request(ask, own, facts)
+    restoring.add_stored(ask, own, facts)
     facts.update({"accounts": [one["name"] for one in own["accounts"]], "confirm": own["confirm"]})
     picture = comparison.picture_path(own)
     read = ask(SLURP, {"src": picture})

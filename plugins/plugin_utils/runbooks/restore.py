@@ -93,16 +93,16 @@ def _sources(facts: Facts) -> list[Source]:
     restoring.check_options(facts.get("options") or {}, "restore_options")
     if facts.get("set") and facts.get("before"):
         raise InputError("restore_set and restore_before exclude each other: name a set, or a moment.")
-    stored = list(facts.get("stored") or ())
     if into:
         one_of(into, accounts, "restore_into")
         if not chosen:
             raise InputError("restore_into needs restore_account: name the account whose streams to restore into it.")
     elif chosen:
         one_of(chosen, accounts, "restore_account")
-    for account in [chosen] if chosen else accounts:
+    if "stored" in facts:
         variable = "restore_account" if chosen else "an account of restore_accounts"
-        restoring.check_stored(account, stored, str(facts["repository"]), variable)
+        for account in [chosen] if chosen else accounts:
+            restoring.check_stored(account, facts["stored"], str(facts["repository"]), variable)
     streams = facts.get("streams") or []
     if name and (not chosen or len(streams) != 1 or "*" in streams[0]):
         raise InputError(

@@ -18,7 +18,7 @@ from random import Random
 from typing import Any
 from unittest import mock
 
-from ansible_collections.natsops.jetstream.plugins.module_utils._backup.full import BackupOptions
+from ansible_collections.natsops.jetstream.plugins.module_utils._backup.options import BackupOptions
 from ansible_collections.natsops.jetstream.plugins.module_utils._backup.stream import backup_stream
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors import NatsError
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.options import make_options

@@ -13,7 +13,7 @@ from pathlib import Path
 from random import Random
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._backup.full import BackupOptions
+from ansible_collections.natsops.jetstream.plugins.module_utils._backup.options import BackupOptions
 from ansible_collections.natsops.jetstream.plugins.module_utils._backup.stream import backup_stream
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.options import make_options
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.session import Session

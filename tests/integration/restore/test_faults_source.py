@@ -13,8 +13,7 @@ from typing import Any
 
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._backup import stream as stream_backup
-from ansible_collections.natsops.jetstream.plugins.module_utils._backup.full import BackupOptions
-from ansible_collections.natsops.jetstream.plugins.module_utils._backup.receive import Transfer
+from ansible_collections.natsops.jetstream.plugins.module_utils._backup.options import BackupOptions, Transfer
 from ansible_collections.natsops.jetstream.plugins.module_utils._base import threads
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.options import make_options
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.session import Session

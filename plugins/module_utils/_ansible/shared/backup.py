@@ -10,11 +10,11 @@ import contextlib
 import math
 import typing as t
 
-from ..._backup.full import BackupOptions
-from ..._backup.receive import Transfer
+from ..._backup.options import BackupOptions, Transfer
 from ..._backup.stream import MOST_MOMENTS
 from ..._declared import units
 from ..._nats.errors import OptionsError
+from ..._nats.flow import USUAL
 from ..._nats.model import Json
 from ..._repository.results import StreamResult
 from ..argspec import CRITICAL, PROGRESS, critical, positive
@@ -27,7 +27,7 @@ TRANSFER: dict[str, t.Any] = {
     "mode": {"type": "str", "choices": ["full", "incremental", "auto"], "default": "full"},
     "chain_max": {"type": "str", "default": "0"},
     "chunk_size": {"type": "int"},
-    "window_size": {"type": "int", "default": 8388608},
+    "window_size": {"type": "int", "default": USUAL},
     "stall_timeout": {"type": "float", "default": 30.0},
     "timeout": {"type": "float", "default": 0.0},
     **CRITICAL,

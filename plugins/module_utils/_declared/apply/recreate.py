@@ -12,7 +12,7 @@ import dataclasses
 import os
 import typing as t
 
-from ..._backup.full import BackupOptions
+from ..._backup.options import BackupOptions
 from ..._backup.preflight import check_memory
 from ..._backup.stream import backup_stream
 from ..._base.notes import Note

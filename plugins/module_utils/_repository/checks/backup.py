@@ -17,18 +17,18 @@ from ..._base.times import ZERO, format_ns, parse_ns
 from ..._nats.model import Json
 from ..._snapshot.check.consistency import check_directory_consistency
 from ..._snapshot.check.file import check_file
-from ..._snapshot.check.quick import Moved, ignore
-from ..._snapshot.data import Data
+from ..._snapshot.data import Data, Moved, ignore
 from ..._snapshot.errors import FormatError
-from ..._snapshot.increments.reader import read_moments
 from ..._snapshot.report import ERROR, PROBLEMS, WARNING, Problem, SnapshotReport
-from ..._snapshot.rewrite.selection import Selection
 from ..errors import InvalidBackupError
 from ..local.directory import DATA_V1, DATA_V2, MANIFEST, TAILS
 from ..manifest import ConsumerRecord, Manifest, SourceRecord, load_manifest, tails_of
 from . import suspect
 from .files import consistency_problems, find_data, manifest_problems, read_backup_json
 from .suspect import SUSPECT
+
+if t.TYPE_CHECKING:
+    from ..._snapshot.rewrite.selection import Selection
 
 #: What each problem of a directory means for a restore. Problems of the archive are in _snapshot/report.py.
 MEANINGS = {
@@ -256,6 +256,8 @@ def chain_problems(
 
     `data_of`: a file by its name. `base`: whether the backup that they follow is good.
     """
+    from ..._snapshot.increments.reader import read_moments  # noqa: PLC0415  many runs read only manifests
+
     chain = manifest.chain or {}
     after, newest, found = chain["after"], chain["since"], 0
     if not base:

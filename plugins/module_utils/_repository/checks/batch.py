@@ -16,7 +16,7 @@ import typing as t
 
 from ..._base.files import bytes_in
 from ..._base.progress import meter
-from ..._snapshot.check.workers import processors
+from ..._base.threads import processors
 from .backup import Backup, inspect
 from .records import FullCheck, last_check, save_check, with_known_damage
 

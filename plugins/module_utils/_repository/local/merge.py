@@ -15,7 +15,7 @@ import typing as t
 from ..._base.directories import remove_path
 from ..._base.files import create_file, write_new
 from ..._nats.model import Json
-from ..._snapshot.check.quick import Moved, ignore
+from ..._snapshot.data import Moved, ignore
 from ..._snapshot.errors import FormatError
 from ..._snapshot.rewrite.selection import Selection
 from ..checks.backup import Backup, inspect

@@ -11,7 +11,7 @@ import dataclasses
 import time
 import typing as t
 
-from ..._backup.full import BackupOptions
+from ..._backup.options import BackupOptions
 from ..._backup.preflight import lacks_snapshots
 from ..._backup.stream import backup_stream
 from ..._base.notes import Note

@@ -10,7 +10,7 @@ import socket
 import time
 import typing as t
 
-from ..._backup.full import BackupOptions
+from ..._backup.options import BackupOptions
 from ..._backup.stream import backup_stream
 from ..._base.threads import in_thread
 from ..._nats.api import JetStream

@@ -13,7 +13,7 @@ import asyncio
 import dataclasses
 import typing as t
 
-from ..._backup.full import BackupOptions
+from ..._backup.options import BackupOptions
 from ..._backup.stream import backup_stream
 from ..._base.threads import in_thread
 from ..._nats.model import Json

@@ -8,9 +8,8 @@ from __future__ import annotations
 
 from typing import Callable
 
-from ..data import Data
+from ..data import Data, Moved, ignore
 from ..report import SnapshotReport
-from .quick import Moved, ignore, quick_file
 
 
 def check_file(
@@ -18,6 +17,8 @@ def check_file(
 ) -> SnapshotReport:
     """Check a file at a level, "quick" or "full". The other arguments are those of quick_file."""
     if level != "full":
+        from .quick import quick_file  # noqa: PLC0415  many runs read only manifests
+
         return quick_file(path, stop, known, moved)
     from .full import full_file  # noqa: PLC0415  seldom asked for, and a tenth of a second to load
 

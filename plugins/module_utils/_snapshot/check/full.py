@@ -19,18 +19,19 @@ from dataclasses import replace
 from typing import Any, Callable, Union
 
 from ..._base.text import count, is_or_are
+from ..._base.threads import processors
 from ..._base.times import format_ns, parse_ns
 from ..codec.highway import key_of
-from ..data import TOO_LARGE, Data, Remote, Window, most_decoded, pieces_of, size_of
+from ..data import TOO_LARGE, Data, Moved, Remote, Window, ignore, most_decoded, pieces_of, size_of
 from ..errors import FormatError
 from ..report import ERROR, WARNING, Problem, SnapshotReport
 from ..v1.index import StreamIndex, decode_blocks
 from ..v2.reader import read_numbers
 from .count_messages import Tally
 from .engine import MOST_HASHED, Engine, accelerated, choose
-from .quick import Moved, QuickCheck, QuickTar, QuickV2, bounded, ignore
+from .quick import QuickCheck, QuickTar, QuickV2, bounded
 from .segment import MARGIN, ranges, run_task
-from .workers import WORTH_A_PROCESS, hashing, processors, shared_pool
+from .workers import WORTH_A_PROCESS, hashing, shared_pool
 
 Stop = Union[Callable[[], bool], None]
 _SEGMENT = 4 * 1024 * 1024

@@ -19,7 +19,7 @@ from dataclasses import replace
 from typing import Any, Callable
 
 from ..codec.s2 import STORED, Frame, FrameParser, check_stored, decode_frame
-from ..data import MOST_CONSUMER, TOO_LARGE, Data, allowance, most_decoded, pieces_of
+from ..data import MOST_CONSUMER, TOO_LARGE, Data, Moved, allowance, ignore, most_decoded, pieces_of
 from ..errors import FormatError
 from ..report import WARNING, Problem, SnapshotReport
 from ..v1.reader import MemberOrder, TarWalker
@@ -30,8 +30,6 @@ _MOST_PROBLEMS = 20
 _MOST_WAITING = 64
 _MOST_HASHING = 4
 _STOPPED = "the check was stopped"
-#: Called with the number of bytes of the file that were checked since the last call. Half checked counts as half.
-Moved = Callable[[float], None]
 Decode = Callable[[Frame], bytes]
 _END_MARKER = bytes(5)
 _END = "end of the archive"
@@ -180,10 +178,6 @@ class QuickCheck:
         self._problems.append(Problem(error.error, error.place, error.message))
         if error.error == "not_an_archive":
             self._part = None
-
-
-def ignore(_size: float) -> None:
-    """The default for Moved."""
 
 
 def quick_file(

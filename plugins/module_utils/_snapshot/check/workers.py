@@ -19,27 +19,19 @@ from collections.abc import Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
 from typing import Any
 
+from ..._base.threads import processors
 from ..data import Data, pieces_of
 from . import segment
 from .engine import Engine
 
 #: For more decoded bytes, starting processes saves time.
 WORTH_A_PROCESS = 12 * 1024 * 1024
-_MOST = 16
 _START = f"from {segment.__name__} import serve; serve()"
 _PATIENCE = 5
 # The C library would give the memory of each block back to the system, and ask for it again for the next one.
 _KEEP_MEMORY = {"MALLOC_MMAP_THRESHOLD_": str(16 << 20), "MALLOC_TRIM_THRESHOLD_": str(32 << 20)}
 # After each piece, a thread waits for the interpreter's lock.
 _HASHED = 4 * 1024 * 1024
-
-
-def processors() -> int:
-    """Return the number of processors that this process may use."""
-    affinity = getattr(os, "sched_getaffinity", None)
-    if affinity is None:
-        return min(_MOST, os.cpu_count() or 1)
-    return min(_MOST, len(affinity(0)))
 
 
 @contextlib.contextmanager

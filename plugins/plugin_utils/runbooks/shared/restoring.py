@@ -153,16 +153,21 @@ F = t.TypeVar("F", bound=RestoreFacts)
 
 
 def add_request(ask: Ask, own: RestoreVariables, facts: RestoreFacts) -> None:
-    """Add what the runbooks that restore are asked for, and the accounts with backups."""
+    """Add what the runbooks that restore are asked for. For an object store, also the accounts with backups."""
     if store_options(own):
+        # First, so that a store that does not answer is waited for only once.
         sets = checked(ask(BACKUP_INFO, {"path": own["repository"], **store_options(own)}))["sets"]
-        stored = list(dict.fromkeys(one["path"].split("/")[-2] for one in sets))
-    else:
-        found = checked(ask(FIND, {"paths": [own["repository"]], "file_type": "directory"}))["files"]
-        stored = [one["path"].rpartition("/")[2] for one in found]
-    facts.update({"repository": own["repository"], "set": own["set"], "before": own["before"], "stored": stored})
+        facts["stored"] = list(dict.fromkeys(one["path"].split("/")[-2] for one in sets))
+    facts.update({"repository": own["repository"], "set": own["set"], "before": own["before"]})
     facts.update({"streams": own["streams"], "exclude": own["exclude"]})
     facts.update({"on_conflict": own["on_conflict"], "options": own["options"]})
+
+
+def add_stored(ask: Ask, own: RestoreVariables, facts: RestoreFacts) -> None:
+    """Add the accounts with backups, unless they are known."""
+    if "stored" not in facts:
+        found = checked(ask(FIND, {"paths": [own["repository"]], "file_type": "directory"}))["files"]
+        facts["stored"] = [one["path"].rpartition("/")[2] for one in found]
 
 
 def preview(
@@ -172,7 +177,11 @@ def preview(
     facts["sources"] = decide(facts)["sources"]
     chosen = {"set": own["set"] if own["set"] or own["before"] else "latest", "before": own["before"]}
     places = [f"{own['repository']}/{account_directory_name(source['account'])}" for source in facts["sources"]]
-    facts["infos"] = {"results": [_stored(ask, own, place, chosen) for place in places]}
+    found = [_stored(ask, own, place, chosen) for place in places]
+    if not all(one.get("backups") for one in found):
+        add_stored(ask, own, facts)
+        decide(facts)  # it refuses an account without backups, and names those that have some
+    facts["infos"] = {"results": found}
     if store_options(own) and own.get("stream_name"):
         _fetched(ask, own, facts, decide(facts)["sources"])
     elif store_options(own):
