@@ -60,11 +60,18 @@ _MOST_IN_STORE, _LEAST_IN_SNAPSHOT = 34, 13
 
 async def transfer(js: JetStream, source: Source, options: BackupOptions, stage: str, worker: Worker) -> StreamResult:
     """Take a snapshot into the empty directory `stage` and check it. Raises BackupError, NatsError, OSError."""
+    # The window stays taken until its chunks have left the memory.
+    async with fitted(js, source.info, options.transfer) as sizes:
+        return await _transfer(js, source, options, sizes, stage, worker)
+
+
+async def _transfer(
+    js: JetStream, source: Source, options: BackupOptions, sizes: Transfer, stage: str, worker: Worker
+) -> StreamResult:
     started = now()
     data = os.path.join(stage, _DATA)
-    async with fitted(js, source.info, options.transfer) as sizes:
-        sources = await read_sources(js, source.info)
-        snapshot, notes = await _receive(js, source, options, sizes, data, worker)
+    sources = await read_sources(js, source.info)
+    snapshot, notes = await _receive(js, source, options, sizes, data, worker)
     name, state = source.info.name, snapshot.state
     check = functools.partial(_checked, source, options, data, snapshot)
     try:

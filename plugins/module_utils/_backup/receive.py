@@ -41,14 +41,15 @@ from .._snapshot.report import SnapshotReport
 from .options import LARGEST_CHUNK, Transfer
 
 # Bytes that may be acknowledged and not yet written. Beyond it, acknowledgements wait for the disk.
-HIGH_WATER = 4 << 20
+HIGH_WATER = 1 << 20
 _PROGRESS = 1024
 _CHUNK = 256 * 1024
 # From this version on, a server takes the size of the window. Older ones do not know the field, and 2.12 refuses it.
 _TAKES_WINDOW = (2, 12, 5)
 # A server gives up after 5 s without an acknowledgement, and an older one after 2 s. So one is sent this often, even if
 # the disk is slow. Each brings another chunk into memory.
-_ACK_EVERY, _ACK_OLDER_EVERY = 2.5, 0.5
+_ACK_EVERY, _ACK_OLDER_EVERY = 2.5, 1.0
+_LOOK_EVERY = 0.25
 _MOST_WAITING = 32 << 20
 # Servers before 2.15 take one snapshot of a stream at a time. If its receiver is killed, it ends after 2 to 5 s.
 _BUSY_PATIENCE = 15.0
@@ -81,9 +82,9 @@ async def fitted(js: JetStream, info: StreamInfo, transfer: Transfer) -> t.Async
     # Only the link to the first server is measured.
     beyond = is_far(js) or (info.cluster or {}).get("name") not in (None, js.connection.info.get("cluster"))
     fixed = js.line.version < _TAKES_WINDOW
-    least = USUAL if fixed else transfer.chunk_size
+    # An older server saves up acknowledgements, and sends a second window for them.
+    least = 2 * USUAL if fixed else transfer.chunk_size
     async with open_window(js, info.bytes, USUAL if beyond or fixed else MOST, least=least) as window:
-        # An older server may need several acknowledgements before it goes on.
         largest = _CHUNK if fixed or info.bytes < USUAL else LARGEST_CHUNK
         size = chunk_size(js, transfer.chunk_size, window.chunk(_CHUNK, largest))
         yield dataclasses.replace(transfer, chunk_size=size, window_size=window.size)
@@ -109,9 +110,10 @@ class Receiver:
         self._size = chunk_size(js, transfer.chunk_size, _CHUNK)
         self._worker = worker
         self._done: asyncio.Future[None] = asyncio.get_running_loop().create_future()
-        self._held: collections.deque[str] = collections.deque()
+        #: The acknowledgements that wait for the disk, each with the size of its chunk.
+        self._held: collections.deque[tuple[str, int]] = collections.deque()
         self._last = time.monotonic()
-        self._acked = self._wrote = self._last
+        self._acked = self._began = self._last
         self._order = ChunkOrder(stream, "")
         # Bytes since the stall timer was last reset. A trickle of bytes does not reset it.
         self._gained = 0
@@ -189,7 +191,8 @@ class Receiver:
         while not self._done.done():
             now = time.monotonic()
             waiting = self._writer.pending if self._writer else 0
-            last = self._wrote if waiting > HIGH_WATER else self._last
+            # The worker may still be writing the chunks of other streams.
+            last = max(self._began, self._worker.last_job) if waiting > HIGH_WATER else self._last
             if not self._order.count:
                 stall = first_patience(self._js, stall)
             wait = min(last + stall, end) - now
@@ -214,10 +217,20 @@ class Receiver:
                     f"stream {self._stream}: no data arrived for {stall:g} s after {self._order.count} chunks. The"
                     f" server or the link to it stalled. Run again.{suspicion(self._js, self._size)}"
                 )
-            await asyncio.wait({self._done}, timeout=min(wait, _ACK_OLDER_EVERY))
+            await asyncio.wait({self._done}, timeout=min(wait, _LOOK_EVERY))
             if self._held and time.monotonic() - self._acked > every and waiting < most:
-                self._acknowledge(self._held.popleft())
+                self._keep_alive()
         self._done.result()
+
+    def _keep_alive(self) -> None:
+        """Let the server send one more chunk. An older one does so only when less than its window is open."""
+        left = sum(size for _reply, size in self._held) if self._js.line.version < _TAKES_WINDOW else 0
+        while True:
+            reply, size = self._held.popleft()
+            self._acknowledge(reply)
+            left -= size
+            if left < USUAL:
+                return
 
     def _fail(self, error: Exception) -> None:
         if not self._done.done():
@@ -261,7 +274,7 @@ class Receiver:
             if self._writer.pending <= HIGH_WATER:
                 self._acknowledge(reply)
             else:
-                self._held.append(reply)
+                self._held.append((reply, len(data)))
 
     def _on_end(self, headers: bytes) -> None:
         # The first line is as in `NATS/1.0 408 No Flow Response`.
@@ -292,9 +305,8 @@ class Receiver:
 
     def _release(self) -> None:
         """The disk has caught up: send the acknowledgements that waited for it."""
-        self._wrote = time.monotonic()
         while self._held and self._writer is not None and self._writer.pending <= HIGH_WATER:
-            self._acknowledge(self._held.popleft())
+            self._acknowledge(self._held.popleft()[0])
 
 
 def most_bytes(state: Json) -> int:

@@ -10,6 +10,7 @@ import asyncio
 import os
 import queue
 import threading
+import time
 import typing as t
 
 Job = t.Callable[[], None]
@@ -31,6 +32,8 @@ class Worker:
     def __init__(self) -> None:
         self._jobs: queue.SimpleQueue[Job | None] = queue.SimpleQueue()
         self._thread = threading.Thread(target=self._run, name="natsops-writer", daemon=True)
+        #: When it last began a job, on the monotonic clock.
+        self.last_job = 0.0
 
     def __enter__(self) -> Worker:
         self._thread.start()
@@ -46,6 +49,7 @@ class Worker:
 
     def _run(self) -> None:
         while (job := self._jobs.get()) is not None:
+            self.last_job = time.monotonic()
             job()
 
     async def call(self, function: t.Callable[[], T]) -> T:

@@ -124,15 +124,30 @@ def test_a_backup_to_a_slow_disk(delay, size, server_version, tmp_path, monkeypa
 
 
 @pytest.mark.slow
-def test_several_backups_to_one_slow_disk(server_version, tmp_path, monkeypatch):
-    write = receive.write_all
-    monkeypatch.setattr(receive, "write_all", lambda to, data: time.sleep(len(data) / SLOW) or write(to, data))
-    with Server(Options(version=server_version)) as server:
+@pytest.mark.parametrize("version", ["", "2.11.17"])
+def test_several_backups_to_one_slow_disk(version, server_version, tmp_path, monkeypatch):
+    """The disk turns slow in the middle. By then, a server before 2.12.5 has saved up the right to a second window."""
+    write, queue, queued, written, waiting = receive.write_all, receive.DataWriter.write, [], [], []
+
+    def slowly(to, data):
+        time.sleep(len(data) / SLOW if sum(written) > 24 * MIB else 0)
+        written.append(len(data))
+        write(to, data)
+
+    def counted(self, chunk):
+        queued.append(len(chunk))
+        waiting.append(sum(queued) - sum(written))
+        queue(self, chunk)
+
+    monkeypatch.setattr(receive, "write_all", slowly)
+    monkeypatch.setattr(receive.DataWriter, "write", counted)
+    with Server(Options(version=version or server_version)) as server:
         for name in (*NAMES, "D"):
-            fill(server, name, 18 * MIB)
+            fill(server, name, 32 * MIB)
         here("account_backup", **server.connection(), path=str(tmp_path / "all"))
         assert_nobody_was_cut(server)
         assert_the_command_line_restores(server, *(tmp_path / "all" / name for name in NAMES))
+    assert max(waiting) <= 40 * MIB
 
 
 def test_only_a_window_that_was_named_is_asked_for_as_it_is(tmp_path):
