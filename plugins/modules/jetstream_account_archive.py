@@ -53,7 +53,9 @@ options:
     type: float
     default: 0.0
   parallel:
-    description: How many streams to read at once.
+    description:
+      - How many streams to read at once.
+      - Up to 32 streams with less than 16 KiB to transfer come on top, unless this is below V(4).
     type: int
     default: 4
   chain_max:

@@ -48,7 +48,9 @@ options:
     elements: str
     default: []
   parallel:
-    description: How many streams to transfer at once.
+    description:
+      - How many streams to transfer at once.
+      - Up to 32 streams with less than 16 KiB to transfer come on top, unless this is below V(4) or O(on_error=stop).
     type: int
     default: 4
   on_error:

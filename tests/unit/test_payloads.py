@@ -5,8 +5,12 @@
 
 from __future__ import annotations
 
+import subprocess
+import sys
+
 import pytest
 
+from servers.ansible import collections_path
 from tools import imports
 
 _CHECKS, _BACKUPS = "_snapshot.check.file", "_backup.stream"
@@ -43,3 +47,12 @@ def test_a_module_is_packed_without_work_that_it_never_does(module: str, needles
 
 def test_a_backup_is_packed_with_all_its_work() -> None:
     assert packed("account_backup") >= {_CHECKS, _BACKUPS, "_backup.sets"}
+
+
+@pytest.mark.parametrize("module", ["account_backup", "backup_info"])
+def test_what_reads_snapshots_is_not_loaded_at_the_start(module):
+    name = f"ansible_collections.natsops.jetstream.plugins.modules.jetstream_{module}"
+    code = f"import sys; sys.path.insert(0, {str(collections_path())!r}); import {name}; print(*sys.modules)"
+    loaded = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True).stdout
+    assert "_repository.manifest" in loaded
+    assert "_snapshot.codec.s2" not in loaded

@@ -21,7 +21,8 @@ from .._repository.manifest import Manifest
 #: The default of the option parallel. Who asks for less wants to spare the servers.
 USUAL = 4
 _AT_ONCE = 32
-_BYTES = 64 * 1024
+# All of them together are no more than a slow link takes at once.
+_BYTES = 16 * 1024
 _CONSUMERS = 8
 Slot = t.AsyncContextManager[t.Any]
 

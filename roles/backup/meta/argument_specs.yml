@@ -55,7 +55,7 @@ argument_specs:
         default: quick
       backup_parallel:
         description:
-          - How many streams of an account to transfer at once.
+          - How many streams of an account to transfer at once. From 4 on, very small ones come on top.
         type: int
         default: 4
       backup_mode:

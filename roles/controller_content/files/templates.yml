@@ -147,7 +147,7 @@ controller_templates:
             - full
           default: quick
         - question_name: Parallel
-          question_description: How many streams of an account to transfer at once.
+          question_description: How many streams of an account to transfer at once. From 4 on, very small ones come on top.
           variable: backup_parallel
           required: false
           type: integer

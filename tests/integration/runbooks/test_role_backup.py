@@ -173,6 +173,22 @@ WRONG: list[tuple[str, dict[str, Any], str]] = [
 ]
 
 
+def test_a_restore_lists_the_repository_only_to_refuse_an_account_without_backups(make_server, tmp_path):
+    server = make_server()
+    make_streams(server, ["PLAIN"])
+    runbooks = Runbooks(server, tmp_path)
+    rounds.backup_account(server, runbooks.repository / "APP", sets=True)
+    rounds.delete(server, ["PLAIN"])
+    refused = held(runbooks.run("restore"), "refused", changed=0)
+    assert "an account of restore_accounts is 'OTHER'; it must be one of: APP." in refused["sentence"]
+    assert oracle.stream_names(server) == []
+    ran = runbooks.run("restore", "-v", restore_account="APP")
+    held(ran, "done")
+    assert oracle.stream_names(server) == ["PLAIN"]
+    assert "call natsops.jetstream.jetstream_backup_info" in ran.output
+    assert "call ansible.builtin.find" not in ran.output
+
+
 @pytest.mark.slow
 @pytest.mark.timeout(1800)
 def test_every_wrong_variable_is_refused_with_what_is_right(make_server: MakeServer, tmp_path: Path) -> None:
