@@ -5,7 +5,7 @@
 """Decides how many streams of an account are backed up at once.
 
 A stream with little to transfer costs only requests. Many of these at once take less time of both processors, and
-fewer round trips. So they have slots of their own, and never wait for a large stream.
+fewer round trips. So they have slots of their own.
 """
 
 from __future__ import annotations
