@@ -479,7 +479,7 @@ def test_sources_mirrors_and_republishing(make):
     wait_for(lambda: bucket.last_seq == 1, 20, "the copy")
     bucket.back_up()
     origin.put(a="bad")
-    wait_for(lambda: bucket.last_seq == 2, 20, "the copy")
+    wait_for(lambda: bucket.last_seq == mirror.last_seq == 2, 20, "the copy and its mirror")
     mirror.refused("bucket_not_writable", "mirror of KV_cfg")
 
     async def listen(client):
