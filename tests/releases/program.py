@@ -198,6 +198,24 @@ class Program:
             if safety:
                 shutil.move(safety["safety_path"], self.stored / "safety")
 
+    def merge(self):
+        """A consistent set, and the store of a server whose work queue has the note of a merge."""
+        if not self.can("account_backup", "consistent"):
+            return
+        with Server(Options(version=LINES["v2"])) as server:
+            fill(server)
+            login, account = server.connection(), self.stored / "merge" / "APP"
+            self.module("consistent backup", "account_backup", **login, path=account, sets=True, consistent=True)
+            self.look("consistent", server)
+            oracle.ask(server, "STREAM.PURGE.JOBS")
+            rounds.publish(server, "JOBS.mail", b"new")
+            merge = {"on_conflict": "merge", "safety_path": self.home / "before-merge"}
+            self.module("merge", "stream_restore", **login, path=account / "latest" / "JOBS", **merge)
+            self.look("merged", server)
+            server.stop()
+            shutil.copytree(server.store, account.with_name("store"))
+            shutil.move(merge["safety_path"], account.with_name("safety"))
+
     def runbooks(self):
         """The runbooks of every day, and their reports."""
         with Server(Options(version=LINES["v2"])) as server:
@@ -285,6 +303,7 @@ PARTS = {
     "sets in V1": lambda program: program.sets("v1"),
     "sets in V2": lambda program: program.sets("v2"),
     "single backups": Program.single,
+    "merge": Program.merge,
     "runbooks": Program.runbooks,
     "sites": Program.site,
     "cluster": Program.cluster,

@@ -37,6 +37,7 @@ from servers.sites import Sites
 LATER = [version for version in RELEASES if version != "0.1.0"]
 each_release = pytest.mark.parametrize("stored", RELEASES, indirect=True)
 each_later_release = pytest.mark.parametrize("stored", LATER, indirect=True)
+each_release_with_merges = pytest.mark.parametrize("stored", [one for one in LATER if one != "1.0.0"], indirect=True)
 
 
 @pytest.fixture
@@ -251,6 +252,32 @@ def put_store(server, store):
     shutil.rmtree(server.store)
     shutil.copytree(store, server.store)
     server.start()
+
+
+@each_release_with_merges
+def test_consistent_sets(stored, make_server):
+    account = stored / "merge" / "APP"
+    listed = do("backup_info", path=account, verify="full")
+    assert (listed["valid"], [one["consistent"] for one in listed["sets"]]) == (True, [True])
+    assert_restores(make_server(), seen(stored, "consistent"), account, set="latest")
+
+
+@each_release_with_merges
+def test_merge_notes(stored, make_server, tmp_path):
+    """Only the note shows that jobs which are gone again were merged before."""
+    server, safety = make_server(version=LINES["v2"]), shutil.move(stored / "merge" / "safety", tmp_path / "safety")
+    put_store(server, stored / "merge" / "store")
+    merged = seen(stored, "merged")["JOBS"]
+    assert "natsops.merged" in merged["config"]["metadata"]
+    oracle.ask(server, "STREAM.PURGE.JOBS", {"keep": 1})
+    options = {"path": stored / "merge" / "APP" / "latest" / "JOBS", "on_conflict": "merge", "safety_path": safety}
+    assert do("stream_restore", **server.connection(), **options)["status"] == "unchanged"
+    assert oracle.dump(server, "JOBS") == merged["messages"][-1:]
+
+    (before,) = safety.glob("APP/JOBS/replaced-*Z")
+    rounds.delete(server, ["JOBS"])
+    do("stream_restore", **server.connection(), path=before)
+    assert oracle.dump(server, "JOBS") == merged["messages"][-1:]
 
 
 @each_later_release
