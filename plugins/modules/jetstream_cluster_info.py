@@ -134,6 +134,7 @@ findings:
           V(stream_moving), V(stream_near_limit), V(stream_no_leader), V(stream_only_on_dead_server),
           V(stream_quorum_at_edge), V(stream_quorum_lost), V(stream_recreated), V(stream_replica_absent),
           V(stream_replica_behind), V(stream_single_copy), V(streams_not_listed).
+        - About a mirror or a sourcing stream, V(stream_origin_unreachable), V(stream_sourcing_stalled).
         - About a consumer, V(consumer_ahead_of_stream), V(consumer_ghost_peer), V(consumer_missing),
           V(consumer_missing_replicas), V(consumer_moving), V(consumer_no_leader), V(consumer_only_on_dead_server),
           V(consumer_position_lost), V(consumer_quorum_at_edge), V(consumer_quorum_lost), V(consumer_replica_absent),

@@ -8,6 +8,7 @@ from __future__ import annotations
 import tempfile
 import time
 from collections.abc import Callable
+from functools import partial
 from pathlib import Path
 from types import TracebackType
 from typing import Any
@@ -125,12 +126,9 @@ class Cluster(Endpoint):
         Read from the monitoring ports, so it works whatever the account's credentials are.
         """
         for node in self.running:
-            answer = node.monitor("/jsz?accounts=true&streams=true&consumers=true&config=true")
-            for detail in answer.get("account_details") or []:
-                if account in (detail.get("name"), detail.get("id")):
-                    for stream in detail.get("stream_detail") or []:
-                        if stream.get("name") == name and stream.get("cluster", {}).get("leader") == node.name:
-                            return dict(stream)
+            stream = node.streams(account).get(name)
+            if stream and stream.get("cluster", {}).get("leader") == node.name:
+                return stream
         return None
 
     def stream_leader(self, name: str, account: str = "APP", timeout: float = 20.0) -> Server:
@@ -149,6 +147,30 @@ class Cluster(Endpoint):
             return found if all(peer.get("current") and not peer.get("offline") for peer in peers) else None
 
         return wait_for(current, timeout, f"stream {name} with all replicas current")
+
+    def settle(self, *names: str, account: str = "APP", timeout: float = 60.0) -> None:
+        """The barrier before a test reads or kills: wait until these streams, or all, are fully replicated.
+
+        A leader calls a replica current before that has applied the messages. So each replica must itself report what
+        the leader had at the start, and a leader for each of its consumers. Publishers may go on meanwhile.
+        """
+        for name in names or sorted({name for node in self.running for name in node.streams(account)}):
+            last_seq = self.wait_stream_current(name, account, timeout)["state"]["last_seq"]
+            applied = partial(self._applied, name, account, last_seq)
+            wait_for(applied, timeout, f"sequence {last_seq} and consumer leaders on each replica of {name}")
+
+    def _applied(self, name: str, account: str, last_seq: int) -> bool:
+        group = (self.stream(name, account) or {}).get("cluster")
+        if not group:
+            return False
+        peers = {group["leader"], *(one["name"] for one in group.get("replicas") or ())}
+        replicas = [node.streams(account).get(name) for node in self.running if node.name in peers]
+        return all(
+            replica
+            and replica["state"]["last_seq"] >= last_seq
+            and all(one["cluster"].get("leader") for one in replica.get("consumer_detail") or () if "cluster" in one)
+            for replica in replicas
+        )
 
     def add_node(self, name: str | None = None, *, wait: bool = True, timeout: float = READY_TIMEOUT) -> Server:
         """Start one more server, empty and on new ports: under a new name, or under that of a node that is gone."""

@@ -24,7 +24,7 @@ from . import process
 from .binaries import nats_server
 from .config import Options, Setup
 
-START_TIMEOUT = 15.0
+START_TIMEOUT = 60.0
 _T = TypeVar("_T")
 
 
@@ -241,9 +241,16 @@ class Server(Endpoint):
             connection.close()
         return answer if isinstance(answer, dict) else {}
 
+    def streams(self, account: str = "APP") -> dict[str, dict[str, Any]]:
+        """This server's own view of an account's streams, by name."""
+        details = self.monitor("/jsz?accounts=true&streams=true&consumers=true&config=true").get("account_details")
+        own = (one for one in details or () if account in (one.get("name"), one.get("id")))
+        return {stream["name"]: stream for one in own for stream in one.get("stream_detail") or ()}
+
     def close(self) -> None:
         """Kill the process and remove the temporary directory."""
         self.kill()
+        process.release_ports(self.port, self.http_port, self.cluster_port)
         self._finalizer.detach()
         if self._temporary:
             self._temporary.cleanup()

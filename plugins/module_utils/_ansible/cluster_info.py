@@ -15,7 +15,7 @@ from collections import Counter, defaultdict
 from ansible.module_utils.parsing.convert_bool import boolean
 
 from .._base.text import count, listing
-from .._cluster.findings import copies, strays
+from .._cluster.findings import copies, sourcing, strays
 from .._cluster.findings.finding import CRITICAL, WARNING, Finding
 from .._cluster.findings.health import Held, by_item, find, on_silent_servers, without_server
 from .._cluster.findings.losses import Accepted, Earlier, find_losses
@@ -82,6 +82,7 @@ async def info(context: Context) -> Outcome:
             return await _of_account(context, watch.system.connection, exc, place, lists=lists)
         differences = await copies.lasting(watch, picture, params["sample_interval"])
         astray = await _strays(watch, picture, params["sample_interval"])
+        of_origins = await sourcing.findings(watch, picture, params["sample_interval"])
         known = newest_known(context, place)
         held = await _held_by(context, picture, known, without_jetstream(picture))
         nowhere, unlisted = await streams_without_copy(context, watch, picture)
@@ -91,7 +92,7 @@ async def info(context: Context) -> Outcome:
     # The remedy of a difference would replace a stray copy.
     differences = [one for one in differences if all(one.stream.label != other.stream.label for other in astray)]
     of_copies = (*strays.findings(picture, astray), *copies.findings(picture, differences))
-    found = find(picture, (*of_copies, *losses_found, *on_silent_servers(picture, held)))
+    found = find(picture, (*of_copies, *of_origins, *losses_found, *on_silent_servers(picture, held)))
     values = {
         "schema": SCHEMA,
         "scope": "cluster",

@@ -223,6 +223,10 @@ _CONFIG = s.record(
         "placement": s.mapping,
     },
 )
+_ORIGIN = s.record(
+    {"name": s.text},
+    {"active": s.whole, "external": s.record({}, {"api": s.text}), "error": s.record({}, {"description": s.text})},
+)
 _STREAM = s.record(
     {"name": s.name},
     {
@@ -231,6 +235,8 @@ _STREAM = s.record(
         "created": s.text,
         "cluster": CLUSTER,
         "consumer_detail": s.listed(_CONSUMER),
+        "mirror": _ORIGIN,
+        "sources": s.listed(_ORIGIN),
     },
 )
 _ACCOUNT = s.record({"name": s.text}, {"id": s.text, "stream_detail": s.listed(_STREAM)})

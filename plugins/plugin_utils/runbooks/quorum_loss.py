@@ -30,7 +30,7 @@ from .shared.modules import (
     refusal_words,
     status_of,
 )
-from .shared.results import Picture, Removal, Rescue, StreamBackup
+from .shared.results import Finding, Picture, Removal, Rescue, StreamBackup
 from .shared.runbook import Runbook
 from .shared.steps import StepRunner, hold_streams
 from .shared.supervisors import HOLD, WIPE, StatefulSet
@@ -97,6 +97,8 @@ class Facts(LossFacts, total=False):
     saved: Saves
     rescued: Rescue
     removed: Removals
+    #: The cluster state after mirrors and sourcing streams have had time to reach their origins.
+    sourcing: Picture
     decision: ReadOnly[Decision]
 
 
@@ -428,6 +430,36 @@ def look_again(ask: Ask, own: Variables, facts: Facts) -> None:
             13,
         )
     comparison.compare(ask, own, facts)
+    if "after" in facts:
+        facts["sourcing"] = facts["compared"]["look"]
+        if _stalled(facts["sourcing"]):
+            # If the origin had no leader yet, the server repeats its request after 40 seconds.
+            facts["sourcing"] = comparison.poll(
+                lambda: checked(ask(CLUSTER_INFO, {"sample_interval": comparison.BRIEF})),
+                lambda found: not _stalled(found),
+                5 if facts["acted"] else 2,
+            )
+
+
+def _stalled(picture: Picture) -> list[Finding]:
+    return [one for one in picture.get("findings") or () if one["id"] == "stream_sourcing_stalled"]
+
+
+def _report_sourcing(picture: Picture, report: Draft) -> None:
+    """Fail for a stalled mirror or sourcing stream. An unreachable origin can have causes outside of this cluster."""
+    unreachable = [one for one in picture.get("findings") or () if one["id"] == "stream_origin_unreachable"]
+    report["warnings"] = [
+        *report.get("warnings", []),
+        *(f"{one['objects'][0]}: {one['detail']} {one['remedy']}" for one in unreachable),
+    ]
+    stalled = {one["objects"][0]: one for one in _stalled(picture)}
+    if not stalled or report.get("failure"):
+        return
+    text = f"Mirroring or sourcing has stalled in {listing(stalled)}. Follow the steps under next."
+    remedies = [f"# {name}: {one['remedy']}" for name, one in stalled.items()]
+    report.update({"outcome": "failed", "sentence": f"{report['sentence']} {text}"})
+    report["results"] += [result_entry("sourcing", name, "failed", one["detail"]) for name, one in stalled.items()]
+    report["next"] = [*report.get("next", []), *remedies, commands.run("assess", {})]
 
 
 def conclude(facts: Facts) -> Draft:
@@ -457,7 +489,7 @@ def conclude(facts: Facts) -> Draft:
         broken = "".join(
             [*(f" {one}" for one in cluster.stopped_streams(after)), _describe_leaderless(_leaderless(after))]
         )
-        nothing = "" if broken or comparison.missing(facts) else ", and nothing is left to do"
+        nothing = "" if broken or _lacks_messages(facts) else ", and nothing is left to do"
         report.update(
             {
                 "outcome": "nothing_to_do",
@@ -503,7 +535,12 @@ def conclude(facts: Facts) -> Draft:
     comparison.add_to_report(facts, report, again)
     if report.get("outcome") in ("done", "nothing_to_do") and (_stopped(facts) or _leaderless(ran(facts.get("after")))):
         report.update({"outcome": "failed", "next": [*report.get("next", []), commands.run("quorum_loss", again)]})
+    _report_sourcing(ran(facts.get("sourcing")), report)
     return report
+
+
+def _lacks_messages(facts: Facts) -> bool:
+    return bool(comparison.missing(facts) or _stalled(ran(facts.get("sourcing"))))
 
 
 def _left_out(facts: Facts) -> str:
@@ -597,7 +634,7 @@ def _done(facts: Facts, report: Draft) -> str:
     elif short:
         names = listing(short)
         text += f" These streams work, but have too few copies: {names}. Add servers: they take the copies."
-    elif after.get("streams") and not waiting and not comparison.missing(facts):
+    elif after.get("streams") and not waiting and not _lacks_messages(facts):
         text += " Every stream is whole."
     text += _describe_leaderless(waiting)
     return text + loss.describe(report.get("lost") or [])

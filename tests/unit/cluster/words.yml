@@ -49,12 +49,14 @@ findings:
   stream_near_limit: test_words_through_each.py::test_before_a_loss
   stream_no_leader: test_words_through_each.py::test_until_a_leader_is_elected
   stream_only_on_dead_server: test_words_through_each.py::test_one_of_three_is_dead
+  stream_origin_unreachable: test_stalled_sourcing.py::test_unreachable_origins
   stream_quorum_at_edge: test_words_through_each.py::test_one_of_three_is_dead
   stream_quorum_lost: test_words_through_each.py::test_three_of_five_are_dead
   stream_recreated: test_losses.py::test_a_disk_that_came_back_empty
   stream_replica_absent: test_words_cut_groups.py::test_a_server_that_was_never_told_of_a_stream
   stream_replica_behind: test_words_through_each.py::test_one_of_three_is_dead
   stream_single_copy: test_words_through_each.py::test_before_a_loss
+  stream_sourcing_stalled: test_stalled_sourcing.py::test_a_stall_is_reported_until_a_new_leader_resumes
   streams_not_listed: test_words_cut_groups.py::test_a_server_that_does_not_list_its_streams
   survivor_left_out: test_empty_servers.py::test_a_cluster_without_its_survivor_is_never_green
   white_space_in_name: test_words_through_each.py::test_before_a_loss

@@ -243,6 +243,8 @@ class _Context:
             ordered=best.ordered,
             declared=best.declared,
             traits=best.traits,
+            # Only a leader is in contact with the origins.
+            silent_origins=best.silent_origins if group.leader else (),
         )
 
     def _consumer(self, account: str, stream: str, views: t.Mapping[str, ConsumerView]) -> Consumer:

@@ -13,7 +13,7 @@ import typing as t
 from ..._nats.release_lines import WAITING_FOR_CONSUMER, ServerText
 from ..._snapshot.states import State, Traits, time_ns
 from ..quorum import Group, Meta
-from .views import Json, StreamView
+from .views import Json, SilentOrigin, StreamView
 
 
 @dataclasses.dataclass(frozen=True)
@@ -189,6 +189,7 @@ class Stream:
     ordered: bool = False
     declared: int = 0
     traits: Traits = Traits()  # noqa: RUF009  it cannot change
+    silent_origins: tuple[SilentOrigin, ...] = ()
 
     kind: t.ClassVar[str] = "stream"
 

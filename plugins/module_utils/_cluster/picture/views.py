@@ -9,6 +9,8 @@ from __future__ import annotations
 import re
 import typing as t
 
+from ..._base.times import SECOND
+from ..._nats.model import SILENT_ORIGIN
 from ..._nats.release_lines import ServerText
 from ..._snapshot.states import Traits, traits_of
 
@@ -48,6 +50,14 @@ class ConsumerView(t.NamedTuple):
     declared: int = 0
 
 
+class SilentOrigin(t.NamedTuple):
+    """An origin that sends no heartbeats. `api`: its prefix in another account or domain. `error`: the server's."""
+
+    name: str
+    api: str = ""
+    error: str = ""
+
+
 class StreamView(t.NamedTuple):
     """A stream as one server has it: its own copy's sequences, not the leader's. Sizes in bytes.
 
@@ -75,6 +85,7 @@ class StreamView(t.NamedTuple):
     declared: int = 0
     raft_group: str = ""
     traits: Traits = Traits()
+    silent_origins: tuple[SilentOrigin, ...] = ()
 
 
 class Page(t.NamedTuple):
@@ -174,7 +185,16 @@ def stream_view(account: str, raw: Json) -> StreamView:
         _declared(config),
         str(raw.get("stream_raft_group") or ""),
         traits_of(config),
+        tuple(_silent_origins(raw)),
     )
+
+
+def _silent_origins(raw: Json) -> t.Iterator[SilentOrigin]:
+    for one in filter(None, (raw.get("mirror"), *(raw.get("sources") or ()))):
+        # The time since the last contact is -1 before the first one.
+        if not 0 <= (one.get("active") or 0) <= SILENT_ORIGIN * SECOND:
+            external, error = one.get("external") or {}, one.get("error") or {}
+            yield SilentOrigin(one["name"], external.get("api") or "", error.get("description") or "")
 
 
 def reduce_jsz(data: Json) -> Page:

@@ -1,0 +1,68 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Mirrors and sourcing streams that receive nothing, while the servers report them as healthy."""
+
+from __future__ import annotations
+
+import contextlib
+
+import pytest
+
+from integration import rounds
+from integration.cluster import kit
+from integration.runbook import Runbooks
+from servers import oracle, wait_for
+from servers.gate import Wires
+
+
+def reported(findings, code):
+    return {one["objects"][0]: one for one in findings if one["id"] == code}
+
+
+def test_a_stall_is_reported_until_a_new_leader_resumes(make_cluster, apps, tmp_path):
+    """After a rescue, a race in the server omits the request for the origin's consumer. Here the routes drop it."""
+    cluster = make_cluster(start=False, tags={"n1": ["only:n1"], "n2": ["only:others"], "n3": ["only:others"]})
+    with contextlib.closing(Wires(cluster)) as wires:
+        app = kit.client(apps, cluster.start())
+        for name in ("ORDERS", "IDLE"):
+            app.stream(name, 1, on="n1")
+        app.fill("ORDERS", 5)
+        wires.drop(r"CONSUMER\.CREATE\.ORDERS")
+        app.stream("HEALTHY", 2, on="others", subjects=[], mirror={"name": "IDLE"})
+        app.stream("MIRROR", 2, on="others", subjects=[], mirror={"name": "ORDERS"})
+        app.stream("SOURCING", 2, on="others", sources=[{"name": "IDLE"}, {"name": "ORDERS"}])
+        cluster.settle()
+        runbooks = Runbooks(cluster, tmp_path, assess_sample_interval=1, quorum_loss_dead=["n4"])
+
+        stalled = reported(runbooks.run("assess").report["details"]["findings"], "stream_sourcing_stalled")
+        assert set(stalled) == {"APP > MIRROR", "APP > SOURCING"}
+        assert "from ORDERS, although" in stalled["APP > SOURCING"]["detail"]
+        failed = runbooks.run("quorum_loss")
+        assert (failed.code, failed.report["outcome"]) == (2, "failed"), failed.output
+        assert "stalled in APP > MIRROR, APP > SOURCING" in failed.report["sentence"]
+        assert "nothing is left to do" not in failed.report["sentence"]
+
+        wires.heal()
+        for name in ("MIRROR", "SOURCING"):
+            assert f"# APP > {name}: Elect a new leader: nats stream cluster step-down {name}." in failed.report["next"]
+            oracle.ask(cluster, f"STREAM.LEADER.STEPDOWN.{name}")
+            rounds.wait_messages(cluster, name, 5)
+        healed = runbooks.run("quorum_loss")
+        assert (healed.code, healed.report["outcome"]) == (0, "nothing_to_do"), healed.output
+
+
+@pytest.mark.lines
+def test_unreachable_origins(make_server):
+    server = make_server()
+    rounds.create_stream(server, "IDLE")
+    rounds.create_stream(server, "HEALTHY", sources=[{"name": "IDLE"}])
+    rounds.create_stream(server, "REMOTE", mirror={"name": "IDLE", "external": {"api": "$JS.away.API"}})
+    rounds.create_stream(server, "ORPHAN", mirror={"name": "GONE"})
+    wait_for(lambda: oracle.stream_info(server, "ORPHAN")["mirror"].get("error"), 60, "the server's error")
+    findings = kit.run("cluster_info", server, sample_interval=1)["findings"]
+    assert {name: one["detail"] for name, one in reported(findings, "stream_origin_unreachable").items()} == {
+        "APP > ORPHAN": "It receives nothing from GONE (stream not found).",
+        "APP > REMOTE": "It receives nothing from IDLE (no response through $JS.away.API).",
+    }
+    assert not reported(findings, "stream_sourcing_stalled")
