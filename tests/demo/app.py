@@ -205,18 +205,23 @@ class App(kit.App):
     def settle(self, copies: int, timeout: float = 60.0) -> None:
         """Wait until the mirror holds what its origin does, and ORDERS has that many current copies."""
 
-        async def settled() -> bool:
+        async def unsettled() -> str:
             js = self.client.jetstream(timeout=5)
             try:
                 orders, copy = await js.stream_info("ORDERS"), await js.stream_info("ORDERS_COPY")
-            except _ERRORS:
-                return False
+            except _ERRORS as exc:
+                return f"their state cannot be read: {exc!r}"
             replicas = orders.cluster.replicas or [] if orders.cluster else []
             current = 1 + sum(1 for peer in replicas if peer.current)
-            return bool(orders.state.messages == copy.state.messages and current >= copies)
+            if orders.state.messages == copy.state.messages and current >= copies:
+                return ""
+            return (
+                f"ORDERS has {orders.state.messages} messages on {current} of {copies} replicas; the mirror has"
+                f" {copy.state.messages}, and reports {copy.mirror}"
+            )
 
         deadline = time.monotonic() + timeout
-        while not self.call(settled()):
+        while seen := self.call(unsettled()):
             if time.monotonic() > deadline:
-                raise AppError(f"ORDERS and its mirror are not settled after {timeout:g} s")
+                raise AppError(f"ORDERS and its mirror are not settled after {timeout:g} s: {seen}")
             time.sleep(0.2)

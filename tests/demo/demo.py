@@ -32,7 +32,7 @@ from demo.continuous import continuous
 from demo.offsite import offsite
 from demo.runs import PlaybookError, Playbooks
 from demo.site import SITE, site
-from demo.teller import DemoError, Teller, expect
+from demo.teller import DemoError, Teller, expect, keeping_evidence
 from demo.undo import undo
 from servers import BinaryError, Cluster, Options, ServerError, nats_server, process
 from servers.ansible import CHECKOUT
@@ -130,20 +130,35 @@ def quorum_loss(story: Story) -> None:
     for name in dead:
         story.cluster.node(name).kill()
     story.tell(f"{' and '.join(dead)} are killed: {survivor} alone is no quorum, nothing can be written")
-    report = story.play("quorum_loss", "done", quorum_loss_dead=dead, quorum_loss_confirm_dead=dead)
-    expect(bool(report["results"]), "the report of quorum_loss has no results")
+    rescues = story.cluster.line >= (2, 15)
+    if not rescues:
+        story.play("quorum_loss", "planned", quorum_loss_dead=dead)
+        story.cluster.start(timeout=120)
+        story.cluster.settle(*ABOUT)
+        story.tell(f"nats-server {story.cluster.version} has no rescue, so both are started again with their disks")
+    outcomes = "done failed" if rescues else "nothing_to_do failed"
+    report = story.play("quorum_loss", outcomes, quorum_loss_dead=dead, quorum_loss_confirm_dead=dead)
+    expect(bool(report["results"]) or not rescues, "the report of quorum_loss has no results")
+    # A race in the server stalls the mirror after some rescues. The runbook must fail for that, and for nothing else.
+    failed = {one["step"] for one in report["results"] if one["status"] == "failed"}
+    expect(report["outcome"] != "failed" or failed == {"sourcing"}, f"quorum_loss failed: {report['sentence']}")
     story.app.reconnect()
     story.app.publish("ORDERS", 10)
     for stream in ("ORDERS", "METRICS", "JOBS"):
         expect(not story.app.lost(stream), f"acknowledged messages of {stream} are lost")
     story.tell("The streams take messages again, and a plain consumer has found every one of them")
-    for _server in dead:
-        story.cluster.add_node(wait=False)
-    for stream in ABOUT:
-        story.cluster.wait_stream_current(stream, timeout=60)
-    story.app.reconnect()
+    if rescues:
+        for _server in dead:
+            story.cluster.add_node(wait=False)
+        story.cluster.settle(*ABOUT)
+        story.app.reconnect()
+        story.tell("Two new, empty servers are started: every stream has its replicas again")
+    for finding in story.play("assess", "done nothing_to_do")["details"]["findings"]:
+        if finding["id"] == "stream_sourcing_stalled":
+            story.app.api("STREAM.LEADER.STEPDOWN.ORDERS_COPY")
+            story.tell(f"The mirror has stalled, so the operator follows the remedy. {finding['remedy']}")
     story.app.settle(3)
-    story.tell("Two new, empty servers are started: every stream has its three copies again")
+    story.tell("The mirror has every message of ORDERS")
     story.app.work()
 
 
@@ -232,6 +247,7 @@ def tell_story(chapters: list[str]) -> None:
     with (
         tempfile.TemporaryDirectory(prefix="natsops-demo-") as directory,
         Cluster(Options(), size=size) as cluster,
+        keeping_evidence(lambda: cluster.nodes, Path(directory)),
         App(cluster) as app,
     ):
         story = Story(cluster, app, Playbooks(Path(directory), cluster))
@@ -271,7 +287,7 @@ def main(words: list[str]) -> int:
         print(f"\nInterrupted by {exc or 'SIGINT'}; everything that was started is stopped.", file=sys.stderr)
         return 130
     except (DemoError, AppError, PlaybookError, BinaryError, ServerError) as exc:
-        print(f"\nFAILED: {exc}", file=sys.stderr)
+        print(f"\nFAILED: {exc}", *getattr(exc, "__notes__", ()), sep="\n", file=sys.stderr)
         return 1
     print(f"\nEverything was as it should be, and is stopped again: {time.monotonic() - started:.0f} s in all.")
     return 0

@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Any
 
 from demo.runs import Playbooks
-from demo.teller import Teller, expect
+from demo.teller import Teller, expect, keeping_evidence
 from integration.site import mirror_kit as kit
 from integration.traffic import Publisher
 from servers import Server, oracle
@@ -75,7 +75,11 @@ class Scene(Teller):
 
 def site() -> None:
     """Set the scene, and tell the chapter."""
-    with tempfile.TemporaryDirectory(prefix="natsops-demo-") as work, Sites(DEFAULT_SERVER) as sites:
+    with (
+        tempfile.TemporaryDirectory(prefix="natsops-demo-") as work,
+        Sites(DEFAULT_SERVER) as sites,
+        keeping_evidence(lambda: [sites.origin, sites.standby], Path(work)),
+    ):
         scene = Scene(Path(work), sites)
         for name in NAMES:
             kit.create(scene.a, name)

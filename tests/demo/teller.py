@@ -5,11 +5,18 @@
 
 from __future__ import annotations
 
+import contextlib
+import json
+import shutil
+import tempfile
 import textwrap
 import time
+from collections.abc import Callable, Iterator
+from pathlib import Path
 from typing import Any
 
 from demo.runs import Playbooks
+from servers import Server
 
 
 class DemoError(Exception):
@@ -20,6 +27,23 @@ def expect(truth: bool, otherwise: str) -> None:
     """Raise DemoError unless `truth`."""
     if not truth:
         raise DemoError(otherwise)
+
+
+@contextlib.contextmanager
+def keeping_evidence(servers: Callable[[], list[Server]], work: Path) -> Iterator[None]:
+    """After a failure, keep the reports below `work` and each server's log and state. The error gets a note of it."""
+    try:
+        yield
+    except Exception as error:
+        kept = Path(tempfile.mkdtemp(prefix="natsops-demo-failed-"))
+        for server in servers():
+            (kept / f"{server.name}.log").write_text(server.log(), encoding="utf-8")
+            (kept / f"{server.name}.json").write_text(json.dumps(server.streams(), indent=1), encoding="utf-8")
+            error.add_note(f"{server.name}: {server.monitor('/healthz') if server.running else 'not running'}")
+        if (work / "reports").is_dir():
+            shutil.copytree(work / "reports", kept / "reports")
+        error.add_note(f"The server logs, the state of the streams and the reports are in {kept}")
+        raise
 
 
 class Teller:
