@@ -74,6 +74,18 @@ def drive(module: str, options: Result, at: Callable[[Point, ModuleProcess], str
             running.process.kill()
 
 
+def kill_at(module: str, options: Result, point: str) -> None:
+    """Kill a module at the first point whose name ends with `point`. It must get there."""
+
+    def kill(reached: Point, running: ModuleProcess) -> str:
+        if reached.name.endswith(point):
+            running.process.kill()
+        return ""
+
+    result = drive(module, options, kill)
+    assert result is None, f"{module} ended before {point}: {result}"
+
+
 def trace(module: str, options: Result) -> list[Point]:
     """The points of a run without faults. It must succeed."""
     points: list[Point] = []

@@ -89,9 +89,8 @@ def watch_call(name: str) -> None:
     setattr(os, name, call)
 
 
-def watch_store(name: str) -> None:
+def watch_store(store: type, name: str) -> None:
     """Make points before and after a change of an object store."""
-    store = importlib.import_module(f"{UTILS}_store.cloud").CloudStore
     error = importlib.import_module(f"{UTILS}_store.place").StoreError
     real = getattr(store, name)
 
@@ -173,6 +172,7 @@ if __name__ == "__main__":
         watch_broadcasts()
     if f"{UTILS}_store.opening" in sys.modules:
         for _name in ("put", "create", "delete"):
-            watch_store(_name)
+            watch_store(importlib.import_module(f"{UTILS}_store.cloud").CloudStore, _name)
+            watch_store(importlib.import_module(f"{UTILS}_store.jetstream").NatsStore, _name)
     for _name in CALLS:
         watch_call(_name)

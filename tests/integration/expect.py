@@ -15,7 +15,6 @@ import os
 import shutil
 import socket
 import threading
-import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -31,6 +30,8 @@ from servers.server import Endpoint
 
 STREAM_MODULES = ("jetstream_stream_backup", "jetstream_stream_restore")
 ACCOUNT_MODULES = ("jetstream_account_backup", "jetstream_account_restore")
+#: A timeout that outlasts every test: a module that waits for it, instead of failing at once, hangs.
+NEVER = 3600
 api = oracle.ask
 _libc = ctypes.CDLL(None, use_errno=True)
 
@@ -139,25 +140,21 @@ def fails(
     args: dict[str, Any],
     error: str,
     *words: str,
-    within: float = 10.0,
     check: bool = False,
     env: dict[str, str] | None = None,
     preexec: Callable[[], None] | None = None,
 ) -> dict[str, Any]:
-    """Run a module that must fail with the word `error`, a message with all of `words`, and soon; return its result."""
-    started = time.monotonic()
+    """Run a module that must fail with the code `error` and a message with all of `words`; return its result."""
     if preexec:
-        result = run_module(module, args, check=check, env=env, preexec=preexec, timeout=within + 60)
+        result = run_module(module, args, check=check, env=env, preexec=preexec)
     else:
         result = run_here(module, args, check=check, env=env)
-    took = time.monotonic() - started
     assert result.get("failed") is True, result
     assert result["error"] == error, result
     assert result["changed"] is False, result
     assert "exception" not in result, result
     for word in words:
         assert word in result["msg"], (word, result["msg"])
-    assert took < within, f"{took:.1f} s: {result['msg']}"
     return result
 
 

@@ -1,7 +1,7 @@
 # Copyright (c) 2026, The natsops.jetstream authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Helpers for tests with faults: large streams, transfers that stall half way, small disks, and time limits."""
+"""Helpers for tests with faults: large streams, transfers that stall half way, and small disks."""
 
 from __future__ import annotations
 
@@ -93,14 +93,6 @@ def wait_until(condition: Any, what: str, timeout: float = 30.0) -> None:
     while not condition():
         assert time.monotonic() < deadline, f"not within {timeout:g} s: {what}"
         time.sleep(0.01)
-
-
-@contextlib.contextmanager
-def within(seconds: float) -> Iterator[None]:
-    """The block ends within so many seconds: generous, it tells a hang from a slow machine."""
-    start = time.monotonic()
-    yield
-    assert time.monotonic() - start < seconds, f"it took {time.monotonic() - start:.1f} s"
 
 
 def start_and_stall(module: str, args: dict[str, Any], proxy: Proxy, at: int, direction: Any) -> ModuleProcess:

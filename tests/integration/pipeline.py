@@ -105,6 +105,10 @@ def _position(endpoint: Endpoint, one: Stage) -> int:
 def _end(endpoint: Endpoint, stream: str) -> int:
     """How far a restored stream goes. A V1 snapshot can have the last sequences without their messages."""
     info = oracle.stream_info(endpoint, stream)
+    for origin in filter(None, [info["config"].get("mirror"), *info["config"].get("sources", ())]):
+        # While it catches up, its consumer passes the end that was read, and looks as if it were ahead of the stream.
+        last = _end(endpoint, origin["name"])
+        wait_for(lambda last=last: oracle.stream_info(endpoint, stream)["state"]["last_seq"] >= last, 90, stream)
     if info["config"]["retention"] != "limits":
         return int(info["state"]["last_seq"])
     return max((one.seq for one in oracle.fetch(endpoint, stream)), default=0)

@@ -63,6 +63,8 @@ class Runbooks:
             "jetstream_reports": str(self.reports),
             "jetstream_repository": str(self.repository),
             "jetstream_fetch_path": str(self.home / "fetched"),
+            "jetstream_save_path": str(self.home / "survivors"),
+            "jetstream_salvage_path": str(self.home / "salvage"),
             **self._shared,
         }
 

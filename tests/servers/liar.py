@@ -38,6 +38,7 @@ class Talk:
         self._file = connection.makefile("rb")
         self._subscriptions: dict[bytes, re.Pattern[str]] = {}
         self._lock = threading.Lock()
+        self.ended = False
 
     def raw(self, data: bytes) -> None:
         """Send bytes as they are."""
@@ -59,6 +60,7 @@ class Talk:
         with contextlib.suppress(OSError, ValueError):
             while line := self._file.readline():
                 self._line(line.rstrip(b"\r\n").split(b" "))
+        self.ended = True
         self._socket.close()
 
     def _line(self, words: list[bytes]) -> None:

@@ -8,19 +8,23 @@ from __future__ import annotations
 import atexit
 import contextlib
 import ctypes
-import itertools
 import os
 import random
 import signal
 import socket
 import subprocess
 import sys
+import threading
 import weakref
+from collections import deque
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 # Below the range systems hand out to outgoing connections, so that a stopped server finds its port free again.
 PORT_RANGE = range(12000, 32000)
+_BLOCK = 50
+# A released port rests behind this many others, because clients of its server may still reconnect.
+_QUARANTINE = 600
 
 _PR_SET_PDEATHSIG = 1
 _libc = ctypes.CDLL(None, use_errno=True) if sys.platform == "linux" else None
@@ -28,7 +32,13 @@ _libc = ctypes.CDLL(None, use_errno=True) if sys.platform == "linux" else None
 # process does all the forking.
 _forker = ThreadPoolExecutor(max_workers=1, thread_name_prefix="servers-forker")
 _children: weakref.WeakSet[subprocess.Popen[bytes]] = weakref.WeakSet()
+_allocating = threading.Lock()
 _handed_out: set[int] = set()
+_unused: list[int] = []
+_released: deque[int] = deque()
+# A forked child must reserve blocks of its own.
+for _ports in (_unused, _released):
+    os.register_at_fork(after_in_child=_ports.clear)
 
 
 def spawn(command: list[str], log: Path, environment: dict[str, str] | None = None) -> subprocess.Popen[bytes]:
@@ -74,29 +84,39 @@ def kill_all() -> None:
 
 
 def free_ports(count: int) -> list[int]:
-    """Return `count` different loopback ports that nothing listens on now and that this process was not given before.
+    """Return `count` loopback ports that nothing listens on, and that no other test on this machine gets.
 
-    Another process may still take one before it is used: callers retry with new ones.
+    The port of a killed server is free, and its cluster keeps connecting to it. If a server of another test took it,
+    both clusters would become one. So a port belongs to this process until the process ends.
     """
-    # The port of a killed server is free, and its cluster goes on calling it. If a server of another test takes it,
-    # both clusters become one. So each worker of pytest uses up its own share first.
-    workers = int(os.environ.get("PYTEST_XDIST_WORKER_COUNT") or 1)
-    own = int(os.environ.get("PYTEST_XDIST_WORKER", "gw0")[2:]) % workers
     found: list[int] = []
-    share = PORT_RANGE[own::workers]
-    start = random.randrange(len(share))
-    for port in itertools.chain(share[start:], share[:start], PORT_RANGE):
-        if len(found) == count:
-            return found
-        if port not in _handed_out and is_free(port):
-            _handed_out.add(port)
-            found.append(port)
-    raise RuntimeError(f"no {count} free loopback ports between {PORT_RANGE.start} and {PORT_RANGE.stop}")
+    with _allocating:
+        while len(found) < count:
+            if not _unused:
+                _unused.extend([_released.popleft()] if len(_released) > _QUARANTINE else _reserve_block())
+            if is_free(port := _unused.pop()):
+                found.append(port)
+        _handed_out.update(found)
+    return found
+
+
+def _reserve_block() -> range:
+    """A UDP socket on the first port of a block is its lock: it holds across users, and ends with the process."""
+    starts = PORT_RANGE[::_BLOCK]
+    lock = socket.socket(type=socket.SOCK_DGRAM)
+    atexit.register(lock.close)
+    for first in random.SystemRandom().sample(starts, len(starts)):
+        with contextlib.suppress(OSError):
+            lock.bind(("127.0.0.1", first))
+            return range(first, first + _BLOCK)
+    raise RuntimeError(f"other test runs have reserved all ports from {PORT_RANGE.start} to {PORT_RANGE.stop}")
 
 
 def release_ports(*ports: int) -> None:
     """Let `free_ports` return these again. A run that starts thousands of servers would use up the range."""
-    _handed_out.difference_update(ports)
+    with _allocating:
+        _released.extend(_handed_out.intersection(ports))
+        _handed_out.difference_update(ports)
 
 
 def is_free(port: int) -> bool:

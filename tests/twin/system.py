@@ -14,7 +14,7 @@ import time
 
 import nats.errors
 
-from servers import oracle, process
+from servers import oracle
 from servers.cluster import Cluster
 from servers.config import Options
 from servers.server import Server
@@ -90,8 +90,6 @@ class System:
         finally:
             if self.endpoint:
                 self.endpoint.close()
-                for node in self.nodes:
-                    process.release_ports(node.port, node.http_port, node.cluster_port)
             self.endpoint = None
 
     def complaints(self):

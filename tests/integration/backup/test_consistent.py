@@ -104,18 +104,9 @@ def lost_by_command_line(endpoint: Endpoint, work: Pipeline, path: Path, cli: Cl
     delete_all(endpoint)
     cli.run(endpoint, "account", "restore", path.resolve())
     if isinstance(endpoint, Cluster):
-        wait_for(lambda: replicas_agree(endpoint), 60, "the data on all replicas")
+        # The CLI ends before that. A consumer on a replica that is still empty says that nothing is pending.
+        endpoint.settle()
     return work.lost(endpoint)
-
-
-def replicas_agree(cluster: Cluster) -> bool:
-    """The command line ends before that. A consumer on a replica that is still empty says that nothing is pending."""
-    accounts = (node.monitor("/jsz?acc=APP&streams=true").get("account_details") or () for node in cluster.nodes)
-    ends = [
-        {one["name"]: one["state"]["last_seq"] for account in found for one in account.get("stream_detail") or ()}
-        for found in accounts
-    ]
-    return all(one == ends[0] for one in ends)
 
 
 def said(path: Path) -> bool:

@@ -14,7 +14,7 @@ from typing import Any
 import pytest
 
 from integration import rounds
-from servers import Server, oracle
+from servers import Server, oracle, wait_for
 from servers.ansible import run_module
 from servers.fixtures import MakeServer
 
@@ -78,6 +78,10 @@ def drilled(path: Path, server: Server) -> dict[str, Any]:
     result = run_module("jetstream_backup_drill", {"path": str(path), "server_binary": str(server.program)})
     (stream,) = result["streams"]
     return dict(stream)
+
+
+def state_of(server, stream):
+    return oracle.stream_info(server, stream)["state"]
 
 
 def suspicions(result: dict[str, Any]) -> list[str]:
@@ -174,8 +178,9 @@ def test_publishers_and_deletions_are_no_damage(make_server: MakeServer, tmp_pat
                     body = json.dumps({"seq": number + 500}).encode()
                     await client.request("$JS.API.STREAM.MSG.DELETE.ONE", body, timeout=10)
 
+        before = state_of(server, "ONE")["last_seq"]
         task = asyncio.create_task(go())
-        await asyncio.sleep(0.2)
+        await asyncio.to_thread(wait_for, lambda: state_of(server, "ONE")["last_seq"] > before + 20, 60, "traffic")
         path = tmp_path / f"deleting-{deleting}"
         loop = asyncio.get_running_loop()
         result = await loop.run_in_executor(
@@ -211,7 +216,7 @@ def test_messages_that_go_by_themselves_are_no_damage(make_server: MakeServer, t
                 await client.request("old.x", b"more" * 20, timeout=10)
 
         task = asyncio.create_task(go())
-        await asyncio.sleep(1.5)
+        await asyncio.to_thread(wait_for, lambda: state_of(server, "OLD")["first_seq"] > 50, 60, "expired messages")
         loop = asyncio.get_running_loop()
         found = []
         for _round in range(5):

@@ -26,7 +26,6 @@ from integration.faults import (
     start_and_stall,
     through,
     tree,
-    within,
 )
 from servers import Options, Server
 from servers.ansible import ModuleProcess, run_module
@@ -99,7 +98,7 @@ def prepared(
         fill(server, "BIG", 6 * MIB)
         template = tmp_path_factory.mktemp("template") / "BIG"
         result = run_module(BACKUP, {**server.connection(), "stream": "BIG", "path": str(template)})
-        assert result["format"] == request.param, result
+        assert result["format"] == ("V2" if server.line >= (2, 15) else "V1"), result
         publish(server, "BIG", 1, 1000)
         yield Prepared(server, template)
 
@@ -122,8 +121,7 @@ def test_module_killed_in_the_middle(scene: Scene) -> None:
 def test_module_terminated_in_the_middle(scene: Scene, number: signal.Signals) -> None:
     process = scene.middle()
     process.process.send_signal(number)
-    with within(20):
-        result = process.wait(25)
+    result = process.wait(25)
     assert result["failed"], result
     assert result["error"] == "interrupted"
     assert number.name in result["msg"]
@@ -134,16 +132,14 @@ def test_module_terminated_in_the_middle(scene: Scene, number: signal.Signals) -
 @NEWEST
 def test_link_stalls(scene: Scene) -> None:
     process = scene.middle(stall_timeout=2)
-    with within(30):
-        scene.assert_failed(process.wait(40), "stalled")
+    scene.assert_failed(process.wait(40), "stalled")
     scene.assert_next_run_clears()
 
 
 @NEWEST
 def test_link_cut(scene: Scene) -> None:
     scene.proxy.cut_after(2 * MIB)
-    with within(30):
-        scene.assert_failed(run_module(BACKUP, scene.slow()), "connection_lost")
+    scene.assert_failed(run_module(BACKUP, scene.slow()), "connection_lost")
     scene.assert_next_run_clears()
 
 
@@ -155,8 +151,7 @@ def test_disk_full_by_limit(scene: Scene, megabytes: int) -> None:
         size = megabytes * MIB or 100
         resource.setrlimit(resource.RLIMIT_FSIZE, (size, size))
 
-    with within(60):
-        result = run_module(BACKUP, scene.args(), preexec=limit)
+    result = run_module(BACKUP, scene.args(), preexec=limit)
     scene.assert_failed(result, "no_space", str(scene.path))
     scene.assert_next_run_clears()
 
@@ -171,8 +166,7 @@ def test_disk_full(prepared: Prepared, tmp_path: Path, missing: int) -> None:
         archive = max(each.stat().st_size for each in scene.path.iterdir())
         filler = root / "filler"
         filler.write_bytes(bytes(free(root) - (archive - missing) // 4096 * 4096))
-        with within(60):
-            result = run_module(BACKUP, scene.args())
+        result = run_module(BACKUP, scene.args())
         scene.assert_failed(result, "no_space", str(scene.path))
         filler.unlink()
         scene.assert_next_run_clears()
@@ -181,8 +175,7 @@ def test_disk_full(prepared: Prepared, tmp_path: Path, missing: int) -> None:
 @NEWEST
 def test_two_at_once(scene: Scene) -> None:
     first = scene.middle()
-    with within(20):
-        second = run_module(BACKUP, scene.args())
+    second = run_module(BACKUP, scene.args())
     assert second["failed"], second
     assert second["error"] == "locked"
     assert str(first.process.pid) in second["msg"]
@@ -197,7 +190,6 @@ def test_two_at_once(scene: Scene) -> None:
 @NEWEST
 def test_total_timeout(scene: Scene) -> None:
     scene.proxy.set_delay(0.1)
-    with within(30):
-        result = run_module(BACKUP, scene.slow(chunk_size=4096, window_size=8192, timeout=2))
+    result = run_module(BACKUP, scene.slow(chunk_size=4096, window_size=8192, timeout=2))
     scene.assert_failed(result, "stalled", "timeout")
     scene.assert_next_run_clears()

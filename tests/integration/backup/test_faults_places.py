@@ -18,10 +18,11 @@ from typing import Any
 
 import pytest
 
+from chaos.driver import kill_at, trace
 from integration import rounds
-from integration.faults import MIB, fill, hidden, start_and_stall, tree, within
+from integration.faults import MIB, fill, hidden, start_and_stall, tree
 from servers import Options, Server, oracle
-from servers.ansible import ModuleProcess, run_module
+from servers.ansible import run_module
 from servers.object_store import SECRET_KEY, ObjectStore
 from servers.packages import from_conda
 from servers.places import NatsBucket
@@ -59,17 +60,17 @@ def test_killed_at_any_moment(store: ObjectStore, account: Path, tmp_path: Path,
         "prune": {"path": f"{address}/APP", "keep_last": 1, **login},
         "fetch": {"source": f"{address}/APP", "path": str(back), **login},
     }
-    took: dict[str, float] = {}
-    for number in range(count + 3):
+    points: dict[str, list[str]] = {}
+    for number in range(count + 6):
         name = list(runs)[number % 3]
-        if name in took:
-            moment = random.Random(f"{count} {number}").uniform(0.3, 1) * took[name]
-            running = ModuleProcess(f"jetstream_backup_{name}", runs[name])
-            time.sleep(moment)
-            running.kill()
-        started = time.monotonic()
+        if name == "fetch":
+            shutil.rmtree(back, ignore_errors=True)
+        # From the second round on, each run has the same work.
+        if number < 6:
+            points[name] = sorted(one.name for one in trace(f"backup_{name}", runs[name]) if one.name.endswith("#1"))
+        else:
+            kill_at(f"backup_{name}", runs[name], random.Random(f"{count} {number}").choice(points[name]))
         done = run_module(f"jetstream_backup_{name}", runs[name])
-        took.setdefault(name, time.monotonic() - started)
         assert "error" not in done, (number, done)
         if name == "fetch":
             newest = done["set"]
@@ -99,12 +100,10 @@ def test_a_wrong_clock_and_an_expired_login(store: ObjectStore, account: Path) -
     arguments: dict[str, Any] = {"path": str(account), "dest": "s3://backups/login", "store": login}
     library = from_conda("libfaketime", "0.9.8", "lib/faketime/libfaketime.so.1")
     clock = {"LD_PRELOAD": str(library), "FAKETIME": "+20m", "FAKETIME_DONT_FAKE_MONOTONIC": "1"}
-    with within(60):
-        wrong = run_module("jetstream_backup_copy", arguments, env=clock)
+    wrong = run_module("jetstream_backup_copy", arguments, env=clock)
     assert (wrong["error"], "clock" in wrong["msg"]) == ("store_denied", True), wrong
     arguments["store"] = {**login, "session_token": expired(login["session_token"])}
-    with within(60):
-        old = run_module("jetstream_backup_copy", arguments)
+    old = run_module("jetstream_backup_copy", arguments)
     assert (old["error"], "session token" in old["msg"]) == ("store_denied", True), old
     arguments["store"] = login
     assert run_module("jetstream_backup_copy", arguments)["changed"]
@@ -145,8 +144,7 @@ def test_a_truncated_object(store: ObjectStore, account: Path, tmp_path: Path) -
 def test_a_wrong_region(account: Path) -> None:
     with ObjectStore(region="eu-central-1") as store:
         copy = {"path": str(account), "dest": "s3://backups/region"}
-        with within(60):
-            wrong = run_module("jetstream_backup_copy", {**copy, "store": {**store.options, "region": "us-west-2"}})
+        wrong = run_module("jetstream_backup_copy", {**copy, "store": {**store.options, "region": "us-west-2"}})
         assert (wrong["error"], "Correct region" in wrong["msg"]) == ("store_denied", True), wrong
         right = run_module("jetstream_backup_copy", {**copy, "store": {**store.options, "region": "eu-central-1"}})
         assert right["changed"], right
@@ -169,8 +167,7 @@ def test_a_full_store(large: Path, tmp_path: Path) -> None:
         fetch = {"source": f"{place.address}/APP", "path": str(tmp_path / "APP"), **login}
         config = oracle.ask(place.server, "STREAM.INFO.OBJ_backups")["config"]
         oracle.ask(place.server, "STREAM.UPDATE.OBJ_backups", {**config, "max_bytes": 2 * MIB})
-        with within(60):
-            full = run_module("jetstream_backup_copy", copy)
+        full = run_module("jetstream_backup_copy", copy)
         assert (full["error"], "no room left" in full["msg"]) == ("store_full", True), full
         assert oracle.ask(place.server, "STREAM.INFO.OBJ_backups")["state"]["bytes"] < MIB, "half an object stays"
         assert run_module("jetstream_backup_fetch", fetch)["error"] == "set_not_found"

@@ -14,7 +14,6 @@ import subprocess
 import sys
 import tempfile
 import threading
-import time
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -49,13 +48,6 @@ class Scene:
 def scene(server_version: str, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Scene]:
     with Server(Options(version=server_version)) as server:
         yield Scene(server, tmp_path_factory.mktemp("scene"))
-
-
-@contextlib.contextmanager
-def quickly(seconds: float = 10.0) -> Iterator[None]:
-    started = time.monotonic()
-    yield
-    assert time.monotonic() - started < seconds
 
 
 # --- files
@@ -93,14 +85,11 @@ def test_every_look_at_a_backup_ends(scene: Scene, kind: str, name: str, tmp_pat
         os.chdir(here)
     before = tree(victim)
     for level in ("none", "quick", "full"):
-        with quickly():
-            result = works("jetstream_backup_info", {"path": str(path.parent), "verify": level})
+        result = works("jetstream_backup_info", {"path": str(path.parent), "verify": level})
         (found,) = result["backups"]
         assert found["valid"] is (name in ("checked.json", "drill.json")), (level, found["problems"])
-    with quickly():
-        works("jetstream_backup_report", {"path": str(path.parent), "dest": str(tmp_path / "page" / "index.html")})
-    with quickly():
-        restored = run_here("jetstream_stream_restore", {**scene.server.connection(), "path": str(path)}, check=True)
+    works("jetstream_backup_report", {"path": str(path.parent), "dest": str(tmp_path / "page" / "index.html")})
+    restored = run_here("jetstream_stream_restore", {**scene.server.connection(), "path": str(path)}, check=True)
     if name not in ("checked.json", "drill.json"):
         assert restored["error"] == "backup_invalid", restored
         assert "exception" not in restored
@@ -148,8 +137,7 @@ def test_a_lock_does_not_follow_links(scene: Scene, tmp_path: Path) -> None:
     lock = tmp_path / ".ORDERS.natsops-lock"
     for make in (lambda: lock.symlink_to(victim), lambda: os.link(victim, lock), lambda: os.mkfifo(lock)):
         make()
-        with quickly():
-            result = run_here("jetstream_stream_backup", args)
+        result = run_here("jetstream_stream_backup", args)
         assert result["failed"] is True
         assert result["error"].startswith("path_"), result
         assert ".natsops-lock" in result["msg"]

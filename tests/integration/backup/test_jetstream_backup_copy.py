@@ -11,7 +11,6 @@ import json
 import re
 import subprocess
 import threading
-import time
 from collections.abc import Callable, Iterable, Iterator
 from datetime import timedelta
 from pathlib import Path
@@ -22,9 +21,10 @@ import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.shared.places import login_of
 from ansible_collections.natsops.jetstream.plugins.module_utils._store.opening import open_store
 
+from chaos.driver import kill_at
 from integration import rounds
 from servers import Options, Server, oracle
-from servers.ansible import ModuleProcess, run_module
+from servers.ansible import run_module
 from servers.binaries import nats_cli
 from servers.object_store import ObjectStore
 from servers.places import AzureBucket, Directory, GoogleBucket, NatsBucket
@@ -125,12 +125,10 @@ def test_there_and_back(home: Server, store: Store, account: Path, tmp_path: Pat
 
 def test_killed_copies_and_a_killed_store(store: Store, account: Path, tmp_path: Path) -> None:
     arguments = {"path": str(account), "dest": f"{store.address}/killed", "store": store.options}
-    for delay in (0.5, 0.9):
-        running = ModuleProcess("jetstream_backup_copy", arguments)
-        time.sleep(delay)
-        running.kill()
-        half = fetch(store, tmp_path / f"half-{delay}", "killed")
-        assert half.get("error") == "set_not_found" or digests(Path(half["set_path"])) == digests(account / half["set"])
+    # After the first object, and after the last one.
+    for point in ("send_one:put.answer#1", "publish:create#1"):
+        kill_at("backup_copy", arguments, point)
+        assert fetch(store, tmp_path / "half", "killed")["error"] == "set_not_found"
     if isinstance(store, NatsBucket):
         store.kill()
         threading.Timer(3, store.start).start()

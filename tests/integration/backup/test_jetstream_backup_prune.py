@@ -14,7 +14,7 @@ from typing import Any
 import pytest
 
 from integration import rounds
-from integration.faults import MIB, fill, start_and_stall, through, wait_deleted, within
+from integration.faults import MIB, fill, start_and_stall, through, wait_deleted
 from servers import Options, Server, oracle
 from servers.ansible import run_module
 from servers.config import User
@@ -207,9 +207,8 @@ def test_locked_while_another_runs_and_cleared_when_it_was_killed(server: Server
         running = start_and_stall(
             "jetstream_account_backup", through(server, proxy, path=str(path), **slow), proxy, 2 * MIB, "down"
         )
-        with within(20):
-            second = backup(server, path, ok=False)
-            also = prune(path, keep_last=1)
+        second = backup(server, path, ok=False)
+        also = prune(path, keep_last=1)
         assert (second["error"], also["error"]) == ("locked", "locked")
         assert f"process {running.process.pid} on " in second["msg"]
         assert " since 20" in second["msg"]

@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import os
 import time
 from collections.abc import Iterator
 from pathlib import Path
@@ -13,9 +14,10 @@ from typing import Any
 import pyrage
 import pytest
 
+from chaos.driver import kill_at
 from integration import rounds
 from servers import Options, Server, oracle
-from servers.ansible import ModuleProcess, run_module
+from servers.ansible import run_module
 from servers.object_store import ObjectStore
 from servers.places import Directory, NatsBucket
 from servers.samples import make_streams
@@ -79,11 +81,8 @@ def test_new_keys(place: Directory | NatsBucket | ObjectStore, account: Path, tm
     rekey["identity_file"] = str(tmp_path / "old")
     planned = run_module("jetstream_backup_rekey", rekey, check=True)
     assert planned["sets"] == sets
-    killed = ModuleProcess("jetstream_backup_rekey", rekey)
-    time.sleep(0.8)
-    killed.kill()
-    for name in sets:
-        assert len(opened(name, "old", "new")) == 1
+    kill_at("backup_rekey", rekey, "write_set:put.answer#1")
+    assert sorted(opened(name, "old", "new") for name in sets) == [["new"], ["old"]]
 
     done = run_module("jetstream_backup_rekey", rekey)
     assert "error" not in done, done
@@ -91,7 +90,11 @@ def test_new_keys(place: Directory | NatsBucket | ObjectStore, account: Path, tm
     assert opened(sets[0], "old", "other", "new") == ["other", "new"]
     assert opened(sets[1], "old", "new") == ["new"]
     assert not run_module("jetstream_backup_rekey", rekey)["changed"]
+    assert done["old_data_left"], "the mark of the killed run protects the old data until it expires"
     if isinstance(place, Directory):
+        for mark in (place.home / "keys/APP/at-work").iterdir():
+            os.utime(mark, (time.time() - 3600,) * 2)
+        assert not run_module("jetstream_backup_rekey", rekey)["old_data_left"]
         # The killed run may have left a part of a file, with a # in its name. A later prune removes it.
         names = [one.name for one in (place.home / "keys/APP/data").iterdir()]
         data = {name.partition(".")[2] for name in names if "#" not in name}

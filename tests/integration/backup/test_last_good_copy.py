@@ -8,7 +8,6 @@ from __future__ import annotations
 import json
 import os
 import shutil
-import tempfile
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -247,9 +246,8 @@ def test_a_share_that_is_not_mounted(hosts: Hosts) -> None:
 
 
 def test_places_that_forget(hosts: Hosts) -> None:
-    with tempfile.TemporaryDirectory(dir="/dev/shm") as in_memory:
-        refused = hosts.night(dest=f"{in_memory}/copies")
-        assert os.listdir(in_memory) == []
+    refused = hosts.night(dest="/dev/shm/natsops-refused")
+    assert not os.path.lexists("/dev/shm/natsops-refused")
     assert (refused["error"], "is in memory" in refused["msg"]) == ("invalid_options", True)
     with NatsBucket() as place:
         config = oracle.ask(place.server, "STREAM.INFO.OBJ_backups")["config"]

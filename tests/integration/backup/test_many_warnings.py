@@ -5,10 +5,15 @@
 
 from __future__ import annotations
 
+import asyncio
 from pathlib import Path
 from typing import Any
+from unittest import mock
+
+from ansible_collections.natsops.jetstream.plugins.module_utils._restore.origins import wait
 
 from integration import rounds
+from integration.expect import works
 from servers.fixtures import MakeServer
 
 # APP may use what OTHER has: its API under a prefix, and what it delivers.
@@ -55,7 +60,9 @@ def test_origins_that_nobody_can_reach(make_server: MakeServer, tmp_path: Path) 
     assert "its origin FAR cannot be reached: nothing answers at $JS.nowhere.API" in nowhere
     assert "stream NOWHERE3: its origin FAR cannot" in rounds.of(result, "NOWHERE3")["warnings"][0]
     assert "warnings" not in rounds.of(result, "REACHED")
-    # What a restore of these takes without any wait, and 5 seconds.
+    # All streams share one wait of 5 seconds, whose last pause is at most 2. A busy machine only makes fewer pauses.
     rounds.delete_all(server)
-    quick = rounds.restore_account(server, tmp_path / "APP", settle_timeout=0)
-    assert result["duration"] < quick["duration"] + 5 + 4
+    with mock.patch.object(wait, "asyncio", wraps=asyncio) as watched:
+        works("jetstream_account_restore", {**server.connection(), "path": str(tmp_path / "APP")})
+    assert watched.gather.called
+    assert sum(call.args[0] for call in watched.sleep.call_args_list) < 5 + 2

@@ -9,7 +9,6 @@ import contextlib
 import json
 import os
 import random
-import tempfile
 from collections.abc import Iterator
 from pathlib import Path
 from types import SimpleNamespace
@@ -258,9 +257,8 @@ def test_what_cannot_work_is_refused(nights: Nights, place: Directory, options: 
 
 
 def test_a_place_in_memory_is_refused(nights: Nights) -> None:
-    with tempfile.TemporaryDirectory(dir="/dev/shm") as in_memory:
-        refused = nights.backup(path=f"file://{in_memory}/APP")
-        assert os.listdir(in_memory) == []
+    refused = nights.backup(path="file:///dev/shm/natsops-refused/APP")
+    assert not os.path.lexists("/dev/shm/natsops-refused")
     assert (refused["error"], "is in memory" in refused["msg"]) == ("invalid_options", True), refused
 
 

@@ -20,7 +20,7 @@ import nats
 import nats.errors
 import nats.js.errors
 
-from servers import Cluster, ServerError, wait_for
+from servers import Cluster, Server, ServerError, wait_for
 from servers.ansible import ModuleProcess
 from servers.gate import Gate, Message, Rule
 
@@ -158,6 +158,12 @@ class App:
             except (nats.errors.Error, nats.js.errors.Error, OSError):
                 await asyncio.sleep(0.1)
 
+    def wait_published(self, name: str, more: int = 20) -> None:
+        """Wait until the publisher of `publish_to` has that many more acknowledgements."""
+        done = self.acknowledged.setdefault(name, [])
+        wanted = len(done) + more
+        wait_for(lambda: len(done) >= wanted, 60, f"{more} more messages in {name}")
+
     def stop_publishing(self) -> None:
         """End all publishers."""
         self._publishing = False
@@ -225,13 +231,7 @@ def tags(size: int) -> dict[str, list[str]]:
 
 def server_of(cluster: Cluster, stream: str, account: str = "APP") -> list[str]:
     """Names of the servers that have a copy of a stream, by their own answers."""
-    found = []
-    for node in cluster.running:
-        answer = node.monitor("/jsz?accounts=true&streams=true")
-        for detail in answer.get("account_details") or []:
-            if detail["name"] == account and any(one["name"] == stream for one in detail.get("stream_detail") or []):
-                found.append(node.name)
-    return sorted(found)
+    return sorted(node.name for node in cluster.running if stream in node.streams(account))
 
 
 def members(cluster: Cluster) -> list[str]:
@@ -248,7 +248,19 @@ def until_placed(cluster: Cluster, stream: str, copies: int, account: str = "APP
     except ServerError as error:
         tails = "\n".join(node.tail(30) for node in cluster.nodes)
         raise ServerError(f"{error}; {server_of(cluster, stream, account)} have one\n{tails}") from None
+    cluster.settle(stream, account=account)
     return cluster.wait_stream_current(stream, account)
+
+
+def until_on_disk(cluster: Cluster, stream: str, last: int) -> None:
+    """A follower writes a moment after it has counted."""
+    subject = f"{stream}.x".encode()
+
+    def written(node: Server) -> int:
+        blocks = (node.store / "jetstream/APP/streams" / stream / "msgs").glob("*.blk")
+        return sum(one.read_bytes().count(subject) for one in blocks)
+
+    wait_for(lambda: min(map(written, cluster.nodes)) >= last, 30, "the disks")
 
 
 def warned(result: dict[str, Any]) -> str:
@@ -275,7 +287,6 @@ def not_leader(cluster: Cluster, *names: str) -> None:
         if cluster.wait_meta_leader().name not in names:
             return
         run("leader_stepdown", cluster)
-        time.sleep(0.5)
     raise AssertionError(f"{names} keep leading")
 
 

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import re
 import shlex
-import time
 from typing import Any
 
 import pytest
@@ -191,7 +190,7 @@ def test_a_survivor_that_starts_alone(make_cluster: Any, apps: list[kit.App]) ->
     kit.until_placed(cluster, "A", 3)
     app.fill("A", 20)
     # What is on no disk yet dies with a kill.
-    time.sleep(3)
+    kit.until_on_disk(cluster, "A", 20)
     cluster.kill()
     cluster.node("n1").start(wait=False)
     cluster.node("n1").wait_listening()

@@ -8,7 +8,6 @@ from __future__ import annotations
 import json
 import os
 import signal
-import time
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
@@ -177,7 +176,7 @@ def test_a_server_in_lame_duck_mode(make_cluster: Any, apps: list[kit.App], vers
     assert pid
     apps.append(kit.App(cluster.node(home)))  # without a client, it stops at once
     os.kill(pid, signal.SIGUSR2)
-    time.sleep(2)
+    wait_for(lambda: cluster.node(home).monitor("/healthz").get("status") != "ok", 30, "lame duck mode")
     info = kit.run("cluster_info", cluster, accounts=kit.accounts(cluster))
     assert found <= kit.findings(info)
     refused = kit.run("peer_remove", cluster, peer=home, accounts=kit.accounts(cluster))
@@ -197,7 +196,7 @@ def test_consumers_of_a_dead_server_hold_up_its_evacuation(make_cluster: Any, ap
     for name in names:
         app.consumer("A", name, 1)
     kit.not_leader(cluster, home)
-    time.sleep(6)
+    cluster.settle("A")
     cluster.node(home).kill()
     wanted = {"peer": home, "accounts": kit.accounts(cluster), "wait_timeout": 60}
     first = kit.run("peer_evacuate", cluster, **wanted)

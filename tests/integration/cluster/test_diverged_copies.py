@@ -10,7 +10,6 @@ import os
 import re
 import shlex
 import threading
-import time
 from pathlib import Path
 from typing import Any
 
@@ -77,12 +76,12 @@ def test_a_copy_with_a_hole_is_found_and_healed(make_cluster: Any, nats_cli: Any
     app.consumer("HOLE", "reader", replicas=3)
     for _number in range(MESSAGES):
         app.call(oracle.store(app.client, "HOLE.x", os.urandom(50000)))
-    cluster.wait_stream_current("HOLE")
+    cluster.settle("HOLE")
     wait_for(lambda: set(counts(cluster, "HOLE").values()) == {MESSAGES}, 20, "three whole copies")
     victim = next(node for node in cluster.nodes if node.name != cluster.stream_leader("HOLE").name)
     lose_a_block(victim, "HOLE")
     cluster.wait_ready()
-    cluster.wait_stream_current("HOLE")
+    cluster.settle("HOLE")
     left = counts(cluster, "HOLE")
     assert left[victim.name] < MESSAGES
     assert sorted(left.values())[1:] == [MESSAGES] * 2
@@ -110,9 +109,13 @@ def test_a_copy_with_a_hole_is_found_and_healed(make_cluster: Any, nats_cli: Any
     for command in commands:
         ran = nats_cli.run(cluster, *shlex.split(command))
         assert ran.returncode == 0, ran
-        cluster.stream_leader("HOLE")
-        time.sleep(1)
-    cluster.wait_stream_current("HOLE")
+        cluster.settle("HOLE")
+        wait_for(
+            lambda: len(kit.server_of(cluster, "HOLE")) == app.api("STREAM.INFO.HOLE")["config"]["num_replicas"],
+            60,
+            "the surplus replicas to go",
+        )
+    cluster.settle("HOLE")
     wait_for(lambda: counts(cluster, "HOLE") == dict.fromkeys(left, MESSAGES), 30, "three whole copies again")
     assert differing(cluster) == []
     told = books.run("assess", assess_sample_interval=1).report

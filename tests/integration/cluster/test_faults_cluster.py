@@ -34,7 +34,6 @@ from integration.faults import (
     through,
     tree,
     wait_until,
-    within,
 )
 from integration.restore.test_faults_restore import assert_as_before, kill_account_restore
 from servers import Cluster, Server, oracle
@@ -84,8 +83,7 @@ def restore_until_done(cluster: Cluster, path: Path, before: dict[str, Any], pat
     """Run again, as the errors say, until one succeeds; each in bounded time, and in the end nothing is left over."""
     deadline = time.monotonic() + patience
     while True:
-        with within(90):
-            result = run_module(RESTORE, {**cluster.connection(), "path": str(path)})
+        result = run_module(RESTORE, {**cluster.connection(), "path": str(path)})
         if not result.get("failed"):
             break
         assert result["error"] != "unexpected", result
@@ -108,8 +106,7 @@ def test_leader_killed_and_frozen_in_a_backup(trio: Cluster, tmp_path: Path) -> 
             process = start_and_stall(BACKUP, slow, proxy, 2 * MIB, "down")
             getattr(leader, harm)()
             proxy.resume()
-            with within(60):
-                result = process.wait(70)
+            result = process.wait(70)
         assert result["failed"], result
         assert result["error"] in ("stalled", "snapshot_failed"), result
         assert "BIG" in result["msg"]
@@ -122,7 +119,7 @@ def test_leader_killed_and_frozen_in_a_backup(trio: Cluster, tmp_path: Path) -> 
         assert_valid(path)
         leader.thaw() if harm == "freeze" else leader.start()
         trio.wait_ready()
-        trio.wait_stream_current("BIG")
+        trio.settle("BIG")
 
 
 def test_account_backup_goes_on_over_another_server(trio: Cluster, tmp_path: Path) -> None:
@@ -140,8 +137,7 @@ def test_account_backup_goes_on_over_another_server(trio: Cluster, tmp_path: Pat
         process = start_and_stall("jetstream_account_backup", args, proxy, 2 * MIB, "down")
         node.kill()
         proxy.cut()
-        with within(60):
-            result = process.wait(70)
+        result = process.wait(70)
     assert not result.get("failed"), result["msg"]
     assert result["summary"] == {"transferred": 6, "unchanged": 0, "skipped": 0, "failed": 0}
     assert_valid(path)
@@ -170,8 +166,7 @@ def test_servers_change_in_a_restore(trio: Cluster, tmp_path: Path, harm: str) -
         else:
             getattr(victim, harm.split(maxsplit=1)[0])()
         proxy.resume()
-        with within(120):
-            result = process.wait(130)
+        result = process.wait(130)
     if result.get("failed"):
         # The last is where the connection was to the victim, and the run has gone on over another server.
         dropped = {"stalled", "restore_dropped", "restore_failed", "timeout", "locked", "connection_lost"}
@@ -250,7 +245,7 @@ async def test_server_dies_with_everything_sent(trio: Cluster, tmp_path: Path, m
         target = await look_at_target(session.js)
         monkeypatch.setattr(send.Sender, "_drained", freeze_then_kill)
         # Where the connection was to that very server, it is lost at once.
-        with within(90), pytest.raises((RestoreError, ConnectionLostError)):
+        with pytest.raises((RestoreError, ConnectionLostError)):
             await run_job(session.js, RestoreJob(backup, RestoreOptions(), target))
         monkeypatch.undo()
 

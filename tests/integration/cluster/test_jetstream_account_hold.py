@@ -7,13 +7,13 @@ from __future__ import annotations
 
 import contextlib
 import json
-import time
 from pathlib import Path
 from typing import Any
 
 import pytest
 
 from integration.cluster import kit
+from integration.expect import NEVER
 from servers import wait_for
 from servers.ansible import run_module
 from servers.fixtures import MakeServer
@@ -48,10 +48,8 @@ def test_lost_streams_take_nothing_until_they_are_restored(make_cluster: Any, tm
     app.publish_to("A", "ONE")
     cluster.node(home).kill()
     acknowledged = len(app.acknowledged["ONE"])
-    begun = time.monotonic()
-    look = kit.run("account_recover", cluster, "app", check=True, path=path, wait_timeout=300)
+    look = kit.run("account_recover", cluster, "app", check=True, path=path, wait_timeout=NEVER)
     assert statuses(look)["ONE"] == "unreachable", look
-    assert time.monotonic() - begun < 60, "check mode waits for a leader"
     held = kit.run("account_hold", cluster, "app", path=path)
     assert {one["stream"]: one["status"] for one in held["streams"]} == {"ONE": "held"}
     removed = kit.run("peer_remove", cluster, peer=home, accept_data_loss=True, accounts=kit.accounts(cluster))

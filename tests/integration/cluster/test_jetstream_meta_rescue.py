@@ -11,6 +11,7 @@ import pytest
 
 from integration.cluster import kit
 from servers import wait_for
+from servers.gate import Gate
 
 # The waits are real: for 10 to 25 seconds after a loss no server can be believed.
 pytestmark = pytest.mark.timeout(600)
@@ -86,9 +87,9 @@ def test_two_of_three_dead_are_rescued_removed_and_writable(
 
 
 def test_words_that_make_no_sense_are_refused_at_once(cluster: Any) -> None:
-    wrong = kit.run("meta_rescue", cluster, confirmed_dead=["n2"], quorum_needed="some")
-    assert wrong["error"] == "invalid_options"
-    assert wrong["duration"] < 3
-    wrong = kit.run("meta_rescue", cluster, confirmed_dead=["n2"], known_states={"APP": 3})
-    assert wrong["error"] == "invalid_options"
-    assert wrong["duration"] < 3
+    sent = []
+    with Gate(lambda: cluster.nodes[0].port, lambda message: sent.append(message.line) or True) as gate:
+        for wrong in ({"quorum_needed": "some"}, {"known_states": {"APP": 3}}):
+            result = kit.run("meta_rescue", cluster, servers=[gate.url], confirmed_dead=["n2"], **wrong)
+            assert result["error"] == "invalid_options"
+    assert sent == []

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import json
 import signal
-import time
 from pathlib import Path
 from typing import Any
 
@@ -15,6 +14,7 @@ import pytest
 
 from integration.cluster import kit
 from servers import wait_for
+from servers.gate import Gate, Message
 
 # The waits are real: for 10 to 25 seconds after a loss no server can be believed.
 pytestmark = pytest.mark.timeout(600)
@@ -156,7 +156,6 @@ def test_a_removal_without_quorum_is_refused_and_the_dead_return_unharmed(
     dead = [node.name for node in cluster.nodes if node.name != survivor]
     for name in dead:
         cluster.node(name).kill()
-    time.sleep(4)
     # It still says that it leads, and that all is well.
     assert cluster.node(survivor).monitor("/jsz")["meta_cluster"].get("leader") == survivor
     result = kit.run("peer_remove", cluster, peer=dead[0], accept_data_loss=True, allow_online=True)
@@ -206,19 +205,22 @@ def test_the_leader_dies_in_mid_removal(make_cluster: Any, apps: list[kit.App]) 
     kit.not_leader(cluster, "n5")
     cluster.node("n5").kill()
     leader = cluster.node(cluster.wait_meta_leader().name)
-    process = kit.start("peer_remove", cluster, peer="n5", accounts=kit.accounts(cluster), wait_timeout=30)
-    # The leader stops hearing anything while the module counts, and dies with the request unanswered.
-    time.sleep(12.5)
-    leader.freeze()
-    time.sleep(3)
-    leader.kill()
-    result = kit.finish(process)
-    # It may be carried out or not, and it may have been too early or too late; what it says has to be true.
-    if not result.get("failed"):
-        assert "n5" not in kit.members(cluster)
+    follower = next(node for node in cluster.running if node is not leader)
+
+    def kill_leader(message: Message) -> bool:
+        if message.line.startswith("$JS.API.SERVER.REMOVE "):
+            leader.kill()
+        return True
+
+    with Gate(lambda: follower.port, kill_leader) as gate:
+        removal = {"peer": "n5", "accounts": kit.accounts(cluster), "wait_timeout": 30}
+        result = kit.run("peer_remove", cluster, servers=[gate.url], **removal)
+    assert not leader.running, result
+    # The next leader may be elected in time for the repeated request, or not. What the result says has to be true.
+    if result.get("failed"):
+        assert result["error"] in {"not_confirmed", "not_whole"}, result["msg"]
     else:
-        early = {"no_quorum", "no_meta_leader", "unknown_holdings"}
-        assert result["error"] in {*early, "not_confirmed", "not_whole"}, result["msg"]
+        assert "n5" not in kit.members(cluster)
     cluster.wait_meta_leader()
     again = kit.run("peer_remove", cluster, peer="n5", accounts=kit.accounts(cluster))
     assert not again.get("failed"), again

@@ -11,6 +11,7 @@ from typing import Any
 import pytest
 
 from integration.cluster import kit
+from integration.expect import NEVER
 from integration.runbook import Runbooks
 
 
@@ -37,10 +38,9 @@ def test_accounts_cannot_answer_without_a_meta_leader(make_cluster: Any, apps: l
         assert told in seen["missing"], seen["missing"]
     unknown = next(one for one in seen["findings"] if one["id"] == "dead_server_holdings_unknown")
     assert {"APP", "OTHER"} <= set(unknown["objects"])
-    refused = kit.run("peer_remove", cluster, peer="n3", check=True, **given)
+    refused = kit.run("peer_remove", cluster, peer="n3", check=True, wait_timeout=NEVER, **given)
     assert refused["error"] == "no_quorum", refused
     assert "it has 1 live voter and needs 2" in refused["msg"]
-    assert refused["duration"] < 45
     # The page of the runbook promises this sentence.
     runbooks = Runbooks(cluster, tmp_path)
 

@@ -6,7 +6,6 @@
 from __future__ import annotations
 
 import re
-import time
 from pathlib import Path
 from typing import Any
 
@@ -33,16 +32,12 @@ def test_a_stale_survivor_is_refused(make_cluster: Any, apps: list[kit.App], tmp
     cluster.node("n3").kill()
     cluster.node("n1").start(wait=False)
     cluster.node("n1").wait_listening()
-    refusing = kit.start("meta_rescue", cluster, confirmed_dead=["n2", "n3"], backups=[str(tmp_path / "APP")])
-    # The next one starts so much later that this one has its answer before the other lowers the quorum.
-    time.sleep(10)
-    accepting = kit.start("meta_rescue", cluster, confirmed_dead=["n2", "n3"])
-    result = kit.finish(refusing)
+    result = kit.run("meta_rescue", cluster, confirmed_dead=["n2", "n3"], backups=[str(tmp_path / "APP")])
     kit.refused(result, "stale_survivor")
     # A kill may cost the survivor the messages that were not on its disk yet.
     assert re.search(r"APP > A \(at (1?\d|20), was at 40\)", result["msg"]), result
     # With nothing known the rescue is accepted; alone without a route, nobody leads until one more server starts.
-    alone = kit.finish(accepting)
+    alone = kit.run("meta_rescue", cluster, confirmed_dead=["n2", "n3"])
     assert alone["error"] == "no_routes", alone
     assert alone["changed"] is True
     assert "Start one of n2, n3 under its old name" in alone["msg"]

@@ -19,7 +19,7 @@ import pytest
 
 from integration.cluster import kit
 from integration.runbook import Runbooks
-from servers import Server, wait_for
+from servers import wait_for
 from servers.ansible import playbook_environment
 from servers.supervised import Supervised
 
@@ -64,22 +64,11 @@ def age_disks(cluster: Supervised, meanwhile: Callable[[], Any], *streams: str) 
     cluster.wait_meta_leader(60)
 
 
-def until_on_disk(cluster: Supervised, stream: str, last: int) -> None:
-    """A follower writes a moment after it has counted."""
-    subject = f"{stream}.x".encode()
-
-    def written(node: Server) -> int:
-        blocks = (node.store / "jetstream/APP/streams" / stream / "msgs").glob("*.blk")
-        return sum(one.read_bytes().count(subject) for one in blocks)
-
-    wait_for(lambda: min(map(written, cluster.nodes)) >= last, 30, "the disks")
-
-
 def fill(cluster: Supervised, app: kit.App, stream: str, count: int) -> None:
     app.fill(stream, count)
     total = len(app.acknowledged[stream])
     until_copies(cluster, stream, total, total, total)
-    until_on_disk(cluster, stream, total)
+    kit.until_on_disk(cluster, stream, total)
 
 
 def paste(books: Runbooks, cluster: Supervised, commands: list[str]) -> None:

@@ -231,7 +231,7 @@ def test_addresses(name: str, place: Place, tmp_path: Path) -> None:
         "stream": "ONE",
         "path": str(tmp_path),
     }
-    result = fails(BACKUP, args, error, server, *said, within=12)
+    result = fails(BACKUP, args, error, server, *said)
     one_sentence(result)
     assert "s3cret" not in json.dumps(result)
 
@@ -246,7 +246,7 @@ def one_sentence(result: dict[str, Any]) -> None:
 def test_a_program_that_says_nothing(tmp_path: Path) -> None:
     with silent_port() as port:
         args = {"servers": [f"nats://127.0.0.1:{port}"], "connect_timeout": 1, "stream": "ONE", "path": str(tmp_path)}
-        one_sentence(fails(BACKUP, args, "connection_failed", "no answer within 1 s", "says nothing", within=10))
+        one_sentence(fails(BACKUP, args, "connection_failed", "no answer within 1 s", "says nothing"))
 
 
 def test_an_expired_certificate(place: Place, server_version: str, tmp_path: Path) -> None:

@@ -13,7 +13,7 @@ from urllib.parse import quote
 
 import pytest
 
-from integration.expect import api, fails, make_stream, run_here, silent_port, talking_port, works
+from integration.expect import NEVER, api, fails, make_stream, run_here, silent_port, talking_port, works
 from servers import PASSWORD, Options, Server, User, process, wait_for
 from servers.config import TOKEN
 from servers.credentials import TlsFiles
@@ -348,7 +348,7 @@ def test_several_servers_with_the_first_dead(plain: Server, tmp_path: Path) -> N
 def test_inbox_prefix_with_permissions_limited_to_it(plain: Server, tmp_path: Path) -> None:
     there_and_back(plain, tmp_path, {**plain.connection("narrow"), "inbox_prefix": "_MINE"})
     args = {**plain.connection("narrow"), "stream": "ONE", "path": str(tmp_path / "x")}
-    fails(BACKUP, args, "permission_denied", "subscribe", "_INBOX", "inbox_prefix", within=6)
+    fails(BACKUP, {**args, "request_timeout": NEVER}, "permission_denied", "subscribe", "_INBOX", "inbox_prefix")
 
 
 def test_domain(server_version: str, tmp_path: Path) -> None:

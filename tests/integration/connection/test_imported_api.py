@@ -12,7 +12,7 @@ from typing import Any
 import pytest
 
 from integration import rounds
-from integration.expect import fails, make_stream
+from integration.expect import NEVER, fails, make_stream
 from servers import PASSWORD, oracle
 from servers.fixtures import MakeServer
 
@@ -28,15 +28,15 @@ def test_no_data_goes_through(make_server: MakeServer, tmp_path: Path, renamed: 
     context = {"url": server.url, "user": "app", "password": PASSWORD}
     context |= {"jetstream_api_prefix": "JS.other.API"} if renamed else {}
     (tmp_path / "context.json").write_text(json.dumps(context))
-    base = {"context": str(tmp_path / "context.json"), "stall_timeout": 30 if renamed else 4}
+    base = {"context": str(tmp_path / "context.json"), "stall_timeout": NEVER if renamed else 4}
     said = ("imported from another account", "account that owns the stream")
     back = {**base, "path": str(tmp_path / "bad")}
-    fails("jetstream_account_backup", back, "api_imported" if renamed else "stalled", *said, within=15)
+    fails("jetstream_account_backup", back, "api_imported" if renamed else "stalled", *said)
     assert not (tmp_path / "bad" / "ORDERS").exists()
     restore = {**base, "path": str(tmp_path / "good" / "ORDERS"), "stream": "NEW", "config": {"subjects": ["new.>"]}}
     word = "api_imported" if renamed else "restore_dropped"
     if server.line < (2, 15):
         restore |= {"stream": "ORDERS", "config": {}}
         rounds.delete(server, ["ORDERS"], user="other")
-    fails("jetstream_stream_restore", restore, word, *said, within=30)
+    fails("jetstream_stream_restore", restore, word, *said)
     assert [name for name in oracle.stream_names(server, "other") if name != "ORDERS"] == []

@@ -13,15 +13,18 @@ import sys
 import time
 from pathlib import Path
 from typing import Any
+from unittest import mock
 
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.options import make_options
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.errors import LockedError, LockLostError
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.locks import KeyValueLock, LockOptions
 
-from servers import PASSWORD, Options, User, oracle
+from integration.expect import NEVER
+from servers import PASSWORD, Options, User, oracle, wait_for
 from servers.ansible import CHECKOUT, collections_path, run_module
 from servers.fixtures import MakeServer
+from servers.gate import Gate, Message
 from servers.proxy import Proxy
 from servers.samples import make_streams
 from servers.server import Server
@@ -38,10 +41,15 @@ def stocked(server_version: str) -> Any:
 
 
 def lock_on(
-    url: str, key: str, owner: str, wait: float = 0.0, expiry: float = EXPIRY, bucket: str = "test-locks"
+    url: str, key: str, owner: str, wait: float = 0.0, expiry: float = NEVER, bucket: str = "test-locks", **clock: Any
 ) -> KeyValueLock:
-    connection = make_options({"servers": [url], "user": "app", "password": PASSWORD, "request_timeout": 1.0})
-    return KeyValueLock(connection, LockOptions(bucket, key, expiry, wait, owner))
+    connection = make_options({"servers": [url], "user": "app", "password": PASSWORD})
+    return KeyValueLock(connection, LockOptions(bucket, key, expiry, wait, owner), **clock)
+
+
+def written_at(server: Server, key: str, bucket: str = "test-locks") -> float:
+    """When the server stored the newest revision of a lock, in seconds by its own clock."""
+    return max(one.time_ns for one in oracle.dump(server, f"KV_{bucket}") if one.subject.endswith(f".{key}")) / 1e9
 
 
 async def test_two_at_once_work_one_after_the_other(stocked: Server) -> None:
@@ -57,7 +65,7 @@ async def test_two_at_once_work_one_after_the_other(stocked: Server) -> None:
 
     names = [f"run {number}" for number in range(4)]
     await asyncio.gather(
-        *(lock_on(stocked.url, "many", name, 20.0).guard(functools.partial(work, name)) for name in names)
+        *(lock_on(stocked.url, "many", name, NEVER).guard(functools.partial(work, name)) for name in names)
     )
     assert most == 1
     assert sorted(order) == names
@@ -67,44 +75,40 @@ async def test_a_bucket_that_does_not_listen_yet_is_waited_for(stocked: Server) 
     """In a cluster, the servers learn of a new bucket's subject after its creation is answered."""
     config = {"name": "KV_late", "subjects": ["not.yet"], "max_msgs_per_subject": 1}
     await asyncio.to_thread(oracle.ask, stocked, "STREAM.CREATE.KV_late", config)
-    client, tried = await oracle.connect(stocked), asyncio.Event()
-    lock = lock_on(stocked.url, "key", "me", bucket="late")
+    refused = []
 
-    async def read(_message: Any) -> None:
-        tried.set()
+    def listen_after_a_refusal(message: Message) -> bool:
+        if message.content.startswith(b"NATS/1.0 503"):
+            refused.append(message)
+            oracle.ask(stocked, "STREAM.UPDATE.KV_late", {**config, "subjects": ["$KV.late.>"]})
+        return True
 
-    async def listen() -> None:
-        await tried.wait()
-        await asyncio.sleep(0.3)
-        await asyncio.to_thread(oracle.ask, stocked, "STREAM.UPDATE.KV_late", {**config, "subjects": ["$KV.late.>"]})
-
-    try:
-        await client.subscribe("$JS.API.STREAM.MSG.GET.KV_late", cb=read)
-        await client.flush()
-        held = lock.guard(lambda: asyncio.to_thread(oracle.dump, stocked, "KV_late"))
-        stored = (await asyncio.gather(held, listen()))[0]
-    finally:
-        await client.close()
+    with Gate(lambda: stocked.port, listen_after_a_refusal) as gate:
+        lock = lock_on(gate.url, "key", "me", bucket="late")
+        stored = await lock.guard(lambda: asyncio.to_thread(oracle.dump, stocked, "KV_late"))
+    assert refused
     assert [one.subject for one in stored] == ["$KV.late.key"]
 
 
 async def test_who_does_not_wait_is_told_who_holds_it(stocked: Server) -> None:
-    held = asyncio.Event()
+    held, finish = asyncio.Event(), asyncio.Event()
 
     async def work() -> str:
         held.set()
-        await asyncio.sleep(EXPIRY * 1.5)
+        await finish.wait()
         return "done"
 
-    first = asyncio.ensure_future(lock_on(stocked.url, "told", "process 1 on node a").guard(work))
+    first = asyncio.ensure_future(lock_on(stocked.url, "told", "process 1 on node a", expiry=2 * EXPIRY).guard(work))
     await held.wait()
     with pytest.raises(LockedError, match="process 1 on node a since 20") as caught:
         await lock_on(stocked.url, "told", "process 2 on node b").guard(work)
     assert caught.value.error == "locked"
     # Refreshed in between: past its first expiry it is still held.
-    await asyncio.sleep(EXPIRY * 1.2)
+    expired = await asyncio.to_thread(written_at, stocked, "told") + 2 * EXPIRY * 1.2
+    await asyncio.to_thread(wait_for, lambda: written_at(stocked, "told") > expired, 60, "a refresh after the expiry")
     with pytest.raises(LockedError):
         await lock_on(stocked.url, "told", "process 2 on node b").guard(work)
+    finish.set()
     assert await first == "done"
     assert (
         await lock_on(stocked.url, "told", "process 2 on node b").guard(lambda: asyncio.sleep(0, "at once"))
@@ -121,18 +125,22 @@ async def test_hosts_that_share_the_streams_do_not_lock_each_other_out(stocked: 
     async def both() -> list[Any]:
         return [await asyncio.to_thread(back_up, host) for host in ("a.example", "b")]
 
-    assert await lock_on(stocked.url, "backup.a=2eexample", "a", expiry=60).guard(both) == ["locked", None]
+    assert await lock_on(stocked.url, "backup.a=2eexample", "a").guard(both) == ["locked", None]
 
 
 async def test_the_lock_of_a_silent_holder_is_free_after_its_expiry_and_not_before(stocked: Server) -> None:
-    dead = lock_on(stocked.url, "dead", "the dead one")
-    await dead._acquire()
-    await dead._close()
-    taken = time.monotonic()
+    for key, expiry in (("valid", NEVER), ("dead", EXPIRY)):
+        dead = lock_on(stocked.url, key, "the dead one", expiry=expiry)
+        await dead._acquire()
+        await dead._close()
+    taken, sleep = written_at(stocked, "dead"), mock.AsyncMock(wraps=asyncio.sleep)
+    successor = lock_on(stocked.url, "dead", "the next one", wait=NEVER, sleep=sleep)
+    await successor._acquire()
+    await successor._close()
+    assert written_at(stocked, "dead") - taken >= EXPIRY
+    assert sum(call.args[0] for call in sleep.await_args_list) < EXPIRY * 2
     with pytest.raises(LockedError, match="the dead one"):
-        await lock_on(stocked.url, "dead", "the next one", wait=EXPIRY / 2).guard(lambda: asyncio.sleep(0))
-    await lock_on(stocked.url, "dead", "the next one", wait=EXPIRY * 3).guard(lambda: asyncio.sleep(0))
-    assert EXPIRY <= time.monotonic() - taken < EXPIRY * 2
+        await lock_on(stocked.url, "valid", "the next one", wait=0.2).guard(lambda: asyncio.sleep(0))
 
 
 async def test_a_holder_that_loses_its_connection_stops_before_another_may_begin(stocked: Server) -> None:
@@ -148,7 +156,7 @@ async def test_a_holder_that_loses_its_connection_stops_before_another_may_begin
             stopped = time.monotonic()
 
     with Proxy(stocked.port) as proxy:
-        first = asyncio.ensure_future(lock_on(proxy.url, "cut", "the one cut off").guard(work))
+        first = asyncio.ensure_future(lock_on(proxy.url, "cut", "the one cut off", expiry=EXPIRY).guard(work))
         await begun.wait()
         proxy.stall()
         begin = 0.0
@@ -157,7 +165,7 @@ async def test_a_holder_that_loses_its_connection_stops_before_another_may_begin
             nonlocal begin
             begin = time.monotonic()
 
-        second = asyncio.ensure_future(lock_on(stocked.url, "cut", "the next one", wait=20.0).guard(next_work))
+        second = asyncio.ensure_future(lock_on(stocked.url, "cut", "the next one", wait=NEVER).guard(next_work))
         with pytest.raises(LockLostError, match="could not be refreshed"):
             await first
         await second
@@ -165,7 +173,7 @@ async def test_a_holder_that_loses_its_connection_stops_before_another_may_begin
 
 
 async def test_a_lock_taken_away_stops_the_work(stocked: Server) -> None:
-    first = lock_on(stocked.url, "robbed", "the first")
+    first = lock_on(stocked.url, "robbed", "the first", expiry=EXPIRY)
 
     async def work() -> None:
         # What an operator does who deletes the entry by hand and starts another run.
@@ -182,7 +190,7 @@ async def test_a_lock_taken_away_stops_the_work(stocked: Server) -> None:
 
 def backup(server: Server, path: Path, **more: Any) -> dict[str, Any]:
     login = {"servers": [server.url], "user": "app", "password": PASSWORD}
-    return {**login, "path": str(path), "lock": "kv", "lock_expiry": EXPIRY, **more}
+    return {**login, "path": str(path), "lock": "kv", **more}
 
 
 HOLDER = """
@@ -210,15 +218,14 @@ def test_a_killed_holder_keeps_the_next_backup_out_until_its_lock_expires(
     with subprocess.Popen(words, stdout=subprocess.PIPE, text=True, env=env) as holder:
         assert holder.stdout
         assert holder.stdout.readline() == "held\n"
+        other = lock_on(server.url, "backup", "the next one", bucket="natsops-locks")
+        with pytest.raises(LockedError, match=f"process {holder.pid} on"):
+            oracle.run(other.guard(lambda: asyncio.sleep(0)))
         holder.kill()
-    killed = time.monotonic()
-    # In this process: to start another takes longer than the lock lasts, on a busy machine.
-    other = lock_on(server.url, "backup", "the next one", bucket="natsops-locks")
-    with pytest.raises(LockedError, match=f"process {holder.pid} on"):
-        oracle.run(other.guard(lambda: asyncio.sleep(0)))
+    refreshed = written_at(server, "backup", "natsops-locks")
     after = run_module("jetstream_account_backup", backup(server, path, lock_wait=60))
     assert after.get("changed") is True, after
-    assert time.monotonic() - killed > expiry * 0.9
+    assert written_at(server, "backup", "natsops-locks") - refreshed > expiry
     assert [one["stream"] for one in after["streams"]] == ["PLAIN"], "the lock's own bucket is not backed up"
     assert run_module("jetstream_account_backup", backup(server, path))["changed"] is False
     checked = run_module("jetstream_backup_info", {"path": str(path), "verify": "quick"})

@@ -13,13 +13,14 @@ from typing import Any
 
 import pytest
 
-from integration.expect import api, fails, make_stream, publish, run_here, tree, works
+from integration.expect import NEVER, api, fails, make_stream, publish, run_here, tree, works
 from integration.runbook import Runbooks
 from servers import Options, Server, User, oracle
 from servers.fixtures import MakeCluster, MakeServer
 
 DOCUMENT = (Path(__file__).resolve().parents[3] / "docs" / "permissions.md").read_text(encoding="utf-8")
 MODULES = ("stream_backup", "account_backup", "stream_restore", "account_restore")
+NO_TIMEOUTS = {"request_timeout": NEVER, "stall_timeout": NEVER}
 PREFIX = "_MINE"
 
 
@@ -134,7 +135,7 @@ def test_one_that_is_missing(module: str, subject: str, server: Server, tmp_path
             result = run_here(f"jetstream_{module}", args)
             assert result["error"] == "permission_denied", result
         else:
-            result = fails(f"jetstream_{module}", args, "permission_denied", within=4)
+            result = fails(f"jetstream_{module}", {**args, **NO_TIMEOUTS}, "permission_denied")
         stem = re.escape(subject.rstrip("*>")).lower()
         assert re.search(stem, result["msg"].lower()), result["msg"]
         assert "docs/permissions.md" in result["msg"]
@@ -206,5 +207,5 @@ def test_runbooks_run_with_exactly_these(make_server: MakeServer, tmp_path: Path
 @pytest.mark.parametrize("module", MODULES)
 def test_no_inbox(module: str, server: Server, tmp_path: Path) -> None:
     args = arguments(server, module, f"{module}-inbox", tmp_path / "new")
-    fails(f"jetstream_{module}", args, "permission_denied", PREFIX, "inbox_prefix", within=4)
+    fails(f"jetstream_{module}", {**args, **NO_TIMEOUTS}, "permission_denied", PREFIX, "inbox_prefix")
     works(f"jetstream_{module}", {**args, "inbox_prefix": "_OTHER"})

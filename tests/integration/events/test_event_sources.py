@@ -133,7 +133,7 @@ async def test_a_lost_server_is_said_and_what_was_missed(server: Server, caplog:
     rules, watched = Rules(), Rules()
     args = {**server.connection("sys"), "connect_timeout": 1}
     async with source("advisories", rules, args), source("watch", watched, {**args, "interval": 0.5, "lasting": 1}):
-        await asyncio.sleep(2)
+        await rules.until(lambda: "$JS.EVENT.ADVISORY" in str(server.monitor("/connz?subs=1")))
         server.stop()
         await watched.until(lambda: [one for one in watched.events if one["finding"] == "no_answer"])
         assert "The next try is in 1 s." in caplog.text

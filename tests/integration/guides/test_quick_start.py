@@ -7,8 +7,8 @@ from __future__ import annotations
 
 import os
 import re
+import shlex
 import signal
-import socket
 import subprocess
 import tempfile
 from collections.abc import Iterator
@@ -19,9 +19,9 @@ import pytest
 from guides.blocks import ROOT
 from servers import nats_server
 from servers.binaries import nats_cli
+from servers.process import free_ports
 from tools import checkout, cores, pythons
 
-ADDRESS = ("127.0.0.1", 4222)
 CORE = cores.CORES["2.21"].version
 PYTHON = "3.13"
 GIT = "https://git.example.net/ops/jetstream.git"
@@ -54,11 +54,15 @@ def committed(source: Path) -> Path:
     return source
 
 
-def programs(folder: Path) -> str:
+def programs(folder: Path, port: int) -> str:
     """A PATH with this Python, the two programs that README.md asks for, and the system's own."""
     folder.mkdir()
-    for name, program in (("python3", pythons.obtain(PYTHON)), ("nats", nats_cli()), ("nats-server", nats_server())):
+    for name, program in (("python3", pythons.obtain(PYTHON)), ("nats", nats_cli())):
         (folder / name).symlink_to(program)
+    # The default port may belong to a real server.
+    server = folder / "nats-server"
+    server.write_text(f'#!/bin/sh\nexec {shlex.quote(str(nats_server()))} --port {port} "$@"\n', encoding="utf-8")
+    server.chmod(0o755)
     return f"{folder}{os.pathsep}/usr/bin{os.pathsep}/bin"
 
 
@@ -71,8 +75,7 @@ def scratch() -> Iterator[str]:
 
 @pytest.mark.timeout(900)
 def test_the_quick_start_works_as_printed(tmp_path: Path, scratch: str) -> None:
-    with socket.socket() as probe:
-        assert probe.connect_ex(ADDRESS), "port 4222 is taken: the quick start begins a server there"
+    (port,) = free_ports(1)
     home = tmp_path / "home"
     home.mkdir()
     source = committed(checkout.copy_collection(tmp_path / "checkout"))
@@ -80,7 +83,9 @@ def test_the_quick_start_works_as_printed(tmp_path: Path, scratch: str) -> None:
     # How pip reaches its index is a matter of the machine.
     environment = {name: value for name, value in os.environ.items() if name.startswith("PIP_")} | {
         "HOME": str(home),
-        "PATH": programs(tmp_path / "bin"),
+        "PATH": programs(tmp_path / "bin", port),
+        "NATS_URL": f"nats://127.0.0.1:{port}",
+        "NATSOPS_SAFETY_PATH": str(tmp_path / "safety"),
         "LC_ALL": "C.UTF-8",
         # The path of a socket has at most 107 bytes, and ansible-core makes one there.
         "TMPDIR": scratch,
@@ -115,7 +120,7 @@ def test_the_quick_start_works_as_printed(tmp_path: Path, scratch: str) -> None:
             assert f"python version = {PYTHON}" in printed
             assert not re.search(r"^(pytest|numba) ", printed, re.MULTILINE), "only what README.md installs is there"
             counted = subprocess.run(
-                [str(nats_cli()), "--server", "nats://127.0.0.1:4222", "stream", "get", "ORDERS", "1000"],
+                [str(nats_cli()), "stream", "get", "ORDERS", "1000"],
                 env=environment,
                 capture_output=True,
                 text=True,

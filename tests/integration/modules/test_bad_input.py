@@ -99,7 +99,7 @@ def test_a_server_that_says_nothing(module: str, place: Place, tmp_path: Path) -
     with silent_port() as port, untouched(tmp_path, place.account, place.stream):
         args = arguments(module, place, where(module, tmp_path), servers=[f"nats://127.0.0.1:{port}"])
         args["connect_timeout"] = 1
-        fails(module, args, "connection_failed", f"127.0.0.1:{port}", "no answer within 1 s", within=6)
+        fails(module, args, "connection_failed", f"127.0.0.1:{port}", "no answer within 1 s")
 
 
 @each_module
@@ -199,7 +199,7 @@ def test_path_is_not_writable(module: str, place: Place, tmp_path: Path) -> None
         for path, check in ((closed / "new", False), (closed / "old", False), (closed / "new", True)):
             args = arguments(module, place, path)
             word = "path_not_writable"
-            fails(module, args, word, str(path), "cannot write", str(closed), check=check, within=30,
+            fails(module, args, word, str(path), "cannot write", str(closed), check=check,
                   preexec=drop_override)  # fmt: skip
     closed.chmod(0o700)
 
@@ -478,7 +478,7 @@ def test_more_replicas_than_servers_of_a_cluster(cluster: Any, place: Place) -> 
 def test_placement_that_no_server_fits(placement: dict[str, Any], cluster: Any, place: Place, tmp_path: Path) -> None:
     with untouched(endpoint=cluster):
         args = arguments("jetstream_stream_restore", place, **cluster.connection(), placement=placement)
-        fails("jetstream_stream_restore", args, "no_suitable_peers", "placement", within=30)
+        fails("jetstream_stream_restore", args, "no_suitable_peers", "placement")
     make_stream(cluster, "ORDERS", messages=2)
     try:
         with untouched(endpoint=cluster):

@@ -68,7 +68,7 @@ def test_playbooks(make_server, tmp_path):
 def test_a_removal_without_a_spare_server_is_refused_if_asked(make_cluster, tmp_path):
     cluster = make_cluster()
     rounds.create_stream(cluster, "THREE", num_replicas=3)
-    cluster.wait_stream_current("THREE")
+    cluster.settle("THREE")
     kit.not_leader(cluster, "n3")
     cluster.node("n3").kill()
     dead = {"node_loss_server": "n3", "node_loss_confirm_dead": "n3", "node_loss_disk": "lost"}

@@ -8,13 +8,14 @@ from __future__ import annotations
 import random
 import shutil
 import signal
-import time
+import threading
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
 import pytest
 
+from chaos.driver import kill_at
 from integration.faults import (
     MARKER,
     MIB,
@@ -26,15 +27,16 @@ from integration.faults import (
     tree,
     wait_deleted,
     wait_until,
-    within,
 )
-from servers import Cluster, Endpoint, Options, Server, oracle
+from servers import Cluster, Endpoint, Options, Server, oracle, wait_for
 from servers.ansible import ModuleProcess, run_module
+from servers.gate import Gate, Message
 from servers.proxy import Proxy
 
 V1_LINE = "2.12.15"
 BOTH = pytest.mark.parametrize("prepared", ["V1", "V2"], indirect=True)
 NEWEST = pytest.mark.parametrize("prepared", [pytest.param("V1", marks=pytest.mark.slow), "V2"], indirect=True)
+CHUNKS = "$JS.SNAPSHOT.RESTORE."
 RESTORE = "jetstream_stream_restore"
 ACCOUNT = "jetstream_account_restore"
 SMALL = {"chunk_size": 32 * 1024, "in_flight": 4}
@@ -59,6 +61,17 @@ class Scene:
     def middle(self, **more: Any) -> ModuleProcess:
         """A restore under way, stalled after a third of the data."""
         return start_and_stall(RESTORE, self.slow(**more), self.proxy, 2 * MIB, "up")
+
+    def abandon(self) -> None:
+        """Kill a restore in the middle, and wait until the server no longer listens for its chunks."""
+        self.middle().kill()
+        self.proxy.cut()
+
+        def dropped() -> bool:
+            listed = self.server.monitor("/subsz?subs=1&acc=APP", timeout=30)["subscriptions_list"]
+            return not any(one["subject"].startswith(CHUNKS) for one in listed)
+
+        wait_for(dropped, 60, "the server to drop the restore")
 
     def assert_restored(self, result: dict[str, Any], status: str = "created") -> None:
         """The run has restored the stream, as it was, and nothing else is there; the next changes nothing."""
@@ -88,7 +101,7 @@ def prepared(
         fill(server, "BIG", 6 * MIB)
         backup = tmp_path_factory.mktemp("backup") / "BIG"
         result = run_module("jetstream_stream_backup", {**server.connection(), "stream": "BIG", "path": str(backup)})
-        assert result["format"] == request.param, result
+        assert result["format"] == ("V2" if server.line >= (2, 15) else "V1"), result
         yield server, backup, oracle.picture(server)
 
 
@@ -109,25 +122,21 @@ def scene(prepared: tuple[Server, Path, dict[str, Any]]) -> Iterator[Scene]:
 @NEWEST
 def test_module_killed_in_the_middle(scene: Scene) -> None:
     scene.middle().kill()
-    with within(60):
-        scene.assert_restored(run_module(RESTORE, scene.args()))
+    scene.assert_restored(run_module(RESTORE, scene.args()))
 
 
 @pytest.mark.slow
 @NEWEST
 def test_module_killed_a_while_ago(scene: Scene) -> None:
     """The server has dropped the restore: of the V2 format a part of the stream is there."""
-    scene.middle().kill()
-    scene.proxy.cut()
-    time.sleep(6)
+    scene.abandon()
     if scene.server.line >= (2, 15):
         info = oracle.stream_info(scene.server, "BIG")
         assert MARKER in info["config"]["metadata"]
         assert 0 < info["state"]["messages"] < len(scene.before["BIG"]["messages"])
         predicted = run_module(RESTORE, scene.args(), check=True)
         assert predicted["changed"], predicted
-    with within(60):
-        scene.assert_restored(run_module(RESTORE, scene.args()))
+    scene.assert_restored(run_module(RESTORE, scene.args()))
 
 
 @NEWEST
@@ -135,8 +144,7 @@ def test_module_terminated_in_the_middle(scene: Scene) -> None:
     process = scene.middle()
     process.process.send_signal(signal.SIGTERM)
     scene.proxy.resume()
-    with within(30):
-        result = process.wait(40)
+    result = process.wait(40)
     assert result["error"] == "interrupted", result
     assert "SIGTERM" in result["msg"]
     wait_until(lambda: oracle.stream_names(scene.server) == [], "the part of the stream is gone")
@@ -147,8 +155,7 @@ def test_module_terminated_in_the_middle(scene: Scene) -> None:
 @NEWEST
 def test_link_stalls(scene: Scene) -> None:
     process = scene.middle(stall_timeout=2)
-    with within(40):
-        result = process.wait(50)
+    result = process.wait(50)
     assert result["error"] == "stalled", result
     assert "BIG" in result["msg"]
     scene.assert_restored(run_module(RESTORE, scene.args()))
@@ -157,8 +164,7 @@ def test_link_stalls(scene: Scene) -> None:
 @NEWEST
 def test_link_cut(scene: Scene) -> None:
     scene.proxy.cut_after(2 * MIB, "up")
-    with within(30):
-        result = run_module(RESTORE, scene.slow())
+    result = run_module(RESTORE, scene.slow())
     assert result["error"] == "connection_lost", result
     scene.assert_restored(run_module(RESTORE, scene.args()))
 
@@ -168,8 +174,7 @@ def test_server_killed_in_the_middle(scene: Scene) -> None:
     process = scene.middle()
     scene.server.kill()
     scene.proxy.resume()
-    with within(30):
-        result = process.wait(40)
+    result = process.wait(40)
     assert result["error"] == "connection_lost", result
     scene.server.start()
     scene.assert_restored(run_module(RESTORE, scene.args()))
@@ -181,8 +186,7 @@ def test_server_frozen_in_the_middle(scene: Scene) -> None:
     process = scene.middle(stall_timeout=3)
     scene.server.freeze()
     scene.proxy.resume()
-    with within(60):
-        result = process.wait(70)
+    result = process.wait(70)
     assert result["error"] == "stalled", result
     scene.server.thaw()
     scene.assert_restored(run_module(RESTORE, scene.args()))
@@ -192,39 +196,45 @@ def test_server_frozen_in_the_middle(scene: Scene) -> None:
 @NEWEST
 def test_server_killed_before_the_first_chunk(scene: Scene) -> None:
     """The server takes the request, and is another one when the data comes."""
-    begun = scene.server.log().count("Starting restore")
-    scene.proxy.set_delay(0.1)
-    process = ModuleProcess(RESTORE, scene.slow())
-    try:
-        wait_until(lambda: scene.server.log().count("Starting restore") > begun, "the restore")
-        scene.proxy.stall()
+    restarted = threading.Event()
+
+    def restart(message: Message) -> bool:
+        if not message.line.startswith(CHUNKS) or restarted.is_set():
+            return True
+        gate.close()
         scene.server.kill()
         scene.server.start()
-    finally:
-        scene.proxy.resume()
-    with within(60):
-        result = process.wait(70)
-    if result.get("failed"):
-        assert result["error"] in ("connection_lost", "restore_dropped"), result
-        result = run_module(RESTORE, scene.args())
-    if result["changed"]:
-        scene.assert_restored(result, result["status"])
+        restarted.set()
+        return False
+
+    with Gate(lambda: scene.server.port, restart) as gate:
+        result = run_module(RESTORE, scene.args(servers=[gate.url]))
+    assert result["error"] == "connection_lost", result
+    assert restarted.wait(60)
+    scene.assert_restored(run_module(RESTORE, scene.args()))
 
 
 @BOTH
 def test_two_at_once(scene: Scene) -> None:
     """The second does not touch what the first is making."""
-    scene.proxy.set_delay(0.1)
-    first = ModuleProcess(RESTORE, scene.slow())
-    begun = scene.server.log().count("Starting restore")
-    wait_until(lambda: scene.server.log().count("Starting restore") > begun, "the first restore", 60)
-    with within(30):
+    sending, refused = threading.Event(), threading.Event()
+
+    def trickle(message: Message) -> bool:
+        """The server drops a restore that pauses for 5 seconds, so the first one cannot be held."""
+        if message.line.startswith(CHUNKS):
+            sending.set()
+            refused.wait(0.1)
+        return True
+
+    with Gate(lambda: scene.server.port, trickle) as gate:
+        first = ModuleProcess(RESTORE, scene.args(servers=[gate.url], chunk_size=4096, in_flight=1))
+        assert sending.wait(60)
         result = run_module(RESTORE, scene.args())
-    assert result["error"] == "locked", result
-    assert "BIG" in result["msg"]
-    assert first.process.poll() is None, "the first was to be under way all the while"
-    scene.proxy.set_delay(0)
-    scene.assert_restored(first.wait(60))
+        assert result["error"] == "locked", result
+        assert "BIG" in result["msg"]
+        assert first.process.poll() is None, "the first was to be under way all the while"
+        refused.set()
+        scene.assert_restored(first.wait())
 
 
 @pytest.mark.slow
@@ -232,8 +242,7 @@ def test_two_at_once(scene: Scene) -> None:
 def test_second_takes_over_from_one_that_was_cut_off(scene: Scene) -> None:
     """The first wakes up when its stream has been restored by another: it fails or finds it equal, and leaves it."""
     first = scene.middle()
-    with within(60):
-        result = run_module(RESTORE, scene.args())
+    result = run_module(RESTORE, scene.args())
     scene.assert_restored(result)
     scene.proxy.resume()
     late = first.wait(60)
@@ -245,16 +254,14 @@ def test_second_takes_over_from_one_that_was_cut_off(scene: Scene) -> None:
 @NEWEST
 def test_stream_made_by_somebody_else_meanwhile(scene: Scene) -> None:
     """A stream of the name that is not the killed run's is nobody's to delete."""
-    scene.middle().kill()
-    scene.proxy.cut()
-    time.sleep(6)
+    scene.abandon()
     if "BIG" in oracle.stream_names(scene.server):
         api(scene.server, "STREAM.DELETE.BIG")
     fill(scene.server, "BIG", 100_000, message=1000)
     theirs = oracle.picture(scene.server)
-    for conflict in ("fail", "skip"):
+    for conflict, field, expected in (("fail", "error", "stream_exists"), ("skip", "status", "skipped")):
         result = run_module(RESTORE, scene.args(on_conflict=conflict))
-        assert result.get("error") == "stream_exists" or result["status"] == "skipped", result
+        assert (result[field], result.get("failed", False)) == (expected, conflict == "fail"), result
         assert oracle.compare(theirs, oracle.picture(scene.server)) == []
 
 
@@ -262,9 +269,7 @@ def test_stream_made_by_somebody_else_meanwhile(scene: Scene) -> None:
 @BOTH
 def test_half_a_stream_that_is_in_use(scene: Scene) -> None:
     """Somebody gives what a killed restore left its subjects, and publishes: that is not cleared away as debris."""
-    scene.middle().kill()
-    scene.proxy.cut()
-    time.sleep(6)
+    scene.abandon()
     if "BIG" not in oracle.stream_names(scene.server):
         assert scene.server.line < (2, 15)
         return
@@ -305,10 +310,7 @@ def test_probe_of_a_killed_replacement(scene: Scene) -> None:
     scene.assert_restored(run_module(RESTORE, scene.args()))
     publish(scene.server, "BIG", 1, 100)
     # Killed with the answer to the creation of the probe on its way.
-    scene.proxy.set_delay(0.2)
-    process = ModuleProcess(RESTORE, scene.slow(on_conflict="replace"))
-    wait_until(lambda: any("natsops_probe" in name for name in oracle.stream_names(scene.server)), "the probe", 60)
-    process.kill()
+    kill_at("stream_restore", scene.args(on_conflict="replace"), "try_with_probe:STREAM.CREATE.answer#1")
     probes = [name for name in oracle.stream_names(scene.server) if name.startswith("natsops_probe")]
     assert len(probes) == 1
     api(scene.server, "STREAM.CREATE.natsops_probe_mine", {"name": "natsops_probe_mine", "subjects": ["mine"]})
@@ -336,8 +338,7 @@ def test_store_full(scene: Scene, make_server: Any) -> None:
     small = make_server(version=scene.server.version, max_file=4 * MIB)
     fill(small, "OTHER", 1 * MIB)
     theirs = oracle.picture(small)
-    with within(60):
-        result = run_module(RESTORE, {**small.connection(), "path": str(scene.backup)})
+    result = run_module(RESTORE, {**small.connection(), "path": str(scene.backup)})
     assert result["error"] in ("insufficient_resources", "restore_failed"), result
     assert "BIG" in result["msg"]
     assert oracle.compare(theirs, oracle.picture(small)) == []
@@ -350,7 +351,7 @@ def test_account_restore_killed_again_and_again(seed: int, make_server: Any, tmp
 
 
 def kill_account_restore(endpoint: Server | Cluster, path: Path, seed: int, replicas: int) -> None:
-    """40 streams lost; kill -9 at random moments of their restore until one ends: everything there, no debris."""
+    """40 streams lost; kill -9 at random steps of four restores, then a fifth: everything there, no debris."""
     chance = random.Random(seed)
     for number in range(40):
         fill(endpoint, f"S{number:02}", chance.choice([2000, 50_000, 900_000]), message=2000, num_replicas=replicas)
@@ -361,24 +362,10 @@ def kill_account_restore(endpoint: Server | Cluster, path: Path, seed: int, repl
         api(endpoint, f"STREAM.DELETE.{name}")
     files = tree(path)
     args = {**endpoint.connection(), "path": str(path)}
-    nodes = endpoint.nodes if isinstance(endpoint, Cluster) else [endpoint]
-
-    def count() -> int:
-        return sum(int(node.monitor("/jsz").get("streams") or 0) for node in nodes) // replicas
-
-    killed = present = 0
-    while True:
-        process = ModuleProcess(ACCOUNT, args)
-        wanted, pause = present + chance.randint(1, 8), chance.uniform(0, 0.05)
-        while process.process.poll() is None and (present := count()) < wanted:
-            time.sleep(0.005)
-        time.sleep(pause)
-        if process.process.poll() is not None or killed == 6:
-            result = process.wait(180)
-            break
-        process.kill()
-        killed += 1
-    assert killed >= 3
+    for _kill in range(4):
+        step = chance.choice(["STREAM.RESTORE.answer", "chunk", "STREAM.UPDATE"])
+        kill_at("account_restore", args, f":{step}#{chance.randint(1, 6)}")
+    result = run_module(ACCOUNT, args, timeout=180)
     assert not result.get("failed"), result["msg"]
     assert_as_before(endpoint, before)
     again = run_module(ACCOUNT, args)

@@ -28,7 +28,6 @@ from integration.faults import (
     start_and_stall,
     through,
     tree,
-    within,
 )
 from servers import Endpoint, Options, Server, oracle
 from servers.ansible import run_module
@@ -75,12 +74,10 @@ def test_server_killed_and_frozen(own_server: Server, tmp_path: Path) -> None:
         process = start_and_stall(BACKUP, slow, proxy, 2 * MIB, "down")
         own_server.kill()
         proxy.resume()
-        with within(20):
-            result = process.wait(30)
+        result = process.wait(30)
         assert result["error"] == "connection_lost", result
         assert "BIG" in result["msg"]
-        with within(20):
-            gone = run_module(BACKUP, arguments(own_server, "BIG", path))
+        gone = run_module(BACKUP, arguments(own_server, "BIG", path))
         assert gone["error"] == "connection_failed", gone
         assert tree(path) == before
         assert hidden(tmp_path) == []
@@ -90,14 +87,12 @@ def test_server_killed_and_frozen(own_server: Server, tmp_path: Path) -> None:
         process = start_and_stall(BACKUP, {**slow, "stall_timeout": 3}, proxy, 2 * MIB, "down")
         own_server.freeze()
         proxy.resume()
-        with within(30):
-            result = process.wait(40)
+        result = process.wait(40)
         assert result["error"] == "stalled", result
         assert tree(path) == before
         assert hidden(tmp_path) == []
         # Frozen from the start.
-        with within(20):
-            result = run_module(BACKUP, arguments(own_server, "BIG", path, connect_timeout=2))
+        result = run_module(BACKUP, arguments(own_server, "BIG", path, connect_timeout=2))
         assert result["error"] == "connection_failed", result
         assert "no answer within 2 s" in result["msg"]
         own_server.thaw()
@@ -116,8 +111,7 @@ def test_stream_deleted_in_the_middle(shared_server: Server, tmp_path: Path) -> 
         process = start_and_stall(BACKUP, slow, proxy, 2 * MIB, "down")
         api(shared_server, "STREAM.DELETE.GONE")
         proxy.resume()
-        with within(40):
-            result = process.wait(60)
+        result = process.wait(60)
     # A server may have read all it needs before: then the backup is whole.
     if result.get("failed"):
         assert "GONE" in result["msg"]

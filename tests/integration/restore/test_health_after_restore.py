@@ -18,13 +18,13 @@ pytestmark = [pytest.mark.lines, pytest.mark.slow]
 def test_a_restore_warns_if_it_leaves_a_server_unhealthy(server_version: str, tmp_path: Path) -> None:
     with Cluster(Options(version=server_version)) as cluster:
         oracle.ask(cluster, "STREAM.CREATE.S", {"name": "S", "subjects": ["s"], "num_replicas": 3})
-        cluster.wait_stream_current("S")
+        cluster.settle("S")
         options = {**cluster.connection(), "path": str(tmp_path / "S")}
         assert run_here("jetstream_stream_backup", {**options, "stream": "S"})["changed"]
         oracle.ask(cluster, "STREAM.DELETE.S")
         restored = run_here("jetstream_stream_restore", options)
         assert restored["status"] == "created", restored
-        cluster.wait_stream_current("S")
+        cluster.settle("S")
         sick = [node for node in cluster.nodes if "monitor goroutine" in node.monitor("/healthz").get("error", "")]
         assert len(sick) == restored["warning_kinds"].count("restart_needed") == (cluster.line < (2, 11))
         for node in sick:

@@ -126,7 +126,7 @@ def test_nothing_is_copied_twice_in_a_cluster(make_cluster: MakeCluster, tmp_pat
     rounds.publish(cluster, "two.x", b"new two")
     rounds.wait_messages(cluster, "A_COPY", 45, timeout=120)
     for name in ("B_SUM", "C_ONE", "A_COPY"):
-        cluster.wait_stream_current(name)
+        cluster.settle(name)
         rounds.ask(cluster, f"STREAM.LEADER.STEPDOWN.{name}")
         cluster.stream_leader(name)
     rounds.publish(cluster, "one.x", b"newer one")

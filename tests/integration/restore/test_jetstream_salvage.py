@@ -147,7 +147,7 @@ def test_a_replicated_stream_from_the_last_disk(make_cluster: MakeCluster, tmp_p
     app.stream("THREE", 3)
     app.consumer("THREE", "reader")
     app.fill("THREE", 30)
-    cluster.wait_stream_current("THREE")
+    cluster.settle("THREE")
     app.close()
     cluster.stop()
     server = cluster.nodes[1]
@@ -176,7 +176,7 @@ def test_a_consumer_with_one_replica_is_on_one_disk(
     with Worker(cluster, "THREE", "alone"):
         wait_for(lambda: oracle.consumers(cluster, "THREE")["alone"]["ack_floor"]["stream_seq"] == 30, 30, "the worker")
     home = oracle.ask(cluster, "CONSUMER.INFO.THREE.alone")["cluster"]["leader"]
-    cluster.wait_stream_current("THREE")
+    cluster.settle("THREE")
     cluster.stop()
     for node in cluster.nodes:
         own = {"store_dir": str(node.store), "path": str(tmp_path / node.name), "server_binary": str(node.program)}
@@ -196,7 +196,7 @@ def test_a_replicated_stream_in_an_encrypted_store(make_cluster: MakeCluster, tm
     for name, replicas in (("THREE", 3), ("ONE", 1)):
         app.stream(name, replicas)
         app.fill(name, 3)
-    cluster.wait_stream_current("THREE")
+    cluster.settle("THREE")
     node = cluster.node(app.api("STREAM.INFO.ONE")["cluster"]["leader"])
     app.close()
     cluster.stop()

@@ -23,7 +23,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._restore.plan im
 from ansible_collections.natsops.jetstream.plugins.module_utils._restore.run import run_job
 
 from integration import rounds
-from servers import Cluster, Options, Server, oracle
+from servers import Cluster, Options, Server, oracle, wait_for
 from servers.ansible import play
 from servers.fixtures import MakeCluster, MakeServer
 from servers.samples import make_streams
@@ -255,8 +255,7 @@ def test_what_expired_meanwhile_is_no_difference(make_server: MakeServer, tmp_pa
     time.sleep(5)
     first = rounds.restore_stream(server, tmp_path / "AGED")
     assert first["status"] == "created"
-    time.sleep(1)
-    assert rounds.messages(server, "AGED") == 0
+    wait_for(lambda: rounds.messages(server, "AGED") == 0, 60, "the messages to expire")
     assert rounds.restore_stream(server, tmp_path / "AGED")["status"] == "unchanged"
 
 

@@ -14,7 +14,7 @@ import pytest
 
 from integration import rounds
 from integration.traffic import Publisher, Worker
-from servers import Cluster, Options, Server, oracle
+from servers import Cluster, Options, Server, oracle, wait_for
 from servers.fixtures import MakeCluster
 from servers.server import Endpoint
 
@@ -146,7 +146,7 @@ def test_consumers_that_go_on(server: Server, tmp_path: Path, retention: str) ->
         publisher.wait(20)
         assert rounds.restore_stream(server, tmp_path / "WORK")["status"] == "unchanged"
         published = set(publisher.acknowledged)
-        time.sleep(1)
+        wait_for(lambda: max(published) in worker.taken, 60, "the worker to catch up")
     rest = {sequence for sequence, _count in rounds.take(server, "WORK", "worker", 10_000)}
     got = {*worker.taken, *rest}
     assert set(range(11, 101)) <= got
@@ -190,9 +190,7 @@ def test_messages_that_expire_and_their_markers(server: Server, tmp_path: Path) 
     rounds.backup_stream(server, tmp_path / "TTL", "TTL")
     rounds.delete(server, ["TTL"])
     assert rounds.restore_stream(server, tmp_path / "TTL")["status"] == "created"
-    time.sleep(8)
-    state = oracle.stream_info(server, "TTL")["state"]
-    assert state["last_seq"] > 15, "the server writes markers"
+    wait_for(lambda: oracle.stream_info(server, "TTL")["state"]["last_seq"] >= 20, 60, "the server's markers")
     assert rounds.restore_stream(server, tmp_path / "TTL")["status"] == "unchanged"
     rounds.delete(server, ["TTL"])
     # All but the first are over when it is restored.
@@ -235,8 +233,7 @@ def test_schedules_and_counters(server: Server, tmp_path: Path) -> None:
         assert set(rounds.statuses(rounds.restore_account(server, tmp_path / "APP")).values()) == {"created"}
         publisher.wait(10)
         rounds.wait_messages(server, "PLANS", 3)
-        time.sleep(max(0.0, 7 - 2))
-        assert oracle.stream_info(server, "PLANS")["state"]["last_seq"] > 3
+        wait_for(lambda: oracle.stream_info(server, "PLANS")["state"]["last_seq"] >= 6, 60, "the schedules to run")
         again = rounds.restore_account(server, tmp_path / "APP")
     assert set(rounds.statuses(again).values()) == {"unchanged"}
     assert not again["changed"]

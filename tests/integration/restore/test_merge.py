@@ -951,7 +951,7 @@ def test_a_consumer_that_a_cluster_has_refused_leaves_a_way_to_merge(make_cluste
     assert "error" in oracle.request(scene.endpoint, "CONSUMER.CREATE.S.X", second)
     if line == V1_LINE:
         # These servers show it like one that is about to start.
-        fails(RESTORE, scene.args(), "consumers_missing", "delete these consumers", "time-out", within=60)
+        fails(RESTORE, scene.args(), "consumers_missing", "delete these consumers", "time-out")
         with pytest.raises(oracle.OracleError, match="timeout"):
             oracle.request(scene.endpoint, "CONSUMER.DELETE.S.X", timeout=3)
     assert works(RESTORE, scene.args())["status"] == "merged"

@@ -340,8 +340,7 @@ def test_publishers_go_on(version: str, server_version: str, tmp_path: Path) -> 
             publisher.join(30)
         kept = (result.get("safety_backup") or {}).get("path")
         assert kept, result
-        # Whatever becomes of the comparison: what publishers have written into the new stream is never deleted.
-        assert result.get("status") == "replaced" or result["now"] == "new stream", result
+        assert result.get("status") == "replaced", result
         back = run_module(RESTORE, {**other.connection(), "path": kept})
         assert back["status"] == "created", back
         found = {message.sha256 for name in (server, other) for message in oracle.dump(name, "BIG")}
@@ -421,8 +420,8 @@ def test_credentials_end_in_the_middle(server_version: str, tmp_path: Path) -> N
         proxy.stall_after(MIB, "up")
         args = {**server.connection(), "path": place, "safety_path": str(tmp_path / "safety"), "chunk_size": 32768}
         process = ModuleProcess(RESTORE, {**args, "servers": [proxy.url], "on_conflict": "replace"})
-        wait_until(lambda: proxy.stalled or process.process.poll() is not None, "sending", 20)
-        assert time.time() < expires, "the machine was too slow for this test"
+        wait_until(lambda: proxy.stalled or process.process.poll() is not None, "sending")
+        assert proxy.stalled, process.wait()
         wait_until(lambda: time.time() > expires + 1, "the end of the credentials", 40)
         proxy.resume()
         result = process.wait(120)

@@ -116,7 +116,7 @@ class Scene:
         if self.clustered:
             self.endpoint.wait_ready()
             for name in oracle.stream_names(self.endpoint):
-                self.endpoint.wait_stream_current(name)
+                self.endpoint.settle(name)
 
 
 @pytest.fixture(scope="module", params=PLACES)

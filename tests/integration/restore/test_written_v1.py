@@ -124,7 +124,7 @@ def test_three_replicas(make_cluster):
     expected = [one["seq"] for one in json.loads((backup / "expected.json").read_text())["messages"]]
     before = oracle.fetch(cluster, name)
     assert [one.seq for one in before] == expected
-    cluster.wait_stream_current(name)
+    cluster.settle(name)
     old = cluster.stream_leader(name)
     old.kill()
     wait_for(lambda: cluster.stream_leader(name).name != old.name, 60, "another leader")

@@ -9,7 +9,6 @@ import json
 import os
 import re
 import signal
-import time
 from pathlib import Path
 from typing import Any
 
@@ -156,7 +155,7 @@ def test_an_intact_disk_comes_back_whole(make_cluster: Any, apps: list[kit.App],
         if home in kit.server_of(cluster, shared):
             break
     app.publish_to("A", "ONE")
-    time.sleep(1)
+    app.wait_published("ONE")
     cluster.node(home).kill()
     runbooks = Runbooks(cluster, tmp_path)
     own = {"node_loss_disk": "intact", "node_loss_server": home, "node_loss_confirm_dead": home}

@@ -5,7 +5,6 @@
 
 from __future__ import annotations
 
-import time
 from pathlib import Path
 from typing import Any
 
@@ -32,7 +31,7 @@ def test_nothing_is_lost_with_the_disk(make_cluster: Any, apps: list[kit.App], t
     home = app.api("STREAM.INFO.ONE")["cluster"]["leader"]
     kit.not_leader(cluster, home)
     app.publish_to("A", "ONE")
-    time.sleep(1)
+    app.wait_published("ONE")
     cluster.node(home).kill()
     node = cluster.node(home)
     own = {
@@ -97,7 +96,7 @@ def test_an_encrypted_store_comes_back_with_its_key(make_cluster: Any, apps: lis
     app, home = stocked(cluster, apps)
     for number in range(24):
         app.stream(f"MANY{number}", 3)
-        cluster.wait_stream_current(f"MANY{number}")
+        cluster.settle(f"MANY{number}")
     node = cluster.node(home)
     node.kill()
     many = [path.name for path in node.store.glob("jetstream/APP/streams/*")]

@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import hashlib
+import socket
 import time
 from pathlib import Path
 from typing import Any
@@ -120,7 +121,7 @@ def test_the_origin_dies_while_applications_publish(sites: Sites, tmp_path: Path
     (consumer,) = one["consumers"]
     assert 1 < consumer["start"] <= max(worker.taken) + 1
     with Worker(b, "ONE", "worker", batch=50) as other:
-        time.sleep(2)
+        wait_for(lambda: kit.state(b, "ONE")[1] in other.taken, 60, "the worker to catch up")
     assert set(worker.taken) | set(other.taken) == {message.seq for message in oracle.dump(b, "ONE")}
     assert len(set(worker.taken) & set(other.taken)) <= consumer["again"]
 
@@ -166,8 +167,10 @@ def test_a_site_that_returns_during_the_watch_is_fenced(sites: Sites, tmp_path: 
     kit.make(sites, "BACK")
     kit.remember(sites)
     a.kill()
-    running = kit.begin("failover", b, a, tmp_path, streams=["BACK"], wait=20)
-    time.sleep(3)
+    with socket.create_server(("127.0.0.1", a.port)) as listener:
+        running = kit.begin("failover", b, a, tmp_path, streams=["BACK"], wait=60)
+        # The site returns only after the module has failed to reach it.
+        listener.accept()[0].close()
     kit.restart(a, sites)
     result = running.wait()
     assert not result.get("failed"), result

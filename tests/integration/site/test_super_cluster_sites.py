@@ -5,7 +5,6 @@
 
 from __future__ import annotations
 
-import time
 from pathlib import Path
 from typing import Any
 
@@ -13,7 +12,7 @@ import pytest
 
 from integration.site import mirror_kit
 from integration.topologies.shapes import super_cluster
-from servers import oracle
+from servers import oracle, wait_for
 from servers.ansible import run_module
 
 pytestmark = pytest.mark.slow
@@ -50,7 +49,11 @@ def test_switch_loss_and_return(make_cluster: Any, tmp_path: Path) -> None:
     done("jetstream_site_sync", there)
     for node in homes["C1"]:
         node.kill()
-    time.sleep(12)
+    wait_for(
+        lambda: not any(node.monitor("/jsz")["meta_cluster"].get("leader") for node in homes["C2"]),
+        60,
+        "the loss of the leader",
+    )
     refused = run_module("jetstream_site_failover", {**there, "confirm": "C1"})
     assert refused["error"] == "no_quorum"
     assert "jetstream_meta_rescue" in refused["msg"]
@@ -67,5 +70,5 @@ def test_switch_loss_and_return(make_cluster: Any, tmp_path: Path) -> None:
     assert subjects(cluster) == {"ORDERS": ["$NATSOPS.FENCED.ORDERS"], "ORDERS-b": ["orders.>"]}
     done("jetstream_site_rejoin", there, **path)
     assert subjects(cluster) == {"ORDERS": None, "ORDERS-b": ["orders.>"]}
-    time.sleep(2)
+    wait_for(lambda: oracle.stream_info(cluster, "ORDERS")["state"]["last_seq"] == 25, 60, "the mirror")
     assert oracle.compare(oracle.dump(cluster, "ORDERS"), oracle.dump(cluster, "ORDERS-b")) == []

@@ -12,7 +12,7 @@ from typing import Any
 
 import nats.errors
 
-from servers import oracle
+from servers import oracle, wait_for
 from servers.server import Endpoint
 
 
@@ -125,6 +125,11 @@ class Load:
         finally:
             await self._publisher.__aexit__()
             await self._taker.__aexit__()
+
+    async def wait(self, more: int) -> None:
+        """Wait until that many more messages are stored."""
+        wanted = len(self.stored) + more
+        await asyncio.to_thread(wait_for, lambda: len(self.stored) >= wanted, 60, "the publisher to go on", 0.01)
 
     async def _publish(self) -> None:
         while self._publishing:

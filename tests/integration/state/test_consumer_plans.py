@@ -202,7 +202,7 @@ async def test_no_message_is_lost_while_clients_go_on(
     await reader.consumer("LOAD", "c")
     async with Load(server, "LOAD", "c") as load:
         for number in range(8):
-            await asyncio.sleep(0.05)
+            await load.wait(15)
             first = await plan(js, "LOAD", "c", {"max_waiting": 10 + number})
             assert first.action == "recreate"
             await apply_consumer(js, first, Rules())

@@ -5,8 +5,6 @@
 
 from __future__ import annotations
 
-import asyncio
-
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._declared.apply.consumer import apply_consumer
 from ansible_collections.natsops.jetstream.plugins.module_utils._declared.apply.model import ApplyError, Rules
@@ -25,7 +23,7 @@ async def test_no_message_of_a_replicated_stream_is_lost(cluster: Cluster) -> No
         await reader.consumer("LOAD", "c")
         async with Load(cluster, "LOAD", "c") as load:
             for number in range(4):
-                await asyncio.sleep(0.1)
+                await load.wait(15)
                 first = await plan(js, "LOAD", "c", {"max_waiting": 10 + number})
                 assert first.action == "recreate"
                 await apply_consumer(js, first, Rules())

@@ -5,16 +5,15 @@
 
 from __future__ import annotations
 
-import time
 from pathlib import Path
 from typing import Any
 
 import pytest
 
+from chaos.driver import kill_at
 from integration.expect import publish, run_here
 from integration.state import accounts
 from servers import Server, oracle
-from servers.ansible import ModuleProcess
 
 pytestmark = pytest.mark.lines
 
@@ -126,12 +125,7 @@ def test_a_killed_run_is_continued(empty: Server) -> None:
     names = [f"S{number:03}" for number in range(150)]
     declared = streams(*({"name": name, "consumers": [{"name": "c"}]} for name in names))
     options = {**empty.connection("app"), "declared": declared}
-    run = ModuleProcess("jetstream_account_apply", options)
-    deadline = time.monotonic() + 30
-    while not oracle.stream_names(empty) and time.monotonic() < deadline:
-        time.sleep(0.01)
-    run.process.kill()
-    run.process.wait()
+    kill_at("account_apply", options, "STREAM.CREATE.answer#20")
     there = len(oracle.stream_names(empty))
     assert 0 < there < len(names)
     assert apply(empty, declared)["changed"]

@@ -100,7 +100,7 @@ SHRINK: dict[str, dict[str, Any]] = {
     "max_msgs": {"max_msgs": 7},
     "max_bytes": {"max_bytes": 200},
     "max_msgs_per_subject": {"max_msgs_per_subject": 2},
-    "max_age": {"max_age": "1s", "duplicate_window": "1s"},
+    "max_age": {"max_age": "5s", "duplicate_window": "1s"},
     "discard": {"discard": "old"},
 }
 
@@ -117,7 +117,7 @@ async def test_what_would_go_is_what_goes(js: JetStream, reader: Reader, field: 
     if field == "discard":
         assert (await make(js, "SHRINK", {"max_msgs": 8})).losses == (), "a full stream refuses new messages"
     if field == "max_age":
-        await asyncio.sleep(1.1)
+        await asyncio.sleep(5.1)
         await reader.publish("SHRINK.a", 2)
     before = await state(reader, "SHRINK")
     with pytest.raises(ApplyError, match="would go") as refused:
@@ -130,8 +130,7 @@ async def test_what_would_go_is_what_goes(js: JetStream, reader: Reader, field: 
         # These servers delete them when the next message of the subject arrives.
         for subject in ("a", "b", "b.with.a.long.name"):
             await reader.publish(f"SHRINK.{subject}", 1)
-    await asyncio.sleep(0.3)
-    assert before["messages"] - (await state(reader, "SHRINK"))["messages"] == loss.messages
+    await holds(reader, "SHRINK", before["messages"] - loss.messages)
 
 
 @pytest.mark.parametrize(("acknowledged", "exact"), [((), False), ((4,), True), ((5, 3), True)])
@@ -144,7 +143,8 @@ async def test_interest_retention_says_what_nobody_waits_for(
         await reader.consumer("WAITED", f"c{number}")
         await reader.take("WAITED", f"c{number}", count)
     (loss,) = (await make(js, "WAITED", {"retention": "interest"}, allow_data_loss=True)).losses
-    await asyncio.sleep(0.3)
+    if exact:
+        await holds(reader, "WAITED", 8 - loss.messages)
     gone = 8 - (await state(reader, "WAITED"))["messages"]
     assert loss.exact is exact
     assert gone == loss.messages if exact else gone <= loss.messages
@@ -276,26 +276,27 @@ async def test_a_stream_becomes_a_mirror(server: Server, js: JetStream, reader: 
     with pytest.raises(ApplyError, match="all 3 messages and 0 consumers would go"):
         await make(js, "COPY", {"mirror": {"name": "FIRST"}}, **rules)
     await make(js, "COPY", {"mirror": {"name": "FIRST"}}, allow_data_loss=True, **rules)
-    await _copied(reader, 5)
+    await holds(reader, "COPY", 5)
     # Promoted, and back again: now its messages are those of its origin, and stay.
     await make(js, "COPY", {"mirror": {}, "subjects": ["COPY.>"]}, **rules)
     assert len(oracle.dump(server, "COPY")) == 5
     found = await make(js, "COPY", {"mirror": {"name": "FIRST"}}, **rules)
     assert found.brings_back
     await reader.publish("FIRST.a", 1)
-    await _copied(reader, 6)
+    await holds(reader, "COPY", 6)
     assert oracle.dump(server, "COPY") == oracle.dump(server, "FIRST")
     await reader.ask("STREAM.PURGE.FIRST")
     with pytest.raises(ApplyError, match="COPY copy from it"):
         await make(js, "FIRST", None)
 
 
-async def _copied(reader: Reader, count: int) -> None:
-    for _look in range(100):
-        if (await state(reader, "COPY"))["messages"] == count:
+async def holds(reader: Reader, stream: str, count: int) -> None:
+    """Wait for what the server copies or deletes after its response."""
+    for _poll in range(600):
+        if (await state(reader, stream))["messages"] == count:
             return
         await asyncio.sleep(0.1)
-    raise AssertionError(await reader.ask("STREAM.INFO.COPY"))
+    raise AssertionError(await reader.ask(f"STREAM.INFO.{stream}"))
 
 
 async def test_a_change_by_somebody_else_is_seen(js: JetStream, reader: Reader) -> None:

@@ -38,7 +38,7 @@ async def test_the_leader_changes_while_a_tail_is_read(fault: str, make_cluster:
     before, base = kit.record(cluster, "S")
     await publish(cluster, "S", COUNT, 3000)
     live = oracle.dump(cluster, "S")
-    cluster.wait_stream_current("S")
+    cluster.settle("S")
     leader = cluster.stream_leader("S")
     node = next(each for each in cluster.nodes if each is not leader)
     tail: list[Message] = []

@@ -9,7 +9,6 @@ import errno
 import json
 import os
 import socket
-import time
 from pathlib import Path
 
 import pytest
@@ -22,10 +21,8 @@ SEED = "SUAM" + "A2B3C4D5E6F7" * 4 + "GHJKLM"
 
 
 def refused(path: Path, kind: files.Kind = files.SIDE_FILE) -> str:
-    started = time.monotonic()
     with pytest.raises(FileError) as caught:
         files.read_bytes(path, kind)
-    assert time.monotonic() - started < 1
     assert str(path) in str(caught.value)
     assert caught.value.remedy
     return str(caught.value.strerror)

@@ -36,11 +36,16 @@ def test_ports_are_free_and_never_given_twice() -> None:
     assert all(process.is_free(port) for port in first)
 
 
-def test_workers_share_no_ports(monkeypatch):
-    monkeypatch.setenv("PYTEST_XDIST_WORKER_COUNT", "3")
-    for number in range(3):
-        monkeypatch.setenv("PYTEST_XDIST_WORKER", f"gw{number}")
-        assert {port % 3 for port in process.free_ports(20)} == {number}
+def test_processes_share_no_ports():
+    own = process.free_ports(1500)
+    other = subprocess.run(
+        [sys.executable, "-c", "from servers import process; print(*process.free_ports(3000))"],
+        cwd=Path(process.__file__).parents[1],
+        capture_output=True,
+        check=True,
+    ).stdout.split()
+    process.release_ports(*own)
+    assert len({*own, *map(int, other)}) == 4500
 
 
 def test_a_listening_port_is_not_free() -> None:

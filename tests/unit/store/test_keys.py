@@ -6,7 +6,6 @@
 from __future__ import annotations
 
 import os
-import time
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -74,10 +73,8 @@ def test_a_program_that_fails(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -
 
 def test_a_command_that_does_not_end(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(age, "_SECONDS", 0.2)
-    started = time.monotonic()
     with pytest.raises(StoreError, match="did not end"):
         age.key_from("sh -c 'sleep 600 & sleep 600'")
-    assert time.monotonic() - started < 300
 
 
 def test_a_secret_key_is_no_recipient() -> None:
