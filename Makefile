@@ -11,10 +11,15 @@ export PATH := $(shell IFS=:; for place in $$PATH; do [ ! -x "$$place" ] || prin
 export NATSOPS_CACHE_PATH := $(CURDIR)/.cache/loops
 # Extra words for pytest, for example: make unit PYTEST_ARGS='-k codec -x'
 PYTEST_ARGS ?=
+# Without cached bytecode, every process compiles its libraries again.
+unexport PYTHONDONTWRITEBYTECODE
 # What a developer's shell has set for Ansible must not change what is tested.
 unexport ANSIBLE_CONFIG ANSIBLE_LIBRARY ANSIBLE_VAULT_PASSWORD_FILE
+# The server is obtained while the environment is made: building it takes a minute, and needs no more than Python.
+small-environment = python="$$($(PYTHONS))" && { PYTHONPATH=tests "$$python" -m servers.binaries >/dev/null & } && \
+  "$$python" tests/tools/environment.py .cache/venv-$(1) tests/requirements/$(1).txt && wait
 
-.PHONY: help demo test lint format unit integration molecule generate docs build clean
+.PHONY: help demo test test-ci test-full tiers lint format unit integration molecule generate docs build clean
 .PHONY: sanity test-slow test-lines test-cores test-network test-kubernetes test-main twin chaos histories fuzz coverage mutants
 .PHONY: bench bench-scale bench-large bench-check
 .PHONY: changelog add-release requirements recordings record venv
@@ -24,16 +29,16 @@ help:
 
 ##@ For every change
 
-# The server is obtained while the environment is made: building it takes a minute, and needs no more than Python.
 demo: ## clusters lose a server, their quorum or everything, and come back (VERB=node_loss: one chapter)
-	@python="$$($(PYTHONS))" && { PYTHONPATH=tests "$$python" -m servers.binaries >/dev/null & } && \
-	  "$$python" tests/tools/environment.py .cache/venv-demo tests/requirements/demo.txt && wait
+	@$(call small-environment,demo)
 	@PYTHONPATH=tests .cache/venv-demo/bin/python -m demo.demo $(VERB)
 
-# The servers are built while pip waits for its downloads.
-test: ## all that has to pass: lint, sanity, build, docs, unit, integration, three scenarios, two ansible-cores
-	@python="$$($(PYTHONS))" || exit 1; PYTHONPATH=tests "$$python" -m tools.tests servers >/dev/null & \
-	  $(MAKE) --no-print-directory venv && $(RUN) -m tools.suite; code=$$?; wait; exit $$code
+test: ## the quick tier: unit tests, every module and three playbooks on real servers (PYTEST_ARGS for more words)
+	@$(call small-environment,test)
+	@PYTHONPATH=tests .cache/venv-test/bin/python -m tools.tests quick $(PYTEST_ARGS)
+
+test-ci: venv ## what .ci/run adds to `make test`: static checks, the tarball, and samples of the full tier
+	@$(RUN) -m tools.suite
 
 lint: venv ## the static checks (LINT_ARGS='typing codeqa' for some of them)
 	@$(RUN) -m tools.lint $(LINT_ARGS)
@@ -72,14 +77,17 @@ clean: ## remove everything that was made here
 
 ##@ Longer tests
 
+test-full: venv ## everything, in parts; resumes after a failure (PARTS='unit server-*' for some, PARTS=--list)
+	@set -f; $(RUN) -m tools.full $(PARTS)
+
 sanity: venv ## ansible-test sanity, all tests
 	@$(RUN) -m tools.sanity
 
-test-slow: venv ## the integration tests marked `slow`, which `make test` leaves out (PYTEST_ARGS for more words)
+test-slow: venv ## the integration tests marked `slow` (PYTEST_ARGS for more words)
 	@$(RUN) -m tools.tests integration -m slow $(PYTEST_ARGS)
 
-test-lines: venv ## the integration tests marked `lines`, on every supported server line
-	@$(RUN) -m tools.lines $(PYTEST_ARGS)
+test-lines: venv ## the quick tier and the tests marked `lines`, on every supported server version
+	@$(RUN) -m tools.full 'server-*'
 
 test-cores: venv ## a short real round on every supported ansible-core (CORES='2.16 2.21' for some of them)
 	@$(RUN) -m tools.cores $(CORES)
@@ -111,12 +119,14 @@ histories: venv ## back up streams with random histories (HISTORIES_ARGS for mor
 fuzz: venv ## look at 10,000 spoilt backups (FUZZ_ARGS for more words: --cases, --first, --seed, --seconds)
 	@$(RUN) -m tools.fuzz $(FUZZ_ARGS)
 
-coverage: export NATSOPS_CHECKOUT = $(CURDIR)
-coverage: venv ## lines and branches of plugins/ that the unit and integration tests take; fails if too few branches are
-	@rm -rf .cache/coverage && mkdir .cache/coverage
-	-@$(RUN) -m coverage run -m tools.tests integration -q
-	-@$(RUN) -m coverage run -m tools.tests unit -q
-	@$(RUN) -m coverage combine -q && $(RUN) -m tools.covered
+coverage: venv ## measure each test that is not `slow`, and print each tier's branch coverage; fails below 90 %
+	@rm -rf .cache/measured
+	-@$(RUN) -m tools.tests integration -q -p tiers.measure $(PYTEST_ARGS)
+	-@$(RUN) -m tools.tests unit -q -p tiers.measure $(PYTEST_ARGS)
+	@$(RUN) -m tiers.records
+
+tiers: venv ## choose the quick and ci tiers from the measurements of `make coverage`
+	@$(RUN) -m tiers.choose
 
 mutants: venv ## break the code that decides in small ways, and count what the unit tests notice (MUTANTS_ARGS: files)
 	@$(RUN) -m tools.mutants $(MUTANTS_ARGS)

@@ -9,7 +9,7 @@ concurrency:
   cancel-in-progress: false
 jobs:
   tests:
-    name: make test
+    name: .ci/run
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     permissions:

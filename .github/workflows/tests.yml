@@ -5,7 +5,7 @@ name: Tests
   push:
     branches: [main]
   schedule:
-    - cron: "17 3 * * 1"
+    - cron: "17 3 * * *"
 permissions:
   contents: read
 concurrency:
@@ -13,14 +13,13 @@ concurrency:
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 jobs:
   suite:
-    name: make test
+    name: .ci/run
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
-      # The tools run on the first of them. The newest ansible-core needs the second.
       - uses: actions/setup-python@5fda3b95a4ea91299a34e894583c3862153e4b97 # v7.0.0
         with:
           python-version: |
@@ -30,32 +29,34 @@ jobs:
       - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - run: .ci/run
 
-  weekly:
-    name: make ${{ matrix.target }}
+  parts:
+    name: List the parts of the full tier
     if: github.event_name == 'schedule'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 5
+    outputs:
+      names: ${{ steps.list.outputs.names }}
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - id: list
+        shell: bash
+        run: |
+          names="$(PYTHONPATH=tests python3 -m tools.full --list | jq -Rnc '[inputs, "main"]')"
+          echo "names=$names" >> "$GITHUB_OUTPUT"
+
+  nightly:
+    name: ${{ matrix.part }}
+    needs: parts
     strategy:
       fail-fast: false
       matrix:
-        target:
-          - test-slow
-          - test-lines
-          - test-cores
-          - test-network
-          - test-kubernetes
-          - molecule
-          - fuzz
-          - sanity
-          - chaos
-          - chaos CHAOS=operations
-          - chaos CHAOS=answers
-          - chaos CHAOS=soak
-          - coverage
-          - mutants
-          - test-main
+        part: ${{ fromJSON(needs.parts.outputs.names) }}
     # The main branch of nats-server may be broken. The job shows it, and the run stays green.
-    continue-on-error: ${{ matrix.target == 'test-main' }}
+    continue-on-error: ${{ matrix.part == 'main' }}
     runs-on: ubuntu-24.04
-    timeout-minutes: ${{ matrix.target == 'test-slow' && 360 || 180 }}
+    timeout-minutes: 360
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
@@ -67,10 +68,10 @@ jobs:
             3.13
       # Ubuntu lets no ordinary user set up a namespace.
       - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
-      - if: matrix.target == 'test-network'
+      - if: matrix.part == 'network'
         run: |
           sudo apt-get update
           sudo apt-get install --yes nftables
       - run: echo "$TARGET" | xargs make
         env:
-          TARGET: ${{ matrix.target }}
+          TARGET: ${{ matrix.part == 'main' && 'test-main' || format('test-full PARTS={0}', matrix.part) }}

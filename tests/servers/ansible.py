@@ -14,6 +14,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+from tools.checkout import link_collection
+
 from . import warm
 
 CHECKOUT = Path(__file__).resolve().parents[2]
@@ -24,17 +26,12 @@ KEPT = Path(__file__).with_name("kept")
 
 def collections_path() -> Path:
     """A directory in which Ansible and Python find this checkout as ansible_collections.natsops.jetstream."""
-    root = CHECKOUT / ".cache" / "collections"
-    link = root / "ansible_collections" / "natsops" / "jetstream"
-    if not link.is_symlink():
-        link.parent.mkdir(parents=True, exist_ok=True)
-        link.symlink_to(os.path.relpath(CHECKOUT, link.parent))
-    return root
+    return link_collection()
 
 
 def _environment(extra: dict[str, str] | None = None) -> dict[str, str]:
     kept = {key: value for key, value in os.environ.items() if not key.startswith(("NATS_", "ANSIBLE_"))}
-    return {**kept, "PYTHONPATH": str(collections_path()), **(extra or {})}
+    return {**kept, "PYTHONPATH": f"{KEPT}{os.pathsep}{collections_path()}", **(extra or {})}
 
 
 def playbook_environment(home: Path, **more: str) -> dict[str, str]:
@@ -159,7 +156,6 @@ def play(
             "ANSIBLE_REMOTE_TMP": f"{directory}/tmp",
             # By default, a job writes below HOME, and Ansible looks for it in the home of the user's account.
             "ANSIBLE_ASYNC_DIR": f"{directory}/async",
-            "PYTHONPATH": f"{KEPT}{os.pathsep}{collections_path()}",
             **(env or {}),
         }
         command = [str(Path(sys.executable).parent / "ansible-playbook"), "-i", "localhost,", str(path), *words]

@@ -148,18 +148,13 @@ class Park:
         return sorted(oracle.stream_names(self.all, USERS[account]))
 
     def do_peers(self, stream: str, account: str = "APP") -> list[str]:
-        def holds(node: Server) -> bool:
-            details = node.monitor("/jsz?accounts=true&streams=true").get("account_details") or []
-            own = [one for each in details if each["name"] == account for one in each.get("stream_detail") or []]
-            return any(one["name"] == stream for one in own)
-
-        return sorted(node.name for node in self.nodes if node.running and holds(node))
+        return sorted(node.name for node in self.nodes if node.running and stream in node.streams(account))
 
     def do_settle(self, *streams: str) -> None:
         assert isinstance(self.all, Cluster)
         self.all.wait_ready(90)
         for stream in streams:
-            self.all.wait_stream_current(stream, timeout=60)
+            self.all.settle(stream)
 
     def do_members(self) -> list[str]:
         assert isinstance(self.all, Cluster)
@@ -229,7 +224,6 @@ def start(file: Path, words: list[str]) -> int:
     if child.poll() is not None:
         print(log.read_text(encoding="utf-8"), file=sys.stderr)
         return 1
-    print(file.read_text(encoding="utf-8"))
     return 0
 
 
@@ -256,7 +250,7 @@ def main() -> int:
     parser.add_argument("what", choices=["start", "run", "do"])
     parser.add_argument("file", type=Path, help="where the variables are written")
     parser.add_argument("--size", type=int, default=1)
-    parser.add_argument("--version", default=os.environ.get("NATSOPS_TEST_VERSION") or DEFAULT_SERVER)
+    parser.add_argument("--version", default=DEFAULT_SERVER)
     parser.add_argument("--tags", action="store_true", help="give each server the tag only:<name>")
     parser.add_argument("--sites", default="", help="join two sites by a leafnode or a gateway")
     parser.add_argument("words", nargs="*")
@@ -266,6 +260,7 @@ def main() -> int:
         return tell(file, own.words)
     if own.what == "run":
         return run(file, own.size, own.version, own.tags, own.sites)
+    nats_server(own.version)  # A build can take longer than `start` waits.
     tags = ["--tags"] if own.tags else []
     sites = ["--sites", own.sites] if own.sites else []
     return start(file, ["--size", str(own.size), "--version", own.version, *tags, *sites])

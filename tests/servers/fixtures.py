@@ -5,7 +5,6 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack
 from typing import Any, Protocol
@@ -34,8 +33,8 @@ class MakeCluster(Protocol):
 
 @pytest.fixture(scope="session")
 def server_version() -> str:
-    """The version of nats-server under test: NATSOPS_TEST_VERSION, else the newest version."""
-    return os.environ.get("NATSOPS_TEST_VERSION") or DEFAULT_SERVER
+    """The version of nats-server under test."""
+    return DEFAULT_SERVER
 
 
 @pytest.fixture(scope="session")

@@ -488,8 +488,12 @@ class Cli:
     """Runs the `nats` command line as a user of a server, with a home of its own: no context of this machine counts."""
 
     def __init__(self, version: str | None = None) -> None:
-        self.path = nats_cli(version) if version else nats_cli()
+        self._version = version
         self._home = tempfile.TemporaryDirectory(prefix="natsops-cli-")
+
+    @property
+    def path(self) -> Path:
+        return nats_cli(self._version) if self._version else nats_cli()
 
     def run(
         self,

@@ -5,13 +5,12 @@
 
 from __future__ import annotations
 
-import fcntl
 import os
 import shutil
 import subprocess
 from pathlib import Path
 
-from servers.binaries import BinaryError, cache_dir
+from servers.binaries import BinaryError, cache_dir, fetching, requested
 
 
 def from_conda(package: str, version: str, file: str, home: str = "") -> Path:
@@ -28,15 +27,15 @@ def from_npm(package: str, version: str, file: str) -> Path:
 
 def program(name: str, package: str, version: str) -> Path:
     """Return a program of this machine, or else the one in a package of conda-forge. Raises BinaryError."""
+    requested.append(package)
     found = shutil.which(name, path=f"{os.environ.get('PATH', os.defpath)}:/usr/sbin:/usr/local/sbin")
     return Path(found) if found else from_conda(package, version, f"bin/{name}")
 
 
 def _installed(command: list[str], home: str, file: str) -> Path:
+    requested.append(home)
     place = cache_dir() / "bin" / home
-    place.parent.mkdir(parents=True, exist_ok=True)
-    with (place.parent / f".{home}.lock").open("w") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
+    with fetching(place.parent / f".{home}.lock"):
         if (place / file).is_file():
             return place / file
         missing = f"MISSING PROGRAM: {Path(file).name} of {home} is needed"

@@ -5,24 +5,22 @@
 
 from __future__ import annotations
 
-import fcntl
 import shutil
 import subprocess
 import tempfile
 from pathlib import Path
 
-from servers.binaries import BinaryError, cache_dir
+from servers.binaries import BinaryError, cache_dir, fetching, requested
 
 
 def promtool() -> Path:
     """Return its path: from PATH, from the cache, or out of Debian's package, which is not installed."""
+    requested.append("promtool")
     found = shutil.which("promtool")
     if found:
         return Path(found)
     program = cache_dir() / "bin" / "promtool"
-    program.parent.mkdir(parents=True, exist_ok=True)
-    with (program.parent / ".promtool.lock").open("w") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
+    with fetching(program.parent / ".promtool.lock"):
         if program.is_file():
             return program
         if not (shutil.which("apt-get") and shutil.which("dpkg-deb")):

@@ -10,6 +10,7 @@ nothing of the tests. The child runs the module as a program, with its own envir
 from __future__ import annotations
 
 import atexit
+import contextlib
 import gc
 import importlib
 import json
@@ -30,6 +31,8 @@ MODULES = "ansible_collections.natsops.jetstream.plugins.modules"
 # What an interpreter or the system's loader reads once, at its start.
 AT_START = ("PYTHON", "LC_", "LANG", "TZ", "LD_", "MALLOC_")
 NUMBER = struct.Struct("i")
+# Each module measures its own coverage, for the test that started it.
+COVERAGE = "COVERAGE_PROCESS_START"
 
 _imported: set[str] = set()
 _lock = threading.Lock()
@@ -139,7 +142,7 @@ def _start_forker(environment: Mapping[str, str]) -> socket.socket:
             [sys.executable, "-P", __file__, str(its.fileno())],
             pass_fds=[its.fileno()],
             stdin=subprocess.DEVNULL,
-            env=dict(environment),
+            env={name: value for name, value in environment.items() if name != COVERAGE},
         )
 
     def end() -> None:
@@ -153,8 +156,6 @@ def _start_forker(environment: Mapping[str, str]) -> socket.socket:
 def _serve(connection: socket.socket) -> str:
     """Fork for each request. Returns in the children only, with the name of the module that they have to run."""
     signal.signal(signal.SIGINT, signal.SIG_IGN)
-    # Nobody waits for the processes that wait for the modules.
-    signal.signal(signal.SIGCHLD, signal.SIG_IGN)
     while True:
         data, streams, _flags, _address = socket.recv_fds(connection, 65536, 4)
         while data and not data.endswith(b"\n"):
@@ -162,6 +163,12 @@ def _serve(connection: socket.socket) -> str:
         if not data:
             os._exit(0)
         request = json.loads(data)
+        # With SIGCHLD ignored instead, the CPU time of the modules would be counted nowhere.
+        with contextlib.suppress(ChildProcessError):
+            while os.waitpid(-1, os.WNOHANG)[0]:
+                pass
+        if COVERAGE in request["environment"]:
+            importlib.import_module("coverage")
         # Where the import fails, an interpreter of its own shows why.
         if _can_import(request["name"]) and not os.fork():
             _run(request, streams)
@@ -189,7 +196,6 @@ def _can_import(name: str) -> bool:
 
 def _run(request: dict[str, Any], streams: list[int]) -> None:
     """Fork once more, and return in the child, which is as a new interpreter would be. The parent waits for it."""
-    signal.signal(signal.SIGCHLD, signal.SIG_DFL)
     *standard, status = streams
     child = os.fork()
     if child:
@@ -209,6 +215,8 @@ def _run(request: dict[str, Any], streams: list[int]) -> None:
 
 if __name__ == "__main__":
     _name = _serve(socket.socket(fileno=int(sys.argv.pop())))
+    if COVERAGE in os.environ:
+        sys.modules["coverage"].process_startup()
     # A file that runs before the module, in its process. The tests of chaos set their fault points so.
     if os.environ.get("NATSOPS_PRELUDE"):
         runpy.run_path(os.environ["NATSOPS_PRELUDE"], run_name="__main__")

@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import fcntl
 import hashlib
+import importlib.util
 import re
 import shutil
 import subprocess
@@ -41,7 +42,12 @@ def build(directory: Path, requirements: Path) -> None:
     """Build the environment in place (a virtual environment cannot be moved)."""
     print(f"building {directory.name} with Python {sys.version.split()[0]} from {requirements.name}", file=sys.stderr)
     shutil.rmtree(directory, ignore_errors=True)
-    venv.create(directory, with_pip=True, symlinks=True)
+    bundled = importlib.util.find_spec("ensurepip") is not None
+    venv.create(directory, with_pip=bundled, symlinks=True)
+    if not bundled:
+        # Debian packages ensurepip separately.
+        outer = [sys.executable, "-m", "pip", "--python", str(directory / "bin" / "python")]
+        subprocess.run([*outer, "install", "--quiet", "pip"], check=True, stdin=subprocess.DEVNULL)
     pip = [str(directory / "bin" / "python"), "-m", "pip", "install", "--quiet", "--disable-pip-version-check"]
     # A lock lists every package. If an older pip resolves extras again, each new release of such a package breaks it.
     pip += ["--no-deps"] if "--hash=" in requirements.read_text(encoding="utf-8") else []

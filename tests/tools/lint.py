@@ -13,6 +13,8 @@ from servers import binaries
 from tools import checkout, steps
 
 ENVIRONMENTS = checkout.CACHE / "nox"
+#: Those of .ci/run.
+FAST = ("formatters", "codeqa", "typing", "ansible-lint", "yamllint", "shellcheck", "actionlint", "changelog")
 
 
 def session(name: str, *words: str) -> steps.Step:
@@ -48,7 +50,7 @@ def checks() -> list[steps.Step]:
 
 def main() -> int:
     """Run all checks, or those whose names contain one of the words given."""
-    words = sys.argv[1:]
+    words = FAST if sys.argv[1:] == ["--fast"] else sys.argv[1:]
     checkout.link_collection()
     # In a home of the project's own: antsibull logs there, Ansible keeps its state there.
     # Without CI, the session `formatters` rewrites the files and passes.

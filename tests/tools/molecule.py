@@ -1,22 +1,18 @@
 # Copyright (c) 2026, The natsops.jetstream authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Run molecule scenarios, a role each, against servers on this machine: all, those named, or with `--fast` a few."""
+"""Run molecule scenarios, a role each, against servers on this machine: all, or those named."""
 
 from __future__ import annotations
 
-import os
 import shutil
-import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
 
-from servers.ansible import KEPT
-from tools import checkout, steps, tests
+from servers import nats_server
+from tools import checkout, steps
 
 SCENARIOS = checkout.ROOT / "extensions" / "molecule"
-#: Those that `make test` runs.
-FAST = ("backup", "restore", "cluster_loss")
 PARALLEL = 2
 
 
@@ -32,33 +28,26 @@ def run(name: str) -> steps.Outcome:
     env = checkout.environment(home=home)
     env.update(
         # What its playbooks share, see servers/kept.
-        PYTHONPATH=f"{KEPT}{os.pathsep}{env['PYTHONPATH']}",
         NATSOPS_KEPT=str(home / "kept"),
-        NATSOPS_SAFETY_PATH=str(home / "safety"),
-        NATSOPS_PYTHON=sys.executable,
         # The scenario's variables and Ansible's own files, apart from those of other scenarios.
         MOLECULE_EPHEMERAL_DIRECTORY=str(home / "run"),
         ANSIBLE_HOME=str(home / "ansible"),
         ANSIBLE_NOCOLOR="1",
     )
-    where = checkout.link_collection() / "ansible_collections" / checkout.NAMESPACE / checkout.NAME / "extensions"
-    command = [str(checkout.BIN / "molecule"), "--base-config", str(SCENARIOS / "config.yml"), "test", "-s", name]
-    return steps.run(steps.Step(name, command, where, env), quiet=True)
+    # The scenarios have to find these themselves, as with a plain `molecule test`.
+    del env["PYTHONPATH"], env["ANSIBLE_COLLECTIONS_PATH"]
+    return steps.run(steps.Step(name, [checkout.BIN / "molecule", "test", "-s", name], environment=env), quiet=True)
 
 
 def main() -> int:
     """Run them, two at a time."""
     words = sys.argv[1:]
-    chosen = list(FAST) if words == ["--fast"] else words or scenarios()
+    chosen = words or scenarios()
     unknown = sorted(set(chosen) - set(scenarios()))
     if unknown:
         print(f"there is no scenario {', '.join(unknown)}; there are {', '.join(scenarios())}")
         return 2
-    obtained = subprocess.run(
-        tests.servers("integration"), cwd=checkout.ROOT, env=checkout.environment(), check=False
-    ).returncode
-    if obtained:
-        return obtained
+    nats_server()
     with ThreadPoolExecutor(PARALLEL) as pool:
         outcomes = list(pool.map(run, chosen))
     return steps.report("molecule", outcomes)

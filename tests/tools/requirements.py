@@ -17,7 +17,7 @@ from tools import checkout, cores
 LOCKS = checkout.ROOT / "tests" / "requirements"
 RUNTIME = checkout.ROOT / "meta" / "requirements.txt"
 TOOLS = LOCKS / "tools.in"
-# The ansible-core of `make demo`.
+# The ansible-core of `make demo` and `make test`.
 DEMO = "2.19"
 ANSIBLE = "12.3.0"
 # The oldest ansible-core gets it: the collection overrides private methods of this library, and they change.
@@ -28,6 +28,7 @@ UV = "uv==0.13.15"
 def sources() -> dict[Path, tuple[str, str]]:
     """Return, for each lock, what it is made from and the oldest Python that it is for."""
     locks = {TOOLS.with_suffix(".txt"): (f"-r {TOOLS}\n", "3.11")}
+    locks[LOCKS / "test.txt"] = (f"ansible-core=={cores.CORES[DEMO].version}\n-r {LOCKS / 'test.in'}\n", "3.11")
     demo = f"ansible-core=={cores.CORES[DEMO].version}\n-r {RUNTIME}\nobstore\npyrage\n"
     locks[LOCKS / "demo.txt"] = (demo, "3.11")
     # The package ansible is here for its collection kubernetes.core.

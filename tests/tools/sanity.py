@@ -5,8 +5,8 @@
 
 ansible-test makes a virtual environment for each test under its home; that home is the project's (.cache/home), so the
 environments last from run to run and the user's home is left alone. A test that ansible-test would skip because
-something is missing fails the run. `python -m tools.sanity TEST …` runs some tests only. With `--fast`, the tests of
-every Python take the oldest and the newest: what runs on both runs on those between, and `make sanity` takes all.
+something is missing fails the run. `python -m tools.sanity TEST …` runs some tests only. With `--fast`, they run on
+this Python alone.
 """
 
 from __future__ import annotations
@@ -89,13 +89,11 @@ def configure_pip() -> None:
     )
 
 
-def prepare() -> Path:
+def prepare(place: Path) -> Path:
     """Copy the checkout to a path that ansible-test accepts; return it."""
-    collection = checkout.copy_collection(checkout.CACHE / "sanity")
+    collection = checkout.copy_collection(place)
     if not (collection / ".git").is_dir():
         subprocess.run(["git", "init", "--quiet", str(collection)], check=True)
-    (collection / ".git" / "info").mkdir(exist_ok=True)
-    (collection / ".git" / "info" / "exclude").write_text("/tests/output/\n", encoding="utf-8")
     return collection
 
 
@@ -136,14 +134,12 @@ def main() -> int:
     """Run the tests in two halves side by side; print what they said, and in the end what ran and what could not."""
     started = time.monotonic()
     chosen = tuple(word for word in sys.argv[1:] if word != "--fast")
-    versions = supported_versions()
+    versions = (f"{sys.version_info[0]}.{sys.version_info[1]}",) if "--fast" in sys.argv else supported_versions()
     found = interpreters(versions)
     bootstrap_pip(versions)
     configure_pip()
     absent = [version for version in versions if version not in found]
-    if "--fast" in sys.argv:
-        found = {version: found[version] for version in (next(iter(found)), next(reversed(found)))}
-    where = prepare()
+    where = prepare(checkout.CACHE / "sanity")
     parts = [command(found, chosen, ())] if chosen else [command(found, HALF, ()), command(found, (), HALF)]
     with ThreadPoolExecutor(len(parts)) as pool:
         results = list(pool.map(lambda words: run(words, where, found), parts))

@@ -8,6 +8,7 @@ from __future__ import annotations
 import re
 import shlex
 import subprocess
+import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
@@ -25,16 +26,17 @@ CLOSING = re.compile(r"^(?:=+ )?((?:no|\d+) \w+.* in [\d.]+s(?: \(.*\))?)(?: =+)
 
 @dataclass(frozen=True)
 class Step:
-    """One command. `where` is its working directory, the checkout by default.
-
-    With `patient`, it gets the processor when others leave it idle, and a small share otherwise.
-    """
+    """One command. `where` is its working directory, the checkout by default."""
 
     name: str
     command: Sequence[str | Path]
     where: Path = checkout.ROOT
     environment: Mapping[str, str] | None = None
-    patient: bool = False
+
+
+def tool(name: str, module: str, *words: str) -> Step:
+    """The step that runs a Python module below `tests`."""
+    return Step(name, [sys.executable, "-m", module, *words])
 
 
 @dataclass(frozen=True)
@@ -65,7 +67,7 @@ def run(step: Step, quiet: bool = False) -> Outcome:
     started = time.monotonic()
     closing, kept = "", []
     with subprocess.Popen(
-        [*(("nice", "-n", "10") if step.patient else ()), *(str(word) for word in step.command)],
+        [str(word) for word in step.command],
         cwd=step.where,
         env=dict(step.environment or checkout.environment()),
         stdin=subprocess.DEVNULL,

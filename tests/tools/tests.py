@@ -1,63 +1,44 @@
 # Copyright (c) 2026, The natsops.jetstream authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Run the unit or the integration tests in our surroundings: ``python -m tools.tests unit [pytest words]``.
-
-``python -m tools.tests servers`` only obtains the servers that they need. It runs without the environment of the tools.
-"""
+"""Run pytest with several workers: ``python -m tools.tests quick|unit|integration [pytest arguments]``."""
 
 from __future__ import annotations
 
-import os
 import subprocess
 import sys
+import time
 
+from servers import BinaryError, nats_server
 from tools import checkout
 
-# What the tests start, obtained beforehand: building a server takes longer than a test may.
-SERVERS = {"unit": ("2.15.3",), "integration": ("2.15.3", "2.14.10", "2.12.15", "2.10.29", "cli")}
+#: Integration tests mostly wait for servers, so there are more workers than a small machine has cores.
+WORKERS = 4
 
 
-def command(kind: str, *words: str) -> list[str]:
-    """Return the pytest command for a kind of tests, or for those of them that `words` name by their paths."""
-    named = any(word.startswith(f"tests/{kind}") for word in words)
-    chosen = any(word.startswith("-m") for word in words)
-    # Most of an integration test is waiting for servers, so that files run side by side.
-    parallel = (
-        ["-n", "3", "--dist", "loadfile", "--no-loadscope-reorder", "--durations", "30"]
-        if kind == "integration" and not named
-        else []
-    )
-    return [
-        *(sys.executable, "-m", "pytest"),
-        *parallel,
-        *([] if named else [f"tests/{kind}"]),
-        *([] if chosen else ["-m", "not slow"]),
-        *words,
-    ]
+def command(*words: str) -> list[str]:
+    """The tests of a file share their servers, so a file stays with one worker."""
+    return [sys.executable, "-m", "pytest", f"-n{WORKERS}", "--dist=loadfile", "--no-loadscope-reorder", *words]
 
 
-def servers(kind: str, *more: str) -> list[str]:
-    """Return the command that obtains the servers of a kind of tests."""
-    chosen = os.environ.get("NATSOPS_TEST_VERSION")
-    wanted = dict.fromkeys([*SERVERS[kind], *more, *([chosen] if chosen else [])])
-    return [sys.executable, "-m", "servers.binaries", *wanted]
-
-
-def run(kind: str, *words: str) -> int:
+def run(*words: str) -> int:
     """Run the tests, once: a test that fails now and then shows a race."""
-    return subprocess.run(command(kind, *words), cwd=checkout.ROOT, env=checkout.environment(), check=False).returncode
+    return subprocess.run(command(*words), cwd=checkout.ROOT, env=checkout.environment(), check=False).returncode
 
 
-def main() -> int:
-    """Run pytest, its output and exit code as they are."""
-    kind, *words = sys.argv[1:]
-    if kind == "servers":
-        return subprocess.run(servers("integration"), cwd=checkout.ROOT, check=False).returncode
-    checkout.link_collection()
-    obtained = subprocess.run(servers(kind), cwd=checkout.ROOT, env=checkout.environment(), check=False)
-    return obtained.returncode or run(kind, *words)
+def main(kind: str, *words: str) -> int | str:
+    if kind != "quick":
+        named = any(word.startswith("tests/") for word in words)
+        return run("-m", "not slow", "-n0" if named else f"tests/{kind}", *words)
+    try:
+        nats_server()
+    except BinaryError as error:
+        return str(error)
+    started = time.monotonic()
+    code = run("--tier=quick", "--durations=10", *words)
+    print(f"make test took {(time.monotonic() - started) / 60:.1f} min; its budget is 8 min on 2 cores.")
+    return code
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(main(*sys.argv[1:]))

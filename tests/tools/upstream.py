@@ -9,7 +9,7 @@ import os
 import sys
 
 from servers.binaries import BinaryError, upstream_server
-from tools import checkout, tests
+from tools import tests
 
 ROUND = ("connection/test_recorded_answers.py", "restore/test_odd_streams.py", "chaos/test_sample.py")
 
@@ -20,8 +20,7 @@ def main(ref: str = "main") -> int | str:
         os.environ["NATSOPS_TEST_VERSION"] = version = upstream_server(ref)
     except BinaryError as error:
         return str(error)
-    checkout.link_collection()
-    code = tests.run("integration", *(f"tests/integration/{name}" for name in ROUND))
+    code = tests.run("-m", "not slow", *(f"tests/integration/{name}" for name in ROUND))
     print(f"nats-server {version} ({ref}): {'FAILED' if code else 'passed'}")
     return code
 

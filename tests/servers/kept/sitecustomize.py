@@ -19,6 +19,8 @@ import zipimport
 from types import CodeType
 from typing import Any
 
+import isolation
+
 PLACE = os.environ.get("NATSOPS_KEPT", "")
 _make_directory: Any = tempfile.mkdtemp
 _set_file_name: Any = getattr(_imp, "_fix_co_filename")  # noqa: B009  mypy does not know it
@@ -55,6 +57,7 @@ def compile_source(path: str, source: bytes) -> CodeType:
 
 
 if PLACE:
+    sys.addaudithook(isolation.guard)
     tempfile.mkdtemp = make_directory
     if _compile is not None:
         zipimport._compile_source = compile_source  # type: ignore[attr-defined]

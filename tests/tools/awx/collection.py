@@ -17,6 +17,7 @@ from typing import Any
 import yaml
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
 
+from servers.binaries import requested
 from tools import checkout
 
 PACKAGE, SHA256 = "ansible==12.3.0", "cd156f82fa87f7a899212b0efa9f7ca3a24d609212de9f78428a572eb01e5414"
@@ -39,6 +40,7 @@ MODULES = {
 
 def fetch(place: Path = PLACE) -> Path:
     """Return the collections path that holds awx.awx; it is downloaded once."""
+    requested.append("awx.awx")
     if (place / "ansible_collections" / "awx" / "awx" / "MANIFEST.json").is_file():
         return place
     place.parent.mkdir(parents=True, exist_ok=True)

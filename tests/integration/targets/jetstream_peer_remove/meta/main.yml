@@ -1,0 +1,4 @@
+---
+dependencies:
+  - role: setup_nats
+    setup_nats_size: 4
