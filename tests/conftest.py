@@ -21,8 +21,7 @@ if "NATSOPS_KEPT" not in os.environ:
     os.environ["NATSOPS_KEPT"] = tempfile.mkdtemp(prefix="natsops-kept-")
     atexit.register(shutil.rmtree, os.environ["NATSOPS_KEPT"], ignore_errors=True)
 
-# Safety backups and compiled loops stay out of the directories of the machine.
-os.environ["NATSOPS_SAFETY_PATH"] = os.path.join(tempfile.mkdtemp(dir=os.environ["NATSOPS_KEPT"]), "kept")
+# Compiled loops stay out of the user's own cache.
 os.environ["NATSOPS_CACHE_PATH"] = os.path.join(os.environ["NATSOPS_KEPT"], "loops")
 
 # Many images set this. Then each of thousands of processes compiles the collection again.

@@ -14,6 +14,7 @@ from collections.abc import Iterator
 import pytest
 
 from integration.cluster import kit
+from servers import binaries
 
 UNSHARE = ["unshare", "--map-root-user", "--mount"]
 
@@ -21,7 +22,10 @@ UNSHARE = ["unshare", "--map-root-user", "--mount"]
 @pytest.hookimpl(tryfirst=True)
 def pytest_pyfunc_call(pyfuncitem: pytest.Function) -> bool | None:
     """Run a test that mounts in a namespace of its own, where a user who is not root may do that."""
-    if os.geteuid() == 0 or not pyfuncitem.get_closest_marker("mounts"):
+    if not pyfuncitem.get_closest_marker("mounts"):
+        return None
+    binaries.requested.append("mount")
+    if os.geteuid() == 0:
         return None
     probe = subprocess.run(["env", *UNSHARE, "true"], capture_output=True, text=True, check=False)
     if probe.returncode:

@@ -14,8 +14,12 @@
 
 from __future__ import annotations
 
+import atexit
 import importlib
 import os
+import shutil
+import tempfile
+import uuid
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
@@ -28,6 +32,11 @@ if TYPE_CHECKING:
 # neither they nor their children can reach a real service with what a developer's shell has set.
 for _name in [name for name in os.environ if name.startswith(("AWS_", "AZURE_", "GOOGLE_"))]:
     del os.environ[_name]
+
+# By default, safety backups go to a directory of the machine. Concurrent tests must not share one.
+_SAFETY = os.path.join(tempfile.gettempdir(), f"natsops-safety-{uuid.uuid4().hex}")
+os.environ["NATSOPS_SAFETY_PATH"] = os.path.join(_SAFETY, "kept")
+atexit.register(shutil.rmtree, _SAFETY, ignore_errors=True)
 
 # Imported when they are asked for: `python -m servers.binaries` must not find itself imported already.
 _HOME = {

@@ -19,11 +19,11 @@ from tools.suite import CI_SERVERS
 from tools.tests import WORKERS
 
 #: CPU seconds under coverage, which roughly doubles them.
-BUDGETS = {"quick": 800, "ci": 600}
+BUDGETS = {"quick": 600, "ci": 850}
 #: What a tier has beside the server under test.
-PROGRAMS = {"quick": (), "ci": (*(f"nats-server {one}" for one in CI_SERVERS), "nats ", "minio")}
-#: A unit test function up to this cost is in the quick tier, also if it adds no branch.
-FAST_UNIT = 1.0
+PROGRAMS = {"quick": (), "ci": (*(f"nats-server {one}" for one in CI_SERVERS), "nats ", "minio", "awx.awx", "mount")}
+#: A unit test function up to this cost is in the tier even if it adds no branch: many check files or properties.
+UNIT_LIMITS = {"quick": 1.0, "ci": 10.0}
 CORES = 2
 
 
@@ -44,12 +44,13 @@ def choose(measured, required, budgets):
         functions[rules.names(one.test)[1]].append(one)
     for cases in functions.values():
         # Measuring costs each case about 0.02 seconds.
-        fast = sum(cost(one) - 0.02 for one in cases) <= FAST_UNIT
+        total = sum(cost(one) - 0.02 for one in cases)
         for one in cases:
             if tier := rules.match(required, one.test):
                 chosen.setdefault(one.test, tier)
-            elif fast and rules.default_tier(one.test) == "quick" and fits(one, "quick"):
-                chosen[one.test] = "quick"
+            for tier, limit in UNIT_LIMITS.items():
+                if one.test.startswith("tests/unit/") and total <= limit and fits(one, tier):
+                    chosen.setdefault(one.test, tier)
     covered = 0
     for tier, budget in budgets.items():
         for one in measured:

@@ -1,2 +1,95 @@
 ---
-quick: []
+# Tests whose tier does not depend on measurements. A rule names a file, a function or one case below tests/, and the
+# most specific one counts. A test marked `slow` needs its exact name. Files start in this order.
+
+quick:
+  # Playbooks, and modules that act on a damaged cluster. They wait longest, so they start first.
+  - integration/runbooks/test_role_node_loss.py::test_a_lost_disk_under_load
+  - integration/cluster/test_jetstream_meta_rescue.py
+  - integration/modules/test_check_mode_refusals.py
+  - integration/modules/test_check_mode_refusals.py::test_cluster_that_lost_a_server
+  - integration/cluster/test_jetstream_peer_remove.py::test_a_removal_without_quorum_is_refused_and_the_dead_return_unharmed
+  - integration/runbooks/test_playbooks.py::test_one_path_is_enough
+  # Data stored by earlier releases.
+  - integration/releases/test_stored.py::test_sets[v2-0.1.0]
+  - integration/releases/test_stored.py::test_sets[v2-1.0.0]
+  - integration/releases/test_stored.py::test_sets[v2-1.1.0]
+  - integration/releases/test_stored.py::test_places[encrypted-1.0.0]
+  - integration/releases/test_stored.py::test_places[plain-1.1.0]
+  - integration/releases/test_stored.py::test_backups_without_sets
+  - integration/releases/test_stored.py::test_safety_backups
+  - integration/releases/test_stored.py::test_exported_state
+  - integration/releases/test_stored.py::test_consistent_sets
+  - integration/releases/test_stored.py::test_merge_notes
+  - integration/releases/test_stored.py::test_accepted_losses
+  # Kill and rollback.
+  - integration/restore/test_safety_backup.py::test_module_killed[V2-fenced]
+  - integration/restore/test_safety_backup.py::test_module_killed[V2-sending]
+  - integration/restore/test_safety_backup.py::test_put_back_when_the_restore_fails[newest]
+  - integration/restore/test_safety_backup.py::test_publishers_go_on[newest]
+  - integration/restore/test_safety_backup.py::test_empty_stream_fills_just_then
+  - integration/restore/test_faults_restore.py::test_module_killed_in_the_middle[V2]
+  - integration/restore/test_faults_restore.py::test_stream_made_by_somebody_else_meanwhile
+  - integration/backup/test_faults_backup.py::test_module_killed_in_the_middle[V2]
+  - integration/backup/test_jetstream_backup_copy.py::test_killed_copies_and_a_killed_store[Directory]
+  # The modules that test_check_mode_refusals.py does not cover.
+  - integration/site/test_check_mode_sites.py
+  - integration/site/test_jetstream_site_switch.py::test_a_switch_there_and_back
+  - integration/site/test_jetstream_site_switch.py::test_a_wrong_site_is_refused
+  - integration/site/test_jetstream_site_failover.py::test_a_living_origin_behind_a_cut_link_is_fenced
+  - integration/site/test_jetstream_site_failover.py::test_wrong_addresses_do_not_hide_a_living_site
+  - integration/site/test_jetstream_site_rejoin.py
+  - integration/site/test_jetstream_site_sync.py::test_positions_are_carried
+  - integration/site/test_jetstream_site_sync.py::test_a_foreign_entry_of_the_bucket_is_named
+  - integration/site/test_jetstream_site_mirror.py::test_a_mirror_that_would_empty_its_origin_is_refused
+  - integration/site/test_jetstream_site_info.py::test_a_silent_site
+  - integration/events/test_jetstream_notify.py::test_a_finding_reaches_a_chat_and_a_mailbox
+  - integration/cluster/test_jetstream_peer_evacuate.py::test_a_server_that_holds_nothing
+  # Regression tests for data loss.
+  - integration/state/test_nothing_is_lost.py
+  - integration/cluster/test_jetstream_account_recover.py
+  - integration/backup/test_jetstream_account_backup.py::test_prune_never_removes_the_backups_of_a_lost_account
+  - integration/restore/test_faults_keys.py::test_no_update_of_a_running_application_is_lost
+  - integration/chaos/test_sample.py::test_a_restore_that_fails_deletes_no_acknowledged_message
+
+ci:
+  # Clusters and sites.
+  - integration/findings/test_stalled_sourcing.py
+  - integration/cluster/test_stale_survivor.py
+  - integration/cluster/test_faults_cluster.py::test_servers_change_in_a_restore
+  - integration/site/test_fence.py
+  # Regression tests for data loss.
+  - integration/chaos/test_sample.py::test_faults_that_were_found
+  - integration/chaos/test_sample.py::test_every_replica_has_the_messages_when_a_restore_ends
+  - integration/backup/test_last_good_copy.py
+  - integration/backup/test_went_back.py
+  - integration/backup/test_consistent.py::test_no_work_is_lost
+  - integration/cluster/test_moves_by_steps.py::test_nothing_is_lost_on_the_way
+  - integration/restore/test_missing_messages.py::test_a_purge_is_a_conflict_and_replace_undoes_it
+  - integration/restore/test_missing_messages.py::test_one_new_message_does_not_explain_a_purge
+  - integration/restore/test_missing_messages.py::test_a_message_that_never_expires_comes_back_among_old_ones
+  - integration/restore/test_safety_backup.py::test_module_killed[V1-sending]
+  - integration/restore/test_safety_backup.py::test_put_back_when_the_restore_fails[2.12.15]
+  # Data stored by earlier releases.
+  - integration/releases/test_stored.py::test_sets
+  - integration/releases/test_stored.py::test_records_of_a_site
+  - integration/releases/test_stored.py::test_reports
+  - integration/releases/test_stored.py::test_places[shared-1.0.0]
+  - unit/test_released_interface.py::test_all_of_a_release_is_still_there
+  # Stored twin cases, MinIO and the nats CLI.
+  - integration/twin/test_sample.py::test_the_twins_stay_equal_when_streams_move
+  - integration/twin/test_sample.py::test_a_restored_interest_stream_does_not_copy_again_what_nobody_wanted
+  - integration/twin/test_sample.py::test_a_restore_warns_if_the_consumer_of_a_source_may_send_such_messages_again
+  - integration/backup/test_jetstream_backup_copy.py
+  - integration/restore/test_interop.py
+  # These need git, or libraries that `make test` does not install.
+  - integration/connection/test_connect_errors.py::test_addresses
+  - unit/archive/test_highway.py
+  - unit/archive/test_written_v1.py
+  - unit/report/test_types.py
+  - unit/test_contract.py::test_no_file_has_unwanted_text
+  - unit/test_documentation.py::test_nothing_names_an_address_that_the_project_does_not_have
+
+full:
+  # It compiles with numba many times.
+  - unit/archive/test_compiled.py

@@ -1,2 +1,454 @@
 ---
-quick: []
+# Written by `make tiers`. Put your own rules into required.yml.
+# yamllint disable
+quick:
+- integration/archive/test_jetstream_account_archive.py::test_increments_until_a_signal
+- integration/archive/test_jetstream_account_archive.py::test_what_is_gone_stays_in_new_sets_for_a_while
+- integration/backup/test_checked_places.py::test_a_set_that_cannot_be_opened_hides_no_other
+- integration/backup/test_consistent.py::test_a_chain_of_queues_is_proven_only_while_it_is_quiet
+- integration/backup/test_consistent.py::test_other_accounts_and_shards
+- integration/backup/test_full_instead.py::test_a_missing_permission_is_a_warning[backup]
+- integration/backup/test_full_instead.py::test_a_wrong_chain_max[0GiB]
+- integration/backup/test_full_instead.py::test_broken_continuity_is_a_warning
+- integration/backup/test_hostile_places.py::test_a_directory_that_becomes_a_link_while_the_run_works[set]
+- integration/backup/test_hostile_places.py::test_a_report_does_not_follow_links
+- integration/backup/test_hostile_places.py::test_every_look_at_a_backup_ends[socket-backup.json]
+- integration/backup/test_hostile_places.py::test_every_look_at_a_backup_ends[sparse-checked.json]
+- integration/backup/test_hostile_places.py::test_names_in_the_file_of_a_set[a\\..\\b]
+- integration/backup/test_jetstream_backup_fetch.py::test_refusals[options0-invalid_options-s3://bucket/prefix/APP]
+- integration/backup/test_jetstream_backup_fetch.py::test_refusals[options3-invalid_options-parallel]
+- integration/backup/test_jetstream_backup_fetch.py::test_refusals[options4-invalid_options-exclude each other]
+- integration/backup/test_jetstream_backup_metrics.py::test_a_run_does_not_wait_for_ever_for_a_stopped_one
+- integration/backup/test_jetstream_backup_metrics.py::test_a_run_over_the_backups_at_a_place
+- integration/backup/test_jetstream_backup_metrics.py::test_bad_options[options1-invalid_options-must end in .prom]
+- integration/backup/test_jetstream_backup_metrics.py::test_bad_options[options2-path_not_found-collector.textfile.directory]
+- integration/backup/test_jetstream_backup_pin.py::test_bad_input[options2-which has passed]
+- integration/backup/test_jetstream_backup_report.py::test_bad_options[options1-invalid_options]
+- integration/backup/test_jetstream_backup_report.py::test_bad_options[options2-path_not_writable]
+- integration/backup/test_jetstream_backup_report.py::test_what_is_wrong_comes_first
+- integration/backup/test_without_disk.py::test_a_bucket_in_a_cluster_with_a_slow_route
+- integration/backup/test_without_disk.py::test_an_idle_night_is_noted_and_a_plan_writes_nothing
+- integration/backup/test_without_disk.py::test_keys
+- integration/backup/test_without_disk.py::test_what_cannot_work_is_refused[options0-Set sets to true]
+- integration/backup/test_without_disk.py::test_what_cannot_work_is_refused[options1-needs a directory that lasts]
+- integration/chaos/test_sample.py::test_a_restore_fails_if_another_stream_takes_its_subjects_meanwhile
+- integration/cluster/test_inventory.py::test_an_address_of_an_earlier_inventory_stays
+- integration/cluster/test_jetstream_peer_remove.py::test_a_server_is_removed_from_one_stream
+- integration/connection/test_cancellation.py::test_as_the_work_ends[2]
+- integration/connection/test_cancellation.py::test_while_the_server_is_silent[flush]
+- integration/connection/test_connect_errors.py::test_files_of_another_kind
+- integration/connection/test_connection.py::test_damaged_nkey
+- integration/connection/test_connection.py::test_no_password_without_tls_where_tls_is_wanted[authority]
+- integration/connection/test_connection.py::test_no_password_without_tls_where_tls_is_wanted[scheme unchecked]
+- integration/connection/test_connection.py::test_tls_first
+- integration/connection/test_connection.py::test_tls_where_a_server_has_both
+- integration/connection/test_jetstream_info.py::test_streams_and_consumers_are_facts
+- integration/connection/test_kvlock.py::test_a_bucket_that_does_not_listen_yet_is_waited_for
+- integration/connection/test_kvlock.py::test_a_lock_taken_away_stops_the_work
+- integration/connection/test_kvlock.py::test_hosts_that_share_the_streams_do_not_lock_each_other_out
+- integration/connection/test_kvlock.py::test_wrong_options_are_refused[lock_key-a b-cannot be the key of a lock]
+- integration/connection/test_leafnode_sizes.py::test_a_negative_max_payload
+- integration/connection/test_leafnode_sizes.py::test_a_restore_compares_large_messages_and_goes_on_without_those_of_a_queue
+- integration/connection/test_leafnode_sizes.py::test_an_object_store
+- integration/connection/test_leafnode_sizes.py::test_messages_of_every_size
+- integration/connection/test_leafnode_sizes.py::test_sites_that_have_only_the_link[workqueue]
+- integration/connection/test_local_server.py::test_a_place_that_does_not_do
+- 'integration/connection/test_local_server.py::test_a_server_that_cannot_be_had[[ $1 = --version ] && echo nats-server: v2.15.3 || exec sleep 60-server_failed-not ready]'
+- 'integration/connection/test_local_server.py::test_a_server_that_cannot_be_had[[ $1 = --version ] && echo nats-server: v2.15.3 || { echo broken disk; exit 3; }-server_failed-broken]'
+- integration/connection/test_local_server.py::test_a_server_that_cannot_be_had[echo something else-server_binary-is not a nats-server]
+- integration/connection/test_local_server.py::test_a_server_that_outlived_its_run_is_ended
+- integration/connection/test_local_server.py::test_a_shell_watches_where_the_kernel_does_not
+- integration/connection/test_local_server.py::test_the_account_of_servers_that_name_none
+- integration/connection/test_lying_server.py::test_a_lie_ends_soon_with_one_sentence[a chunk that comes twice]
+- integration/connection/test_lying_server.py::test_a_lie_ends_soon_with_one_sentence[a garbled line]
+- integration/connection/test_lying_server.py::test_a_lie_ends_soon_with_one_sentence[a number of 5,000 digits]
+- integration/connection/test_lying_server.py::test_a_lie_ends_soon_with_one_sentence[an odd answer to a chunk]
+- integration/connection/test_lying_server.py::test_a_lie_ends_soon_with_one_sentence[data that is no archive]
+- integration/connection/test_permissions.py::test_one_that_is_missing[account_restore-$JS.API.CONSUMER.LIST.*]
+- integration/connection/test_permissions.py::test_one_that_is_missing[stream_backup-$JS.API.STREAM.SNAPSHOT.*]
+- integration/connection/test_permissions.py::test_one_that_is_missing[stream_backup-$JS.SNAPSHOT.ACK.>]
+- integration/connection/test_secrets.py::test_a_secret_that_was_pasted_where_a_path_belongs[seed-context]
+- integration/connection/test_secrets.py::test_nobody_else_can_read_a_backup[18]
+- integration/events/test_event_sources.py::test_a_lost_server_is_said_and_what_was_missed
+- integration/events/test_event_sources.py::test_a_storm_and_odd_messages
+- integration/events/test_event_sources.py::test_a_stream_keeps_the_place
+- integration/events/test_event_sources.py::test_wrong_credentials_end_it_with_a_sentence[watch]
+- integration/events/test_jetstream_notify.py::test_a_message_that_cannot_be_sent_is_a_warning_without_the_address
+- integration/events/test_jetstream_notify.py::test_a_wrong_option_is_named[options0-Give webhook, mail_to, or both]
+- integration/events/test_jetstream_notify.py::test_a_wrong_option_is_named[options1-webhook must be an address]
+- integration/events/test_jetstream_notify.py::test_no_mail_goes_out_without_the_protection_that_was_asked_for[options1]
+- integration/events/test_jetstream_notify.py::test_only_the_chosen_outcomes_are_sent_with_the_token
+- integration/modules/test_bad_input.py::test_a_modules_own_options_that_make_no_sense[jetstream_account_backup-streams-value3]
+- integration/modules/test_bad_input.py::test_a_modules_own_options_that_make_no_sense[jetstream_account_restore-parallel-0]
+- integration/modules/test_bad_input.py::test_a_modules_own_options_that_make_no_sense[jetstream_stream_backup-window_size-67108864]
+- integration/modules/test_bad_input.py::test_a_modules_own_options_that_make_no_sense[jetstream_stream_restore-config-value13]
+- integration/modules/test_bad_input.py::test_a_modules_own_options_that_make_no_sense[jetstream_stream_restore-in_flight-2000]
+- integration/modules/test_bad_input.py::test_a_modules_own_options_that_make_no_sense[jetstream_stream_restore-settle_timeout--1]
+- 'integration/modules/test_bad_input.py::test_backup_over_a_backup_that_cannot_be_read[{"config": {}, "state": {}}]'
+- integration/modules/test_bad_input.py::test_chunk_larger_than_max_payload[False-jetstream_account_backup]
+- integration/modules/test_bad_input.py::test_chunk_larger_than_max_payload[False-jetstream_stream_restore]
+- 'integration/modules/test_bad_input.py::test_configuration_that_makes_no_sense[{''subjects'': [''$JS.API.>'']}]'
+- integration/modules/test_bad_input.py::test_damaged_backup[both names-plain]
+- integration/modules/test_bad_input.py::test_more_replicas_than_servers[0-jetstream_account_restore]
+- integration/modules/test_bad_input.py::test_older_data_under_a_newer_description
+- integration/modules/test_bad_input.py::test_options_that_make_no_sense[chunk_size-2097152-jetstream_account_backup]
+- integration/modules/test_bad_input.py::test_options_that_make_no_sense[chunk_size-2097152-jetstream_account_restore]
+- integration/modules/test_bad_input.py::test_options_that_make_no_sense[timeout--1-jetstream_stream_backup]
+- integration/modules/test_bad_input.py::test_options_that_make_no_sense[timeout--1-jetstream_stream_restore]
+- integration/modules/test_bad_input.py::test_path_holds_directories_that_are_no_backups
+- integration/modules/test_bad_input.py::test_placement_that_no_server_fits[placement0]
+- integration/modules/test_check_mode.py::test_stream_backup[an empty directory]
+- integration/modules/test_check_mode.py::test_stream_backup[data gone]
+- integration/modules/test_check_mode.py::test_stream_backup[no manifest]
+- integration/modules/test_check_mode.py::test_stream_backup[without consumers]
+- integration/modules/test_check_mode.py::test_stream_restore[consumer gone]
+- integration/modules/test_large.py::test_a_large_result_is_whole_and_in_a_private_file
+- integration/releases/test_newer_versions.py::test_backups_without_sets
+- integration/releases/test_newer_versions.py::test_exported_state
+- integration/releases/test_newer_versions.py::test_locks
+- integration/releases/test_stored.py::test_metrics_and_what_was_copied[1.0.0]
+- integration/restore/test_after_merge.py::test_what_was_saved_between_the_loss_and_the_merge_proves_no_loss[V2-again]
+- integration/restore/test_between_increments.py::test_a_consumer_that_was_created_before_the_moment_keeps_its_messages[newest-new]
+- integration/restore/test_between_increments.py::test_a_limit_that_was_raised_before_the_moment[newest-max_msgs]
+- integration/restore/test_between_increments.py::test_a_replaced_object_leaves_no_data
+- integration/restore/test_faults_keys.py::test_a_bucket_of_another_account
+- integration/restore/test_faults_keys.py::test_what_is_lost_on_the_way_is_written_once_and_is_no_conflict[answers and connection]
+- integration/restore/test_faults_source.py::test_disk_hangs
+- integration/restore/test_jetstream_backup_drill.py::test_bad_options[options0-invalid_options-sample must be a number]
+- integration/restore/test_jetstream_backup_drill.py::test_bad_options[options3-stream_not_found-ABSENT]
+- integration/restore/test_jetstream_backup_drill.py::test_bad_options[options5-path_not_backup-no backup of a selected stream]
+- integration/restore/test_jetstream_backup_drill.py::test_the_others_go_on_after_the_server_died
+- integration/restore/test_jetstream_kv_restore.py::test_a_bucket_that_is_deleted_meanwhile
+- integration/restore/test_jetstream_kv_restore.py::test_a_full_bucket_loses_no_other_key
+- integration/restore/test_jetstream_kv_restore.py::test_a_key_that_changes_meanwhile_is_reported_and_not_overwritten
+- integration/restore/test_jetstream_kv_restore.py::test_a_key_that_is_in_no_backup_is_not_called_misspelt
+- integration/restore/test_jetstream_kv_restore.py::test_a_second_run_knows_the_revisions_that_the_first_pushed_out_of_the_history
+- integration/restore/test_jetstream_kv_restore.py::test_a_time_to_live_begins_again_and_a_limit_marker_is_a_deletion
+- integration/restore/test_jetstream_kv_restore.py::test_a_value_that_is_too_large_fails_alone
+- integration/restore/test_jetstream_kv_restore.py::test_bad_options[options0-invalid_options-cannot be the name of a bucket]
+- integration/restore/test_jetstream_kv_restore.py::test_bad_options[options1-stream_not_found-no bucket missing]
+- integration/restore/test_jetstream_kv_restore.py::test_bad_options[options10-invalid_options-has not come yet]
+- integration/restore/test_jetstream_kv_restore.py::test_bad_options[options11-invalid_options-no time zone]
+- integration/restore/test_jetstream_kv_restore.py::test_bad_options[options12-invalid_options-exclude each other]
+- integration/restore/test_jetstream_kv_restore.py::test_bad_options[options13-invalid_options-has no sets]
+- integration/restore/test_jetstream_kv_restore.py::test_bad_options[options14-path_not_found-is not a directory]
+- integration/restore/test_jetstream_kv_restore.py::test_bad_options[options3-invalid_options-keys is empty]
+- integration/restore/test_jetstream_kv_restore.py::test_bad_options[options6-invalid_options-is not a key]
+- 'integration/restore/test_jetstream_kv_restore.py::test_bad_options[options7-invalid_options-Give the key alone: ''a'']'
+- integration/restore/test_jetstream_kv_restore.py::test_bad_options[options9-set_not_found-does not reach back]
+- integration/restore/test_jetstream_kv_restore.py::test_buckets_that_cannot_be_written
+- integration/restore/test_jetstream_kv_restore.py::test_sets_and_a_moment_in_the_history_of_the_next_one[place]
+- integration/restore/test_jetstream_kv_restore.py::test_sets_with_increments[place]
+- integration/restore/test_jetstream_kv_restore.py::test_so_is_a_key_that_changes_while_the_backup_is_read
+- integration/restore/test_jetstream_kv_restore.py::test_sources_mirrors_and_republishing
+- integration/restore/test_jetstream_kv_restore.py::test_values_are_shown_only_on_request
+- integration/restore/test_jetstream_salvage.py::test_a_consumer_with_one_replica_is_on_one_disk
+- integration/restore/test_jetstream_salvage.py::test_what_cannot_be_saved_is_told
+- integration/restore/test_merge.py::test_a_bucket_keeps_the_newest_value_of_each_key[V2-3]
+- integration/restore/test_merge.py::test_a_consumer_that_waited_for_a_later_sequence_skips_no_new_message
+- integration/restore/test_merge.py::test_a_copy_gets_back_what_its_origin_no_longer_has[V2-created again-source]
+- integration/restore/test_merge.py::test_a_copy_of_a_queue_needs_consent
+- integration/restore/test_merge.py::test_a_limit_that_publishers_reach_during_the_merge_needs_consent_too
+- integration/restore/test_merge.py::test_a_message_that_a_full_stream_pushed_out_before_a_rollup_is_no_loss
+- integration/restore/test_merge.py::test_a_missing_stream_is_restored_and_a_lost_consumer_created
+- integration/restore/test_merge.py::test_a_moment_of_a_backup_that_went_on_after_the_purge
+- integration/restore/test_merge.py::test_a_pending_live_message_and_the_unfinished_old_ones_all_come
+- integration/restore/test_merge.py::test_a_stream_that_was_created_again_behind_the_old_sequences
+- integration/restore/test_merge.py::test_a_stream_that_was_set_back_and_used
+- integration/restore/test_merge.py::test_an_object_store_keeps_the_newest_object_of_each_name_and_no_stray_data
+- integration/restore/test_merge.py::test_another_host_does_not_restore_over_a_killed_merge
+- integration/restore/test_merge.py::test_bad_input_is_refused_before_anything_is_touched
+- integration/restore/test_merge.py::test_no_acknowledged_message_is_lost_while_publishers_go_on[V2-small-purged]
+- integration/restore/test_merge.py::test_options_that_select_nothing_of_an_account_do_not_advise_to_replace
+- integration/restore/test_merge.py::test_redeliver_sends_no_live_message_that_a_new_consumer_has_skipped
+- integration/restore/test_merge.py::test_redeliver_sends_the_returned_messages_and_no_finished_live_one
+- integration/restore/test_missing_messages.py::test_a_schedule_is_gone_only_if_it_has_run
+- integration/restore/test_origins_that_go_back.py::test_fail_names_all_that_would_go_back
+- integration/restore/test_origins_that_go_back.py::test_what_a_mirror_took_in_is_a_conflict_once_its_origin_went_back
+- integration/restore/test_restore_limits.py::test_a_cluster_names_its_room_as_unproven_and_keeps_the_old_stream
+- integration/restore/test_sealed_and_forgotten.py::test_a_cluster_is_not_asked_to_seal_what_it_cannot
+- integration/restore/test_whole_streams.py::test_a_source_goes_on_where_it_was[newest-erased-command line-False]
+- integration/restore/test_whole_streams.py::test_a_stream_that_is_created_again_keeps_given_up_jobs
+- integration/restore/test_whole_streams.py::test_finished_jobs_that_waited_for_a_lost_mirror_go
+- integration/restore/test_whole_streams.py::test_several_sources_with_filters
+- integration/runbooks/test_nothing_and_nowhere.py::test_a_directory_too_high_or_too_low
+- integration/runbooks/test_nothing_and_nowhere.py::test_a_selection_of_no_message
+- integration/site/test_deletions_between_sites.py::test_a_value_stays_if_the_one_that_replaced_it_never_came
+- integration/site/test_deletions_between_sites.py::test_an_origin_that_was_created_again_deletes_nothing_here
+- integration/site/test_jetstream_site_info.py::test_a_busy_stream_with_limits_is_never_called_diverged
+- integration/site/test_jetstream_site_info.py::test_an_interrupted_link
+- integration/site/test_jetstream_site_info.py::test_an_origin_that_was_created_again
+- integration/site/test_jetstream_site_mirror.py::test_a_backup_saves_the_copy_over_the_link
+- integration/site/test_jetstream_site_mirror.py::test_a_mirror_follows_the_configuration_of_its_origin
+- integration/site/test_jetstream_site_mirror.py::test_a_work_queue_needs_consumers_of_all_its_messages
+- integration/site/test_jetstream_site_mirror.py::test_a_wrong_domain_is_named_before_anything_is_made
+- integration/site/test_jetstream_site_sync.py::test_a_silent_or_recreated_origin_leaves_the_last_positions
+- integration/site/test_links.py::test_an_api_that_is_imported_from_another_account
+- integration/site/test_one_origin.py::test_a_fence_that_fails_does_not_lift_the_others
+- integration/site/test_one_origin.py::test_a_rejoin_that_broke_off_counts_as_the_first_run[recreated-0-3]
+- integration/site/test_queues.py::test_a_stream_without_a_mirror_is_named
+- integration/site/test_queues.py::test_finished_jobs_push_out_no_open_one
+- integration/site/test_queues.py::test_jobs_that_no_worker_had_are_kept_and_delivered
+- integration/site/test_site_limits.py::test_a_consumer_still_waits_for_its_start
+- integration/site/test_site_limits.py::test_a_limit_deletes_nothing_at_a_promotion
+- integration/site/test_site_limits.py::test_a_purge_by_mistake_does_not_reach_the_mirror
+- integration/site/test_site_limits.py::test_a_single_leafnode_is_not_a_cluster
+- integration/site/test_site_permissions.py::test_one_that_is_missing[origin-site_mirror-$JS.API.STREAM.INFO.*]
+- integration/site/test_site_permissions.py::test_one_that_is_missing[origin-site_sync-$JS.API.INFO]
+- integration/site/test_site_permissions.py::test_one_that_is_missing[standby-site_info-$JS.API.STREAM.INFO.*]
+- integration/site/test_site_permissions.py::test_one_that_is_missing[standby-site_info-$JS.API.STREAM.MSG.GET.*]
+- integration/site/test_site_permissions.py::test_one_that_is_missing[standby-site_sync-$KV.natsops-site.>]
+- integration/state/test_consumer_plans.py::test_a_lost_connection_is_continued
+- integration/state/test_consumer_plans.py::test_a_run_killed_anywhere_is_continued_by_the_next[False-workqueue]
+- integration/state/test_consumer_plans.py::test_a_stream_that_went_back
+- integration/state/test_consumer_plans.py::test_each_field_changes_once[max_batch-16]
+- integration/state/test_consumer_plans.py::test_nothing_acknowledged_yet[policy1-10]
+- integration/state/test_consumer_plans.py::test_nothing_acknowledged_yet[policy4-1]
+- integration/state/test_consumer_plans.py::test_the_old_consumer_comes_back_if_the_server_refuses_the_new_one[interest]
+- integration/state/test_consumer_refusals.py::test_a_consumer_that_another_stream_needs_is_left_alone
+- integration/state/test_consumer_refusals.py::test_a_filter_that_matches_nothing_is_a_warning
+- integration/state/test_consumer_refusals.py::test_a_pause_begins_changes_and_ends
+- integration/state/test_consumer_refusals.py::test_a_stream_that_does_not_exist_yet
+- integration/state/test_consumer_refusals.py::test_absent[limits]
+- integration/state/test_consumer_refusals.py::test_an_ephemeral_consumer_is_left_alone
+- integration/state/test_consumer_refusals.py::test_consumers_that_streams_copy_with
+- integration/state/test_consumer_refusals.py::test_fields_that_no_server_knows
+- integration/state/test_consumer_refusals.py::test_names_that_no_consumer_can_have[]
+- integration/state/test_consumer_refusals.py::test_the_plan_refuses_what_the_server_refuses[FULL-{}]
+- 'integration/state/test_consumer_refusals.py::test_the_plan_refuses_what_the_server_refuses[LIMITS-{''deliver_subject'': ''out.*''}]'
+- 'integration/state/test_consumer_refusals.py::test_the_plan_refuses_what_the_server_refuses[QUEUE-{''deliver_policy'': ''new'', ''filter_subjects'': [''QUEUE.b'']}]'
+- integration/state/test_consumers_in_clusters.py::test_replicas
+- integration/state/test_fields.py::test_consumer[ack_policy-5]
+- integration/state/test_fields.py::test_consumer[opt_start_time-3]
+- integration/state/test_fields.py::test_consumer[priority_timeout-30]
+- integration/state/test_jetstream_account_apply.py::test_a_stream_is_created_again_and_then_its_consumers_change
+- integration/state/test_jetstream_account_apply.py::test_an_origin_that_is_needed_is_not_pruned
+- integration/state/test_jetstream_account_apply.py::test_buckets_speak_of_buckets[object_buckets]
+- integration/state/test_jetstream_account_diff.py::test_a_backup_needs_no_server
+- integration/state/test_jetstream_account_diff.py::test_a_host_without_a_yaml_library
+- 'integration/state/test_jetstream_account_diff.py::test_a_mistake_in_the_file[streams: !vault x-line 1: Only Ansible opens !vault.]'
+- integration/state/test_jetstream_account_export.py::test_the_documented_permissions_are_enough
+- integration/state/test_jetstream_consumer.py::test_the_diff_says_that_it_is_created_again
+- integration/state/test_jetstream_kv_bucket.py::test_a_bucket_of_an_older_client_is_no_drift
+- integration/state/test_jetstream_kv_bucket.py::test_a_held_bucket_waits_for_its_restore
+- integration/state/test_jetstream_kv_bucket.py::test_another_stream_of_that_name_stays
+- integration/state/test_jetstream_stream.py::test_limits_of_the_account_are_foreseen[a stream may not be that large]
+- integration/state/test_jetstream_stream.py::test_nothing_is_lost_while_publishers_go_on[False]
+- integration/state/test_stream_plans.py::test_a_change_by_somebody_else_is_seen
+- integration/state/test_stream_plans.py::test_a_killed_recreation_is_continued[deleted]
+- integration/state/test_stream_plans.py::test_a_plan_refuses_what_no_server_could_do[itself]
+- integration/state/test_stream_plans.py::test_a_plan_refuses_what_no_server_could_do[placement]
+- integration/state/test_stream_plans.py::test_a_plan_refuses_what_no_server_could_do[short age]
+- integration/state/test_stream_plans.py::test_a_plan_refuses_what_no_server_could_do[unknown]
+- integration/state/test_stream_plans.py::test_a_stream_becomes_a_mirror
+- integration/state/test_stream_plans.py::test_a_work_queue_from_a_log_delivers_what_is_left
+- integration/state/test_stream_plans.py::test_a_work_queue_refuses_consumers_that_it_cannot_have
+- integration/state/test_stream_plans.py::test_every_field_is_created_changed_and_then_left_alone[metadata-43]
+- integration/state/test_stream_plans.py::test_every_field_is_created_changed_and_then_left_alone[mirror-35]
+- integration/state/test_stream_plans.py::test_every_field_is_created_changed_and_then_left_alone[persist_mode-28]
+- integration/state/test_stream_plans.py::test_retention_changes_after_the_stream_is_back
+- integration/state/test_stream_plans.py::test_streams_that_are_not_whole_are_left_alone
+- integration/state/test_stream_plans.py::test_what_would_go_is_what_goes[discard-file]
+- integration/state/test_stream_plans.py::test_what_would_go_is_what_goes[max_age-memory]
+- integration/state/test_stream_plans.py::test_what_would_go_is_what_goes[max_bytes-file]
+- integration/state/test_stream_plans.py::test_what_would_go_is_what_goes[max_bytes-memory]
+- integration/state/test_stream_plans.py::test_what_would_go_is_what_goes[max_msgs_per_subject-memory]
+- integration/state/test_what_servers_fill_in.py::test_a_consumer_of_a_sealed_stream_is_made_again_or_nothing_changes[subject_delete_marker_ttl-3600000000000-False]
+- integration/state/test_what_servers_fill_in.py::test_a_value_that_the_server_replaces_is_named
+- integration/state/test_what_servers_fill_in.py::test_limits_lower_the_defaults
+- integration/state/test_what_servers_fill_in.py::test_more_replicas_have_their_data_when_the_run_is_green
+- integration/tail/test_continuity.py::test_a_stream_that_was_created_again_or_has_more_than_before
+- integration/tail/test_continuity.py::test_sequences_that_were_used_again[5-deleted4-message 9 is not the one of its last backup]
+- integration/tail/test_continuity.py::test_sequences_that_were_used_again[9-deleted2-message 10 is not the one of its last backup]
+- integration/tail/test_read_tail.py::test_a_stream_with_far_more_deleted_messages_than_others[workqueue]
+- integration/tail/test_tail_ways.py::test_a_reader_that_is_stopped[DIRECT]
+- integration/tail/test_tail_ways.py::test_a_reader_that_is_stopped[QUEUE]
+- integration/tail/test_tails_under_load.py::test_increments_under_load[interest]
+ci:
+- integration/archive/test_followed_moments.py::test_a_backup_that_failed_before_the_moment
+- integration/archive/test_jetstream_account_archive.py::test_a_signal_while_another_run_has_the_lock
+- integration/backup/test_checked_places.py::test_what_a_check_needs
+- integration/backup/test_consistent.py::test_streams_and_consumers_that_come_during_the_run
+- integration/backup/test_consistent.py::test_streams_that_are_left_out
+- integration/backup/test_consumer_settings.py::test_a_queue_that_has_refused_a_consumer_in_a_cluster
+- integration/backup/test_damage.py::test_a_quick_backup_of_a_large_stream_is_found_out_later
+- integration/backup/test_damage.py::test_sequences_that_no_server_keeps[9223372036854775805-2.15.3]
+- integration/backup/test_faults_backup.py::test_disk_full[middle-V2]
+- integration/backup/test_full_instead.py::test_a_chain_ends_by_count_or_size[25KiB-increments1]
+- integration/backup/test_full_instead.py::test_a_cheaper_snapshot_is_only_a_note
+- integration/backup/test_jetstream_backup_merge.py::test_each_moment_comes_back[V1-base]
+- integration/backup/test_jetstream_backup_merge.py::test_refusals[V2]
+- integration/backup/test_jetstream_backup_report.py::test_a_place_without_accounts
+- integration/backup/test_many_warnings.py::test_origins_that_nobody_can_reach
+- integration/backup/test_real_s3.py::test_an_endpoint_from_the_environment[keys in options-AWS_ENDPOINT_URL_S3]
+- integration/backup/test_real_s3.py::test_from_governance_to_compliance[idle-1]
+- integration/backup/test_real_s3.py::test_no_other_login_stands_in_for_a_profile[[profile mine]\nregion = north-store_denied-there are no credentials]
+- integration/backup/test_set_remnants.py::test_the_only_set_of_which_only_the_file_is_left
+- integration/backup/test_unused_fields.py::test_zero_values_are_no_features[2.12.15]
+- integration/backup/test_vanished.py::test_deleted_during_the_backup
+- integration/backup/test_verification.py::test_bad_options[options0-need verify set to full]
+- integration/backup/test_verification.py::test_bad_options[options1-fraction]
+- integration/backup/test_verification.py::test_bad_options[options3-max_duration]
+- integration/backup/test_without_disk.py::test_what_cannot_work_is_refused[options3-recipients is for a place]
+- integration/cluster/test_full_disks.py::test_a_disk_that_is_full
+- integration/cluster/test_jetstream_cluster_info.py::test_a_summary_has_totals_and_no_list[app]
+- integration/connection/test_connection.py::test_client_certificates
+- integration/connection/test_imported_api.py::test_no_data_goes_through[prefix]
+- integration/connection/test_kvlock.py::test_in_an_account_that_demands_bounds[a bound]
+- integration/connection/test_kvlock.py::test_wrong_options_are_refused[lock_wait--1-lock_wait must be 0 or more]
+- integration/connection/test_lying_server.py::test_a_lie_ends_soon_with_one_sentence[a restore's data to another stream's restore]
+- integration/connection/test_lying_server.py::test_a_lie_ends_soon_with_one_sentence[a snapshot of another stream, of a large stream]
+- integration/connection/test_lying_server.py::test_a_lie_ends_soon_with_one_sentence[a snapshot that does not end, of a large stream]
+- integration/connection/test_permissions.py::test_one_that_is_missing[stream_restore-$JS.SNAPSHOT.RESTORE.>]
+- integration/events/test_jetstream_notify.py::test_a_webhook_that_is_no_web_server_and_a_refused_recipient
+- integration/events/test_jetstream_notify.py::test_a_wrong_option_is_named[options2-mail_to needs mail_from]
+- integration/events/test_jetstream_notify.py::test_no_mail_goes_out_without_the_protection_that_was_asked_for[options0]
+- integration/histories/test_broken_off.py::test_a_disk_that_is_full
+- integration/modules/test_bad_input.py::test_restore_from_what_is_no_backup[jetstream_account_restore]
+- integration/modules/test_bad_input.py::test_v1_archive_into_memory[True]
+- integration/modules/test_progress.py::test_a_task_in_the_background_writes_its_file
+- integration/restore/test_any_moment.py::test_a_drill_also_restores_earlier_moments
+- integration/restore/test_any_moment.py::test_later_damage_does_not_matter
+- integration/restore/test_any_moment.py::test_the_full_backup_is_damaged
+- integration/restore/test_before_the_first_increment.py::test_later_changes_do_not_count[V1-merge]
+- integration/restore/test_jetstream_backup_drill.py::test_what_only_a_restore_shows
+- integration/restore/test_jetstream_kv_restore.py::test_a_backup_of_the_command_line
+- integration/restore/test_jetstream_kv_restore.py::test_a_write_that_came_and_went_between_two_increments_is_named_as_unknown
+- integration/restore/test_jetstream_kv_restore.py::test_backups_of_other_streams_and_damaged_ones
+- integration/restore/test_jetstream_kv_restore.py::test_only_the_chosen_keys_change
+- integration/restore/test_jetstream_salvage.py::test_an_encrypted_store_needs_its_key[2.15.3]
+- integration/restore/test_merge.py::test_a_server_that_reads_only_v1
+- integration/restore/test_merge.py::test_the_jobs_of_a_queue_come_back_once[V2-created again-interest]
+- integration/restore/test_missing_messages.py::test_the_data_of_an_object_goes_only_with_the_object
+- integration/restore/test_restore_limits.py::test_prediction_is_what_the_server_does[the-old-stream-leaves-the-server-too-little]
+- integration/restore/test_safety_backup.py::test_connection_lost_for_good[V1]
+- integration/restore/test_selective_restore.py::test_bad_options[2.15.3-to-2.12.15-options5-not a subject]
+- integration/restore/test_selective_restore.py::test_bad_options[2.15.3-to-2.15.3-options0-is not a sequence]
+- integration/restore/test_selective_restore.py::test_bad_options[2.15.3-to-2.15.3-options3-is after]
+- integration/restore/test_selective_restore.py::test_consumers_of_a_converted_backup[2.15.3-to-2.12.15]
+- integration/restore/test_whole_streams.py::test_a_job_that_one_gave_up_and_another_still_needs[newest-increment]
+- integration/site/test_deletions_between_sites.py::test_without_the_right_to_delete_a_switch_refuses_and_a_failover_warns
+- integration/site/test_one_origin.py::test_a_failback_that_broke_off_leaves_the_live_stream_alone[deleted]
+- integration/site/test_one_origin.py::test_a_rejoin_that_broke_off_still_tells_the_split_brain
+- integration/site/test_promoted_sources.py::test_a_last_message_that_no_mirror_ever_got[ORDERS-True-2.14.10]
+- integration/site/test_promoted_sources.py::test_an_interest_stream_keeps_what_only_its_copy_wants[2.14.10]
+- integration/site/test_promoted_sources.py::test_copies_that_went_before_a_sync_that_could_not_prove_the_position[2.14.10]
+- integration/site/test_promoted_sources.py::test_jobs_that_only_a_copy_took_are_finished[workqueue-failover-2.14.10]
+- integration/state/test_consumer_plans.py::test_a_run_killed_anywhere_is_continued_by_the_next[True-interest]
+- integration/state/test_jetstream_account_export.py::test_buckets_are_buckets
+- integration/state/test_jetstream_account_export.py::test_one_file_for_each_stream
+- integration/state/test_jetstream_kv_bucket.py::test_changes_and_refusals_speak_of_the_bucket
+- integration/state/test_jetstream_kv_bucket.py::test_keys_of_another_bucket_stay_hidden
+- integration/state/test_streams_in_clusters.py::test_replicas_and_placement
+- integration/tail/test_continuity.py::test_sequences_that_were_used_again[3-deleted0-went back from sequence 10 to 8]
+- integration/tail/test_read_tail.py::test_a_stream_with_far_more_deleted_messages_than_others[limits]
+- integration/twin/test_sample.py::test_the_twins_stay_equal[2-1]
+- unit/ansible/test_module.py::test_without_nats_py
+- unit/ansible/test_typed_options.py::test_an_exact_name_means_only_that_stream
+- unit/ansible/test_typed_options.py::test_several_names_in_one_entry
+- unit/archive/test_crc32c.py::test_same_as_bit_by_bit
+- unit/archive/test_full.py::test_mutated_archives
+- unit/archive/test_full.py::test_processes_give_the_same_result
+- unit/archive/test_full.py::test_segments_of_any_size_give_the_same_result
+- unit/archive/test_natsarc.py::test_walk_over_many_blocks
+- unit/archive/test_retrace.py::test_any_change_is_seen
+- unit/archive/test_rewrite.py::test_the_command_line_finds_them_valid
+- unit/archive/test_s2.py::test_every_tag_is_written_by_the_test_compressor
+- unit/archive/test_splice.py::test_copied_blocks_make_the_same_archive
+- unit/archive/test_splice_v1.py::test_copied_blocks_make_the_same_stream
+- unit/archive/test_tail.py::test_moments_are_found_without_their_messages
+- unit/archive/test_tarball.py::test_headers_are_checked
+- unit/archive/test_verify.py::test_compression_bombs_stay_bounded
+- unit/archive/test_verify.py::test_every_cut_is_found
+- unit/archive/test_verify.py::test_the_end_of_a_large_archive
+- unit/awx/test_modules.py::test_an_item_that_a_module_does_not_take_is_seen
+- unit/awx/test_page.py::test_no_survey_asks_for_a_secret
+- unit/awx/test_rules.py::test_a_credential_type_that_awx_refuses_is_seen
+- unit/awx/test_rules.py::test_the_generated_files_are_what_the_roles_say
+- unit/cluster/test_advice.py::test_without_a_meta_quorum_no_server_is_to_be_added
+- unit/cluster/test_findings.py::test_results_are_json_and_serve_as_last_picture
+- unit/cluster/test_mover.py::test_no_copy_is_begun_on_a_full_disk
+- unit/cluster/test_quorum.py::test_a_removal_that_is_not_refused_breaks_nothing
+- unit/cluster/test_quorum.py::test_data_is_lost_where_no_live_copy_is_left
+- unit/cluster/test_quorum.py::test_safe_means_that_every_group_keeps_a_majority
+- unit/cluster/test_quorum.py::test_too_few_votes_always_refuse_with_the_arithmetic
+- unit/cluster/test_quorum.py::test_unsafe_removals_name_a_group_that_breaks
+- unit/cluster/test_several.py::test_every_plan_that_is_not_refused_ends
+- unit/cluster/test_words.py::test_every_word_of_the_code_is_listed_and_no_other
+- unit/cluster/test_words.py::test_the_test_of_a_word_exists_and_names_it[insufficient_resources-test_full_disks.py::test_a_disk_that_is_full]
+- unit/cluster/test_words.py::test_the_test_of_a_word_exists_and_names_it[writes_refused-test_full_disks.py::test_a_disk_that_is_full]
+- unit/files/test_account_directories.py::test_every_name_has_a_directory_of_its_own
+- unit/files/test_values.py::test_mail_reaches_every_address
+- unit/files/test_values.py::test_no_text_is_a_crash
+- unit/repository/test_manifest.py::test_round_trip
+- unit/repository/test_places.py::test_the_number_of_requests
+- unit/repository/test_shards.py::test_what_a_host_needs_stays_at_the_place
+- unit/servers/test_environment.py::test_children_get_no_variable_of_a_cloud
+- unit/servers/test_isolation.py::test_an_attempt_is_refused_and_noted
+- unit/servers/test_oracle.py::test_both_ways_of_reading_agree
+- unit/servers/test_oracle.py::test_contents_are_the_same_on_every_run
+- unit/servers/test_oracle.py::test_every_standard_sample_is_there
+- unit/servers/test_oracle.py::test_reading_leaves_no_trace
+- unit/servers/test_oracle.py::test_the_cli_counts_the_same
+- unit/servers/test_server.py::test_cluster_loses_and_gains_nodes
+- unit/servers/test_server.py::test_variants_work_for_clients_and_the_cli
+- unit/servers/test_warm.py::test_its_environment_is_its_own
+- unit/servers/test_warm.py::test_the_same_result
+- unit/state/test_account.py::test_what_is_exported_has_no_difference
+- unit/state/test_documents.py::test_what_other_programs_write_is_read
+- unit/state/test_yaml_text.py::test_every_reader_reads_back_the_same
+- unit/test_architecture.py::test_each_package_has_a_row
+- unit/test_architecture.py::test_the_diagram_is_current
+- unit/test_contract.py::test_a_list_of_streams_can_go_into_a_file
+- unit/test_contract.py::test_action_group_is_every_module_with_connection_options
+- unit/test_contract.py::test_files_are_opened_in_one_way
+- unit/test_contract.py::test_imports_run_one_way
+- unit/test_contract.py::test_module_ends_with_a_sentence_on_an_old_python
+- unit/test_contract.py::test_no_import_goes_in_a_circle
+- unit/test_contract.py::test_results_have_no_name_of_ansibles_own
+- unit/test_contract.py::test_runbooks_ask_for_whole_results
+- unit/test_documentation.py::test_yaml_uses_options_that_exist
+- unit/test_errors.py::test_no_retired_word_comes_back_with_another_meaning
+- unit/test_fuzz.py::test_what_goes_wrong_is_seen
+- unit/test_payloads.py::test_a_backup_is_packed_with_all_its_work
+- unit/test_payloads.py::test_what_reads_snapshots_is_not_loaded_at_the_start
+- unit/test_recording.py::test_the_picture_was_drawn_from_the_recording
+- unit/test_roles.py::test_defaults_are_those_of_the_specification
+- unit/test_roles.py::test_every_variable_carries_the_name_of_the_role
+- unit/test_roles.py::test_of_a_loop_only_its_results_are_handed_on
+- unit/test_roles.py::test_readme_is_made_from_the_specification
+- unit/test_setup_page.py::test_every_library_is_listed
+- unit/test_tiers.py::test_a_failed_run_resumes_and_a_passed_run_starts_anew
+- unit/twin/test_twin_draws.py::test_every_field_is_drawn_or_excused
+- unit/twin/test_twin_draws.py::test_what_a_fault_prints_replays_its_case
+full:
+- unit/archive/test_bounds.py::test_bombs_are_refused_at_once[0]
+- unit/archive/test_bounds.py::test_bombs_are_refused_at_once[10]
+- unit/archive/test_bounds.py::test_bombs_are_refused_at_once[11]
+- unit/archive/test_bounds.py::test_bombs_are_refused_at_once[1]
+- unit/archive/test_bounds.py::test_bombs_are_refused_at_once[2]
+- unit/archive/test_bounds.py::test_bombs_are_refused_at_once[3]
+- unit/archive/test_bounds.py::test_bombs_are_refused_at_once[4]
+- unit/archive/test_bounds.py::test_bombs_are_refused_at_once[7]
+- unit/archive/test_bounds.py::test_bombs_are_refused_at_once[8]
+- unit/archive/test_bounds.py::test_bombs_are_refused_at_once[9]
+- unit/archive/test_bounds.py::test_what_is_large_and_legitimate_is_taken
+- unit/archive/test_full.py::test_every_flipped_bit_that_changes_content_is_found
+- unit/archive/test_reader.py::test_ten_thousand_consumers
+- unit/archive/test_rewrite.py::test_parts
+- unit/archive/test_verify.py::test_flipped_bits_are_found
+- unit/awx/test_modules.py::test_the_modules_take_every_item
+- unit/awx/test_rules.py::test_content_that_would_not_work_or_is_not_safe_is_seen
+- unit/servers/test_kept.py::test_a_module_is_packed_and_compiled_once
+- unit/store/test_keys.py::test_a_failing_source_ends_the_program
+- unit/store/test_keys.py::test_a_key_opens_however_it_was_saved[age-True]
+- unit/store/test_keys.py::test_a_key_opens_however_it_was_saved[ed25519-True]
+- unit/store/test_keys.py::test_a_key_opens_however_it_was_saved[rsa-True]
+- unit/store/test_keys.py::test_library_and_program_read_each_others_files
+- unit/test_contract.py::test_module_is_documentation_and_a_main
+- unit/test_contract.py::test_module_without_options_fails_plainly
+- unit/test_cores.py::test_a_missing_python_is_named
+- unit/test_errors.py::test_every_word_is_documented_and_every_documented_word_is_used
+- unit/test_fuzz.py::test_a_sample_of_spoilt_backups
+- unit/test_payloads.py::test_a_module_is_packed_without_work_that_it_never_does
+- unit/test_released_interface.py::test_planted_breaks_are_seen

@@ -161,7 +161,8 @@ def test_every_playbook_is_of_a_role() -> None:
 
 def looks(scenario: Path) -> list[dict[str, Any]]:
     """What a scenario says each time that it has assess run, in the order of the run."""
-    steps = [scenario / f"{name}.yml" for name in ("prepare", "converge", "verify")]
+    shared = (load(scenario / "molecule.yml") or {}).get("provisioner", {}).get("playbooks", {})
+    steps = [scenario / shared.get(name, f"{name}.yml") for name in ("prepare", "converge", "verify")]
     tasks = [task for step in steps for play in load(step) for task in tasks_in(play["tasks"])]
     return [
         task.get("vars") or {}

@@ -17,7 +17,7 @@ from chaos.matrix import Case, play
 from chaos.verbs import VERBS
 from integration import faults
 from integration.expect import make_stream
-from servers import Options, oracle, wait_for
+from servers import oracle, wait_for
 from servers.ansible import CHECKOUT
 from servers.fixtures import MakeCluster, MakeServer
 
@@ -65,7 +65,7 @@ def test_nothing_is_lost_doubled_or_left(case: str, server_version: str) -> None
     [*FOUND.strip().splitlines(), *(pytest.param(one, marks=pytest.mark.slow) for one in SLOW.strip().splitlines())],
 )
 def test_faults_that_were_found(case: str) -> None:
-    assert play(Case(*case.split()), Options().version), "the run did not come to this point"
+    assert play(Case(*case.split()), "2.15.3"), "the run did not come to this point"
 
 
 def test_the_judge_sees_an_old_backup_and_a_missing_one(server_version: str) -> None:
@@ -100,9 +100,10 @@ def test_every_replica_has_the_messages_when_a_restore_ends(make_cluster: MakeCl
         assert [one["state"]["messages"] for one in account["stream_detail"]] == [3] * 12
 
 
+@pytest.mark.min_server("2.15")
 def test_a_restore_that_fails_deletes_no_acknowledged_message(make_server: MakeServer, tmp_path: Path) -> None:
     """The server gives the restore up, and keeps a part of the stream. The run then deletes that part."""
-    server = make_server(version=Options().version)
+    server = make_server()
     faults.fill(server, "A", 4 * faults.MIB)
     options = {**server.connection(), "path": str(tmp_path / "A")}
     scenes.run("stream_backup", **options, stream="A")

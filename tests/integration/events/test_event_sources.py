@@ -140,7 +140,7 @@ async def test_a_lost_server_is_said_and_what_was_missed(server: Server, caplog:
         await asyncio.to_thread(server.start)
         await rules.until(lambda: "events_missed" in rules.kinds())
         await watched.until(lambda: watched.events[-1]["change"] == "gone")
-    assert rules.events[0]["seconds"] >= 1
+    assert rules.events[rules.kinds().index("events_missed")]["seconds"] >= 1
 
 
 async def test_a_server_that_dies_in_the_middle_of_a_look(server_version: str) -> None:

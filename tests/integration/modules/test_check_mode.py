@@ -247,8 +247,9 @@ def test_stream_restore(state: str, server: Server, tmp_path: Path) -> None:
         assert both(server, "jetstream_stream_restore", {"path": str(path), **rest}, tmp_path)["changed"] is False
 
 
+@pytest.mark.min_server("2.15")
 def test_stream_restore_under_another_name(tmp_path: Path) -> None:
-    with Server(Options()) as server:  # the newest line: V1 archives keep their name
+    with Server(Options()) as server:  # V1 archives keep their name
         make_stream(server, "ONE")
         path = backed_up(server, "ONE", tmp_path / "one")
         args = {"path": str(path), "stream": "COPY", "config": {"subjects": ["copy.>"]}, "storage": "memory"}

@@ -196,6 +196,9 @@ def gone(world: World) -> str:
 def diverged(world: World) -> str:
     path = str(world.backup)
     publish(world.server, "one.new")
+    if world.server.line < (2, 15):
+        # With a V1 snapshot on a single server, newer messages alone are only a warning.
+        api(world.server, "STREAM.MSG.DELETE.ONE", {"seq": 2})
     return path
 
 
@@ -608,6 +611,8 @@ def streams(cluster: Cluster) -> Iterator[kit.App]:
 )
 def test_cluster(module: str, case: str, cluster: Cluster, streams: kit.App, server_version: str) -> None:
     user, options, changed, word = CLUSTER_CASES[module][case]
+    if "preferred" in options and cluster.line < (2, 11):
+        word = "unsupported_by_server"
     cluster.wait_ready()
     if "peer" in options:
         kit.not_leader(cluster, "n1")

@@ -79,7 +79,7 @@ def sets_in(account):
 
 
 @each_release
-@pytest.mark.parametrize("form", LINES)
+@pytest.mark.parametrize("form", ["v1", pytest.param("v2", marks=pytest.mark.min_server("2.15"))])
 def test_sets(stored, form, make_server):
     server, account = make_server(version=LINES[form]), stored / form / "APP"
     first, second, third = sets_in(account)
@@ -119,6 +119,7 @@ def test_sets(stored, form, make_server):
 
 @each_later_release
 @pytest.mark.parametrize("kind", ["plain", "encrypted", "shared"])
+@pytest.mark.min_server("2.11")
 def test_places(stored, kind, make_server, tmp_path):
     server, account, place = make_server(), stored / "v2" / "APP", f"file://{stored}/places/{kind}"
     key, old = {"identity_file": stored / "key.txt"}, sets_in(account)
@@ -155,6 +156,7 @@ def test_metrics_and_what_was_copied(stored):
 
 
 @each_release
+@pytest.mark.min_server("2.11")
 def test_backups_without_sets(stored, make_server):
     server, expected = make_server(), seen(stored, "single")
     for path in ("APP", "ORDERS"):
@@ -172,6 +174,7 @@ def test_backups_without_sets(stored, make_server):
 
 @each_later_release
 @pytest.mark.parametrize(("name", "layout"), [("state.yml", "account"), ("state", "streams")])
+@pytest.mark.min_server("2.11")
 def test_exported_state(stored, name, layout, make_server):
     def configurations(picture):
         return {name: {**one, "messages": [], "consumers": {}} for name, one in picture.items()}
@@ -255,6 +258,7 @@ def put_store(server, store):
 
 
 @each_release_with_merges
+@pytest.mark.min_server("2.11")
 def test_consistent_sets(stored, make_server):
     account = stored / "merge" / "APP"
     listed = do("backup_info", path=account, verify="full")
@@ -263,6 +267,7 @@ def test_consistent_sets(stored, make_server):
 
 
 @each_release_with_merges
+@pytest.mark.min_server("2.15")
 def test_merge_notes(stored, make_server, tmp_path):
     """Only the note shows that jobs which are gone again were merged before."""
     server, safety = make_server(version=LINES["v2"]), shutil.move(stored / "merge" / "safety", tmp_path / "safety")
@@ -281,6 +286,7 @@ def test_merge_notes(stored, make_server, tmp_path):
 
 
 @each_later_release
+@pytest.mark.min_server("2.15")
 def test_records_of_a_site(stored, tmp_path):
     expected = seen(stored, "site")["ORDERS"]
     with Sites(LINES["v2"]) as sites:

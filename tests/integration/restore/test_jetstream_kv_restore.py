@@ -354,6 +354,7 @@ def test_sets_with_increments(make, tmp_path, at_place):
 # Lifetimes and limits
 
 
+@pytest.mark.min_server("2.11")
 def test_a_time_to_live_begins_again_and_a_limit_marker_is_a_deletion(make, recent):
     bucket = make(server=recent, allow_msg_ttl=True, subject_delete_marker_ttl=60 * SECOND)
     bucket.write({"long": b"1"}, {"Nats-TTL": "1h"})

@@ -774,8 +774,9 @@ def test_a_job_that_goes_while_it_is_compared_is_not_taken_for_the_old_one(make_
 
 
 @pytest.mark.slow
+@pytest.mark.min_server("2.12")
 def test_a_schedule_that_has_run_does_not_run_again(make_server, tmp_path):
-    server = make_server(version=Options().version)
+    server = make_server()
     scene = Scene(server, tmp_path)
     scene.create(allow_msg_schedules=True)
     scene.send(2)
@@ -937,7 +938,7 @@ def test_a_consumer_that_waited_for_a_later_sequence_skips_no_new_message(scene)
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("line", [Options().version, V1_LINE])
+@pytest.mark.parametrize("line", ["2.15.3", V1_LINE])
 def test_a_consumer_that_a_cluster_has_refused_leaves_a_way_to_merge(make_cluster, tmp_path, line):
     scene = Scene(make_cluster(version=line), tmp_path)
     scene.create(retention="workqueue")

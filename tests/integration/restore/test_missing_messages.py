@@ -163,6 +163,7 @@ def test_a_message_that_never_expires_comes_back_among_old_ones(make_server, pat
     assert oracle.stream_info(server, "S")["config"]["max_age"] == 2 * SECOND
 
 
+@pytest.mark.min_server("2.11")
 def test_a_drill_knows_the_same_reasons(server, tmp_path):
     """A drill turns the time to live off. From 2.15 on, servers still leave out what has expired, also in copies."""
     rounds.create_stream(server, "S", allow_msg_ttl=True)
@@ -181,6 +182,7 @@ def test_a_drill_knows_the_same_reasons(server, tmp_path):
     assert (rounds.messages(server, "COPY"), named) == ((1, True) if server.line >= (2, 15) else (2, False))
 
 
+@pytest.mark.min_server("2.12")
 def test_a_schedule_is_gone_only_if_it_has_run(server, path):
     rounds.create_stream(server, "S", allow_msg_schedules=True)
     soon = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() + 3))
@@ -294,8 +296,9 @@ def test_applications_that_leave_no_trace_do_not_fail_a_restore(server, path):
     assert any("now 3 messages of the backup are missing (sequence 1-3)" in one for one in rounds.warnings(result))
 
 
+@pytest.mark.parametrize("home", ["2.15.3", pytest.param("2.12.15", marks=pytest.mark.slow)], indirect=True)
 def test_a_stream_that_its_server_miscounts_comes_back(server, path):
-    """After these steps, a server counts two messages and has four."""
+    """After these steps, a server counts two messages and has four. 2.15.4 no longer does."""
     rounds.create_stream(server, "S", allow_rollup_hdrs=True)
     rounds.publish(server, "S.a", *FIVE[:3])
     rounds.ask(server, "STREAM.MSG.DELETE.S", {"seq": 3, "no_erase": True})

@@ -26,6 +26,7 @@ def test_a_sealed_stream_that_cannot_discard_new_messages(make_server, tmp_path,
     assert oracle.compare(before, oracle.picture(server)) == []
 
 
+@pytest.mark.min_server("2.12")
 def test_a_cluster_is_not_asked_to_seal_what_it_cannot(make_server, make_cluster, tmp_path):
     server, cluster = make_server(), make_cluster()
     fields = {"COUNTERS": "allow_msg_counter", "SCHEDULES": "allow_msg_schedules"}

@@ -25,12 +25,13 @@ def limited(subjects: list[str], domain: str) -> User:
     return User("limited", permissions={"publish": {"allow": allowed}, "subscribe": {"allow": ["_INBOX.>"]}})
 
 
-def test_the_documented_rights_are_enough(server_version: str) -> None:
+def test_the_documented_rights_are_enough(server_version: str, tmp_path: Path) -> None:
     there, here = {"users": (limited(ORIGIN, "A"),)}, {"users": (limited(STANDBY, "B"),)}
     with Sites(server_version, origin=there, standby=here) as sites:
         kit.make(sites, "ORDERS")
         origin = sites.origin.connection("limited")
-        result = run_module("jetstream_site_failover", {**sites.standby.connection("limited"), "origin": origin})
+        options = {"origin": origin, "safety_path": str(tmp_path / "kept")}
+        result = run_module("jetstream_site_failover", {**sites.standby.connection("limited"), **options})
         if sites.standby.line < (2, 12):
             # There, only a restore can promote a mirror, and that needs more.
             assert (result["streams"][0]["error"], kit.state(sites.standby, "ORDERS")[2]) == ("permission_denied", True)

@@ -183,9 +183,8 @@ def test_wrong_addresses_do_not_hide_a_living_site(sites: Sites, tmp_path: Path)
     """The link still leads there, so the site is found and fenced."""
     kit.make(sites, "HIDDEN")
     origin = {**sites.origin.connection(), "servers": ["nats://127.0.0.1:1"]}
-    result = run_module(
-        "jetstream_site_failover", {**sites.standby.connection(), "origin": origin, "streams": ["HIDDEN"], "wait": 3}
-    )
+    arguments = kit.arguments(sites.standby, sites.origin, tmp_path, streams=["HIDDEN"], wait=3)
+    result = run_module("jetstream_site_failover", {**arguments, "origin": origin})
     assert not result.get("failed"), result
     assert result["streams"][0]["fence"] == "subjects"
     assert kit.state(sites.origin, "HIDDEN")[3] == ["$NATSOPS.FENCED.HIDDEN"]

@@ -126,6 +126,7 @@ def test_sealing(empty: Server, config: dict[str, Any]) -> None:
         ("allow_msg_counter", True, True),
     ],
 )
+@pytest.mark.min_server("2.15")
 def test_a_consumer_of_a_sealed_stream_is_made_again_or_nothing_changes(field: str, value: Any, possible: bool) -> None:
     """The note about the consumer is an update of its stream."""
     with Server() as server:

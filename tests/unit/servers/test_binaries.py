@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import threading
+from collections import deque
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -27,7 +28,8 @@ def private(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
     """An empty cache and PATH; nothing is remembered from other tests or by them."""
     monkeypatch.setenv("NATSOPS_CACHE", str(tmp_path / "cache"))
     monkeypatch.setenv("PATH", str(tmp_path / "path"))
-    monkeypatch.setattr(binaries, "requested", [])
+    # These scripts are no real programs.
+    monkeypatch.setattr(binaries, "requested", deque(maxlen=0))
     (tmp_path / "path").mkdir()
     binaries._find_or_build.cache_clear()
     yield
