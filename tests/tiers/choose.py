@@ -18,7 +18,7 @@ from tiers import records, rules
 from tools.suite import CI_SERVERS
 from tools.tests import WORKERS
 
-#: CPU seconds under coverage, which roughly doubles them.
+#: CPU seconds as measured, with the overhead of coverage.py.
 BUDGETS = {"quick": 600, "ci": 850}
 #: What a tier has beside the server under test.
 PROGRAMS = {"quick": (), "ci": (*(f"nats-server {one}" for one in CI_SERVERS), "nats ", "minio", "awx.awx", "mount")}

@@ -9,12 +9,13 @@ import dataclasses
 import sys
 from pathlib import Path
 
-from servers import binaries
 from tools import checkout, steps
 
 ENVIRONMENTS = checkout.CACHE / "nox"
+# The step builds the program itself, so that other checks run without it.
+ACTIONLINT = '"$(python -m servers.binaries actionlint)" "$@"'
 #: Those of .ci/run.
-FAST = ("formatters", "codeqa", "typing", "ansible-lint", "yamllint", "shellcheck", "actionlint", "changelog")
+FAST = ("formatters", "codeqa", "typing", "ansible-lint", "yamllint", "shellcheck")
 
 
 def session(name: str, *words: str) -> steps.Step:
@@ -41,7 +42,7 @@ def checks() -> list[steps.Step]:
         # The session finds YAML by its suffix.
         steps.Step("yamllint of settings", [tool("yamllint"), "--strict", ".ansible-lint", ".yamllint"]),
         steps.Step("shellcheck", [tool("shellcheck"), *shell]),
-        steps.Step("actionlint", [binaries.actionlint(), *workflows]),
+        steps.Step("actionlint", ["sh", "-c", ACTIONLINT, "actionlint", *workflows]),
         steps.Step("zizmor", [tool("zizmor"), "--offline", "--quiet", "--persona", "pedantic", ".github"]),
         # The sanity tests check its fragments.
         steps.Step("changelog", [tool("antsibull-changelog"), "lint-changelog-yaml", "changelogs/changelog.yaml"]),

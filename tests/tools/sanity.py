@@ -6,7 +6,7 @@
 ansible-test makes a virtual environment for each test under its home; that home is the project's (.cache/home), so the
 environments last from run to run and the user's home is left alone. A test that ansible-test would skip because
 something is missing fails the run. `python -m tools.sanity TEST …` runs some tests only. With `--fast`, they run on
-this Python alone.
+this Python alone, and leave out tests/, which is not shipped and takes pylint longer than all the rest.
 """
 
 from __future__ import annotations
@@ -141,6 +141,8 @@ def main() -> int:
     absent = [version for version in versions if version not in found]
     where = prepare(checkout.CACHE / "sanity")
     parts = [command(found, chosen, ())] if chosen else [command(found, HALF, ()), command(found, (), HALF)]
+    if "--fast" in sys.argv:
+        parts = [[*words, "--exclude", "tests/"] for words in parts]
     with ThreadPoolExecutor(len(parts)) as pool:
         results = list(pool.map(lambda words: run(words, where, found), parts))
     output = "".join(text for code, text in results)
