@@ -15,6 +15,7 @@ PYTEST_ARGS ?=
 unexport PYTHONDONTWRITEBYTECODE
 # What a developer's shell has set for Ansible must not change what is tested.
 unexport ANSIBLE_CONFIG ANSIBLE_LIBRARY ANSIBLE_VAULT_PASSWORD_FILE
+
 # The server is obtained while the environment is made: building it takes a minute, and needs no more than Python.
 small-environment = python="$$($(PYTHONS))" && { PYTHONPATH=tests "$$python" -m servers.binaries >/dev/null & } && \
   "$$python" tests/tools/environment.py .cache/venv-$(1) tests/requirements/$(1).txt && wait
@@ -119,10 +120,11 @@ histories: venv ## back up streams with random histories (HISTORIES_ARGS for mor
 fuzz: venv ## look at 10,000 spoilt backups (FUZZ_ARGS for more words: --cases, --first, --seed, --seconds)
 	@$(RUN) -m tools.fuzz $(FUZZ_ARGS)
 
-coverage: venv ## measure each test that is not `slow`, and print each tier's branch coverage; fails below 90 %
+coverage: venv ## measure all tests but the `slow` ones of the full tier, and print each tier's branch coverage; fails below 90 %
 	@rm -rf .cache/measured
 	-@$(RUN) -m tools.tests integration -q -p tiers.measure $(PYTEST_ARGS)
 	-@$(RUN) -m tools.tests unit -q -p tiers.measure $(PYTEST_ARGS)
+	-@$(RUN) -m tools.tests integration -q -p tiers.measure -m slow --tier=quick $(PYTEST_ARGS)
 	@$(RUN) -m tiers.records
 
 tiers: venv ## choose the quick and ci tiers from the measurements of `make coverage`

@@ -40,6 +40,7 @@ def playbook_environment(home: Path, **more: str) -> dict[str, str]:
     return {
         **kept,
         "PYTHONPATH": str(KEPT),
+        "PYTHONHASHSEED": os.environ.get("PYTHONHASHSEED", "random"),
         "HOME": str(home),
         "ANSIBLE_HOME": str(home / "ansible"),
         "ANSIBLE_REMOTE_TMP": str(home / "ansible" / "tmp"),
