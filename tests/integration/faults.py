@@ -19,7 +19,7 @@ import pytest
 
 from servers import Endpoint, Server, oracle
 from servers.ansible import ModuleProcess, run_module
-from servers.proxy import Proxy
+from servers.proxy import SNAPSHOT, Proxy
 
 MIB = 1 << 20
 MARKER = "natsops.restore"
@@ -97,7 +97,8 @@ def wait_until(condition: Any, what: str, timeout: float = 30.0) -> None:
 
 def start_and_stall(module: str, args: dict[str, Any], proxy: Proxy, at: int, direction: Any) -> ModuleProcess:
     """Start a module through the proxy, and return when the proxy has stalled in the middle of the transfer."""
-    proxy.stall_after(at, direction)
+    snapshots = module.endswith("_restore" if direction == "up" else "_backup")
+    proxy.stall_after(at, direction, since=SNAPSHOT if snapshots else b"")
     process = ModuleProcess(module, args)
     try:
         wait_until(lambda: proxy.stalled or process.process.poll() is not None, "the middle of the transfer")

@@ -22,6 +22,8 @@ from types import TracebackType
 from typing import Literal, TypeVar
 
 Direction = Literal["up", "down"]
+#: For `since`: in each chunk of a snapshot. Before the first, a module measures the link with a varying amount of data.
+SNAPSHOT = b"$JS.SNAPSHOT."
 _READ = 256 * 1024
 # A direction stops reading while this much is under way, so that a slow reader is felt at the other end.
 _IN_FLIGHT = 64 * 1024 * 1024
@@ -39,6 +41,8 @@ class _Flow:
     free_at: float = 0.0
     limit: int | None = None
     at_limit: Literal["stall", "cut"] = "stall"
+    #: Only the bytes from this text on count for the limit.
+    since: bytes = b""
     open: asyncio.Event = field(default_factory=asyncio.Event)
 
 
@@ -94,13 +98,13 @@ class Proxy:
 
         self._call(stall)
 
-    def stall_after(self, count: int, direction: Direction = "down") -> None:
+    def stall_after(self, count: int, direction: Direction = "down", since: bytes = b"") -> None:
         """Stall both directions once `count` more bytes have been forwarded in `direction`."""
-        self._limit(count, direction, "stall")
+        self._limit(count, direction, "stall", since)
 
-    def cut_after(self, count: int, direction: Direction = "down") -> None:
+    def cut_after(self, count: int, direction: Direction = "down", since: bytes = b"") -> None:
         """Drop all connections and refuse new ones once `count` more bytes have been forwarded in `direction`."""
-        self._limit(count, direction, "cut")
+        self._limit(count, direction, "cut", since)
 
     def cut(self, *, refuse: bool = True) -> None:
         """Drop every connection; with `refuse`, drop new ones at once until `resume`."""
@@ -157,10 +161,10 @@ class Proxy:
     def _chosen(self, direction: str) -> list[_Flow]:
         return list(self._flows.values()) if direction == "both" else [self._flows[direction]]
 
-    def _limit(self, count: int, direction: Direction, what: Literal["stall", "cut"]) -> None:
+    def _limit(self, count: int, direction: Direction, what: Literal["stall", "cut"], since: bytes) -> None:
         def limit() -> None:
             flow = self._flows[direction]
-            flow.limit, flow.at_limit = flow.bytes + count, what
+            flow.limit, flow.at_limit, flow.since = flow.bytes + count, what, since
 
         self._call(limit)
 
@@ -242,6 +246,10 @@ class Proxy:
                 await writer.drain()
                 room.release()
                 flow.bytes += len(data)
+                if flow.since in data:
+                    flow.since = b""
+                elif flow.limit is not None:
+                    flow.limit += len(data)
                 if flow.limit is not None and flow.bytes >= flow.limit:
                     flow.limit = None
                     if flow.at_limit == "cut":

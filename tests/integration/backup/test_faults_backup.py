@@ -29,7 +29,7 @@ from integration.faults import (
 )
 from servers import Options, Server
 from servers.ansible import ModuleProcess, run_module
-from servers.proxy import Proxy
+from servers.proxy import SNAPSHOT, Proxy
 
 V1_LINE = "2.12.15"
 BOTH = pytest.mark.parametrize("prepared", ["V1", "V2"], indirect=True)
@@ -138,7 +138,7 @@ def test_link_stalls(scene: Scene) -> None:
 
 @NEWEST
 def test_link_cut(scene: Scene) -> None:
-    scene.proxy.cut_after(2 * MIB)
+    scene.proxy.cut_after(2 * MIB, since=SNAPSHOT)
     scene.assert_failed(run_module(BACKUP, scene.slow()), "connection_lost")
     scene.assert_next_run_clears()
 

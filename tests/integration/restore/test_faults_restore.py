@@ -31,7 +31,7 @@ from integration.faults import (
 from servers import Cluster, Endpoint, Options, Server, oracle, wait_for
 from servers.ansible import ModuleProcess, run_module
 from servers.gate import Gate, Message
-from servers.proxy import Proxy
+from servers.proxy import SNAPSHOT, Proxy
 
 V1_LINE = "2.12.15"
 BOTH = pytest.mark.parametrize("prepared", ["V1", "V2"], indirect=True)
@@ -163,7 +163,7 @@ def test_link_stalls(scene: Scene) -> None:
 
 @NEWEST
 def test_link_cut(scene: Scene) -> None:
-    scene.proxy.cut_after(2 * MIB, "up")
+    scene.proxy.cut_after(2 * MIB, "up", since=SNAPSHOT)
     result = run_module(RESTORE, scene.slow())
     assert result["error"] == "connection_lost", result
     scene.assert_restored(run_module(RESTORE, scene.args()))

@@ -24,7 +24,7 @@ from integration.faults import MARKER, MIB, api, fill, publish, small_disk, tree
 from servers import Options, Server, oracle
 from servers.ansible import ModuleProcess, playbook_environment, run_module
 from servers.config import User
-from servers.proxy import Proxy
+from servers.proxy import SNAPSHOT, Proxy
 
 V1_LINE = "2.12.15"
 RESTORE = "jetstream_stream_restore"
@@ -167,10 +167,10 @@ def test_module_killed(scene: Scene, step: str) -> None:
     files = tree(scene.backup)
     scene.proxy.set_delay(0.1)
     if step == "safety backup":
-        scene.proxy.stall_after(MIB, "down")
+        scene.proxy.stall_after(MIB, "down", since=SNAPSHOT)
     if step == "sending":
         scene.proxy.set_delay(0.02)
-        scene.proxy.stall_after(MIB, "up")
+        scene.proxy.stall_after(MIB, "up", since=SNAPSHOT)
     process = ModuleProcess(RESTORE, scene.slow())
     reached = {
         "safety backup": lambda: scene.proxy.stalled,
@@ -208,7 +208,7 @@ def test_module_killed(scene: Scene, step: str) -> None:
 def test_connection_lost_for_good(scene: Scene, tmp_path: Path) -> None:
     """The stream is deleted, then nothing can be asked: the result says so, and its command brings the stream back."""
     scene.proxy.set_delay(0.02)
-    scene.proxy.cut_after(MIB, "up")
+    scene.proxy.cut_after(MIB, "up", since=SNAPSHOT)
     result = run_module(RESTORE, scene.slow(), timeout=180)
     assert result["error"] == "connection_lost", result
     assert result["now"] == "unknown", result
@@ -233,7 +233,7 @@ def test_connection_lost_for_good(scene: Scene, tmp_path: Path) -> None:
 def test_terminated_while_sending(scene: Scene) -> None:
     """A signal ends the restore, not the stream: the old one is put back first."""
     scene.proxy.set_delay(0.02)
-    scene.proxy.stall_after(MIB, "up")
+    scene.proxy.stall_after(MIB, "up", since=SNAPSHOT)
     process = ModuleProcess(RESTORE, scene.slow())
     wait_until(lambda: scene.proxy.stalled or process.process.poll() is not None, "sending", 60)
     process.process.send_signal(signal.SIGTERM)
@@ -247,7 +247,7 @@ def test_terminated_while_sending(scene: Scene) -> None:
 def test_safety_backup_is_damaged_meanwhile(scene: Scene) -> None:
     """The second failure on top of the first: nothing can be put back, and the result says what there is."""
     scene.proxy.set_delay(0.02)
-    scene.proxy.stall_after(MIB, "up")
+    scene.proxy.stall_after(MIB, "up", since=SNAPSHOT)
     process = ModuleProcess(RESTORE, scene.slow(stall_timeout=3.0, request_timeout=3.0))
     wait_until(lambda: scene.proxy.stalled or process.process.poll() is not None, "sending", 60)
     (kept,) = scene.kept()
@@ -417,7 +417,7 @@ def test_credentials_end_in_the_middle(server_version: str, tmp_path: Path) -> N
         assert not taken.get("failed"), taken
         publish(server, "BIG", 5, 100, "live")
         proxy.set_delay(0.01)
-        proxy.stall_after(MIB, "up")
+        proxy.stall_after(MIB, "up", since=SNAPSHOT)
         args = {**server.connection(), "path": place, "safety_path": str(tmp_path / "safety"), "chunk_size": 32768}
         process = ModuleProcess(RESTORE, {**args, "servers": [proxy.url], "on_conflict": "replace"})
         wait_until(lambda: proxy.stalled or process.process.poll() is not None, "sending")
@@ -451,7 +451,7 @@ def test_put_back_in_a_cluster(version: str, server_version: str, tmp_path: Path
     before = picture(cluster)
     with Proxy(cluster.nodes[0].port) as proxy:
         proxy.set_delay(0.02)
-        proxy.stall_after(MIB, "up")
+        proxy.stall_after(MIB, "up", since=SNAPSHOT)
         args = {**cluster.connection(), **place, "servers": [proxy.url], "chunk_size": 32768, "in_flight": 4}
         process = ModuleProcess(RESTORE, {**args, "on_conflict": "replace"})
         wait_until(lambda: proxy.stalled or process.process.poll() is not None, "sending", 120)
