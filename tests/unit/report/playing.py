@@ -25,7 +25,10 @@ def failure(msg: str, **more: Any) -> Json:
 
 
 class Host:
-    """Answers for modules, by their short names. A list has one answer for each call, and its last one stays."""
+    """Answers for modules, by their short names. A list has one answer for each call, and its last one stays.
+
+    A function gets the options of the call, and returns the answer.
+    """
 
     def __init__(self, **answers: Any) -> None:
         empty = {"find": {"files": [], "matched": 0}, "stat": {"stat": {"exists": False}}, "backup_info": {}}
@@ -41,9 +44,11 @@ class Host:
         check: bool = False,
         real: bool = False,
     ) -> Json:
-        name = module.removeprefix("jetstream_").removeprefix("ansible.builtin.")
+        name = module.removeprefix("jetstream_").rpartition(".")[2]
         answer, before = self._answers[name], len(self.asked(name))
         self._asked.append((name, dict(options)))
+        if callable(answer):
+            return dict(answer(options))
         return dict(answer[min(before, len(answer) - 1)] if isinstance(answer, list) else answer)
 
     def asked(self, name: str) -> list[Json]:
@@ -73,3 +78,8 @@ def steps(report: Json, part: str = "results") -> list[str]:
     return [
         " | ".join([f"{one['step']} {one['object']}", *(one[key] for key in keys if one[key])]) for one in report[part]
     ]
+
+
+def taken_steps(done: Json) -> str:
+    """What a step runner has done or tried, in its order."""
+    return ", ".join(f"{one['step']} {one['object']}" for one in done["steps"])

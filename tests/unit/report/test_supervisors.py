@@ -9,41 +9,12 @@ import base64
 import json
 
 import pytest
-import yaml
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import replace_disks, wording
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared import cluster, pods
 
-from tools import checkout
+from unit.report.clusters import COMMANDS, NAMES, picture, raw_statefulset, stream
 from unit.report.playing import Host, play, steps
-
-NAMES = ("n1", "n2", "n3")
-COMMANDS = {name: {verb: ["true"] for verb in ("stop", "wipe", "start")} for name in [*NAMES, "n4"]}
-
-
-def stream(name="A", ends=(30, 30, 30), **more):
-    replicas = [
-        {"name": server, "last_seq": end, "present": end is not None, "pending": False}
-        for server, end in zip(NAMES, ends)
-    ]
-    counts = {"num_replicas": len(ends), "live_replicas": len(ends), "whole": True, "desired": None}
-    return {"account": "APP", "stream": name, "leader": "n1", "replicas": replicas, "consumers": [], **counts, **more}
-
-
-def picture(*streams, names=NAMES, dead=(), **more):
-    members = [{"name": one, "peer": one, "alive": one not in dead, "voter": one not in dead} for one in names]
-    servers = [{**one, "id": f"id-{one['name']}", "member": True, "listed": True, "health": "ok"} for one in members]
-    meta = {"members": members, "size": len(names), "needed": len(names) // 2 + 1, "leader": "n1", "has_quorum": True}
-    meta["live_voters"] = len(names) - len(dead)
-    return {
-        "scope": "cluster",
-        "accounts": ["APP"],
-        "findings": [],
-        "servers": servers,
-        "meta": meta,
-        "streams": list(streams),
-        **more,
-    }
 
 
 def note(**content):
@@ -116,10 +87,7 @@ def test_the_note_of_a_newer_version_is_refused_and_a_damaged_one_is_not_believe
 
 
 def statefulset(*claims, **spec):
-    raw = yaml.safe_load((checkout.ROOT / "tests/k8s/statefulset.yml").read_text(encoding="utf-8"))
-    raw["spec"] |= {"updateStrategy": {"type": "RollingUpdate"}, **spec}
-    raw["spec"]["volumeClaimTemplates"] = [{"metadata": {"name": one}} for one in claims]
-    return pods.of_statefulset({**raw, "metadata": {"name": "nats", "namespace": "x"}, "status": {}})
+    return pods.of_statefulset(raw_statefulset(*claims, **spec))
 
 
 @pytest.mark.parametrize(

@@ -8,7 +8,6 @@ from __future__ import annotations
 import base64
 import json
 import shlex
-import time
 from typing import Any
 
 import pytest
@@ -89,17 +88,15 @@ def test_what_was_restored_has_the_time_of_its_report() -> None:
 
 
 @pytest.mark.parametrize(
-    ("planned", "acted", "pauses"), [("APP > S", False, 0), ("APP > T", False, 1), ("APP > S", True, 6)]
+    ("planned", "acted", "waits"), [("APP > S", False, 0), ("APP > T", False, 1), ("APP > S", True, 6)]
 )
 def test_nobody_waits_for_a_stream_that_is_yet_to_be_restored(
-    monkeypatch: pytest.MonkeyPatch, planned: str, acted: bool, pauses: int
+    pauses: list[float], planned: str, acted: bool, waits: int
 ) -> None:
     def ask(module: str, options: Any, login: Any = None, *, check: bool = False, real: bool = False) -> dict[str, Any]:
         return {"files": [], "findings": [LOST]}
 
-    slept: list[float] = []
-    monkeypatch.setattr(time, "sleep", slept.append)
     facts: dict[str, Any] = {"acted": acted, "decision": {"plan": [{"object": planned}]}}
     comparison.compare(ask, {"reports": "/l", "repository": "/r", "given_up": [], "accounts": []}, facts)
-    assert len(slept) == pauses
+    assert len(pauses) == waits
     assert comparison.missing(facts) == [LOST]

@@ -1,0 +1,172 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The order in which runbooks stop, wipe and start servers by commands, and where a fault ends that."""
+
+from __future__ import annotations
+
+import pytest
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import engine
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared.cluster import CatchUp
+
+from unit.report.clusters import COMMANDS, NAMES, picture, stream
+from unit.report.playing import Host, failure, play, taken_steps, variables
+
+pytestmark = pytest.mark.usefixtures("pauses")
+
+WHOLE, STOPPED = picture(), picture(dead=["n3"])
+ONLY_REPLICA = picture(dead=["n3"], only_on_dead=[{"name": "APP > NEW", "ephemeral": False}])
+LAST = {"servers": ["n3"], "confirm": ["n3"]}
+LOST = {"dead": ["n2", "n3"], "confirm_dead": ["n2", "n3"]}
+
+
+def host_with(*states, **answers):
+    usual = {"command": {"rc": 0}, "peer_evacuate": {}, "peer_remove": {"members": ["n1", "n2"]}, "meta_rescue": {}}
+    return Host(**{"cluster_info": list(states), **usual, **answers})
+
+
+def act(verb, host, **own):
+    """The steps of a confirmed plan, and its failure."""
+    own = variables(verb, **{"commands": COMMANDS, **own})
+    plan = engine.plan(verb, own, host, check_mode=False)
+    assert plan["act"], plan["decision"]
+    done, failed = engine.act({**own, "verb": verb}, host, plan["decision"], print)
+    return taken_steps(done), failed
+
+
+def scale_down(*after_the_stop, **own):
+    return act("scale_down", host_with(WHOLE, WHOLE, *after_the_stop), **LAST, **own)
+
+
+def test_a_server_is_removed_once_it_is_silent(pauses):
+    assert scale_down(WHOLE, WHOLE, STOPPED) == ("evacuate n3, stop n3, remove n3", "")
+    assert len(pauses) == 2
+
+
+@pytest.mark.parametrize(
+    ("state", "reason"),
+    [
+        (WHOLE, "it still answers"),
+        (picture(dead=["n2", "n3"]), "n2 does not answer either"),
+        ({**STOPPED, "findings": [{"id": "streams_not_listed", "detail": "n2 is slow."}]}, "(n2 is slow)"),
+        ({**STOPPED, "meta": {**STOPPED["meta"], "leader": None}}, "the meta group has no leader"),
+    ],
+)
+def test_a_server_is_started_again_if_the_cluster_does_not_settle(state, reason, pauses):
+    taken, failed = scale_down(state)
+    assert (taken, sum(pauses)) == ("evacuate n3, stop n3, start n3", 120)
+    assert reason in failed
+
+
+def test_a_stream_that_is_created_before_the_stop_is_moved_too():
+    again = "evacuate n3, stop n3, start n3"
+    assert scale_down(ONLY_REPLICA, WHOLE, STOPPED) == (f"{again}, evacuate n3, stop n3, remove n3", "")
+    taken, failed = scale_down(*[ONLY_REPLICA, WHOLE] * 3)
+    assert taken == f"{again}, {again}, {again}"
+    assert "only it has APP > NEW. It was started again" in failed
+
+
+def test_without_a_start_command_the_operator_is_asked_to_start_it():
+    taken, failed = scale_down(ONLY_REPLICA, commands={"n3": {"stop": ["true"]}})
+    assert taken == "evacuate n3, stop n3"
+    assert "only it has APP > NEW. Start it with its disk" in failed
+
+
+def test_a_stop_command_may_fail_only_for_a_server_that_is_already_down():
+    broken = {"rc": 255, "stderr": "no route to host"}
+    taken, failed = act("scale_down", host_with(WHOLE, command=broken), **LAST)
+    assert taken == "evacuate n3, stop n3"
+    assert "stop of n3 failed: no route to host" in failed
+    assert act("scale_down", host_with(STOPPED, command=broken), **LAST) == ("fence n3, remove n3", "")
+
+
+def test_a_rerun_only_stops_a_server_that_is_already_removed():
+    removed = picture(names=NAMES[:2])
+    assert act("scale_down", host_with({**removed, "servers": WHOLE["servers"]}), **LAST) == ("fence n3", "")
+    assert play("scale_down", host_with(removed), commands=COMMANDS, **LAST)["outcome"] == "nothing_to_do"
+
+
+def test_check_mode_runs_no_command():
+    host = host_with(WHOLE)
+    report = play("scale_down", host, check=True, commands=COMMANDS, **LAST)
+    assert (report["outcome"], report["changed"], host.asked("command")) == ("planned", True, [])
+
+
+def test_a_critical_finding_afterwards_fails_the_run():
+    finding = {"id": "stream_no_leader", "severity": "critical", "objects": ["APP > A"], "detail": "No leader."}
+    host = host_with(WHOLE, picture(findings=[finding]))
+    report = play("scale_down", host, {"steps": []}, commands=COMMANDS, **LAST)
+    assert report["outcome"] == "failed"
+    assert "But APP > A: No leader." in report["sentence"]
+
+
+def old_cluster(*dead, empty=(), meta_size=3):
+    """A version without a rescue. `empty`: live servers that do not vote yet, and count `meta_size` members."""
+    state = picture(dead=[*dead, *empty], version="2.12.15")
+    for one in (*state["servers"], *state["meta"]["members"]):
+        if one["name"] in empty:
+            one.update(alive=True, meta_size=meta_size, meta_size_if_empty=meta_size)
+    return state
+
+
+def quorum_loss(*after_a_start, **own):
+    return act("quorum_loss", host_with(*[old_cluster("n2", "n3")] * 2, *after_a_start), **LOST, **own)
+
+
+def test_no_server_starts_before_the_survivor_has_a_snapshot(pauses):
+    state = old_cluster("n2", "n3")
+    state["meta"]["unsnapshotted"] = 4
+    taken, failed = act("quorum_loss", host_with(state), **LOST)
+    assert (taken, sum(pauses)) == ("", 120)
+    assert "n1 did not write the last changes" in failed
+
+
+def test_streams_elect_their_leaders_before_the_second_server_starts(pauses):
+    electing, elected = ({**old_cluster("n3"), "streams": [stream(leader=one)]} for one in (None, "n1"))
+    assert quorum_loss(*[electing] * 3, elected, old_cluster()) == ("start n2, start n3", "")
+    assert len(pauses) == 1
+
+
+@pytest.mark.parametrize(
+    ("commands", "expected"),
+    [(COMMANDS, "start n2, stop n2"), ({name: {"start": ["true"]} for name in NAMES}, "start n2")],
+)
+def test_no_second_server_starts_beside_an_empty_one_with_too_few_routes(commands, expected):
+    dangerous = old_cluster("n3", empty=["n2"], meta_size=2)
+    taken, failed = quorum_loss(dangerous, commands=commands)
+    assert taken == expected
+    assert "n2 started with an empty disk, and counts 2 members" in failed
+    assert play("quorum_loss", host_with(dangerous), commands=commands, **LOST)["outcome"] == "refused"
+
+
+def test_servers_that_elect_no_leader_fail_the_run():
+    taken, failed = quorum_loss(old_cluster(empty=["n2", "n3"]), wait_leader=30)
+    assert taken == "start n2, start n3"
+    assert failed.startswith("After 30 s, the meta group has no leader.")
+
+
+@pytest.mark.parametrize(
+    ("after", "reason"),
+    [
+        (failure("No server answers."), "not proven that the cluster is back: No server answers."),
+        (old_cluster("n1"), "n1 had the data, and does not vote now"),
+        (picture(findings=[{"id": "survivor_left_out", "detail": "n1 is out.", "remedy": ""}]), "n1 is out."),
+    ],
+)
+def test_a_quorum_without_the_survivor_is_no_success(after, reason):
+    report = play("quorum_loss", host_with(old_cluster("n2", "n3"), after), {"steps": []}, commands=COMMANDS, **LOST)
+    assert report["outcome"] == "failed"
+    assert reason in report["sentence"]
+
+
+@pytest.mark.parametrize(
+    ("state", "reason"),
+    [
+        (STOPPED, "n3 does not answer"),
+        (picture(servers=[{**WHOLE["servers"][2], "listed": False}]), "the streams of n3 are not listed"),
+        (old_cluster(empty=["n3"]), "n3 does not have the log of the meta group"),
+        (picture(stream(leader=None)), "n3 has not caught up with APP > A (no leader)"),
+    ],
+)
+def test_what_is_not_caught_up(state, reason):
+    assert CatchUp("n3")(state) == reason
