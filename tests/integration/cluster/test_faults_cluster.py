@@ -160,7 +160,8 @@ def test_servers_change_in_a_restore(trio: Cluster, tmp_path: Path, harm: str) -
     with Proxy(node.port) as proxy:
         args = through(trio, proxy, path=str(tmp_path / "BIG"), stall_timeout=8, **SMALL_RESTORE)
         process = start_and_stall(RESTORE, args, proxy, 2 * MIB, "up")
-        victim = taker(trio) if "taker" in harm else trio.wait_meta_leader()
+        leader = trio.wait_meta_leader()
+        victim = taker(trio) if "taker" in harm else leader
         if harm == "step down":
             api(trio, "$JS.API.META.LEADER.STEPDOWN", user="sys")
         else:
@@ -170,7 +171,9 @@ def test_servers_change_in_a_restore(trio: Cluster, tmp_path: Path, harm: str) -
     if result.get("failed"):
         # The last is where the connection was to the victim, and the run has gone on over another server.
         dropped = {"stalled", "restore_dropped", "restore_failed", "timeout", "locked", "connection_lost"}
-        assert result["error"] in dropped | {"stream_exists", "replicas_unsupported"}, result
+        # Until they have elected a new meta leader, the servers refuse requests.
+        electing = victim is leader and (result["error"], result.get("err_code")) == ("no_quorum", 10008)
+        assert electing or result["error"] in dropped | {"stream_exists", "replicas_unsupported"}, result
         assert "BIG" in result["msg"]
     # Three replicas want three servers.
     if harm == "freeze taker":
