@@ -74,16 +74,16 @@ def drive(module: str, options: Result, at: Callable[[Point, ModuleProcess], str
             running.process.kill()
 
 
-def kill_at(module: str, options: Result, point: str) -> None:
-    """Kill a module at the first point whose name ends with `point`. It must get there."""
+def kill_at(module: str, options: Result, *points: str) -> None:
+    """Kill a module at the first point whose name ends with one of `points`. It must get there."""
 
     def kill(reached: Point, running: ModuleProcess) -> str:
-        if reached.name.endswith(point):
+        if reached.name.endswith(points):
             running.process.kill()
         return ""
 
     result = drive(module, options, kill)
-    assert result is None, f"{module} ended before {point}: {result}"
+    assert result is None, f"{module} ended before {points}: {result}"
 
 
 def trace(module: str, options: Result) -> list[Point]:

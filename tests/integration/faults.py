@@ -95,10 +95,14 @@ def wait_until(condition: Any, what: str, timeout: float = 30.0) -> None:
         time.sleep(0.01)
 
 
-def start_and_stall(module: str, args: dict[str, Any], proxy: Proxy, at: int, direction: Any) -> ModuleProcess:
-    """Start a module through the proxy, and return when the proxy has stalled in the middle of the transfer."""
-    snapshots = module.endswith("_restore" if direction == "up" else "_backup")
-    proxy.stall_after(at, direction, since=SNAPSHOT if snapshots else b"")
+def start_and_stall(
+    module: str, args: dict[str, Any], proxy: Proxy, at: int, direction: Any, since: bytes = SNAPSHOT
+) -> ModuleProcess:
+    """Start a module through the proxy, and return when the proxy has stalled in the middle of the transfer.
+
+    In front of an object store, no snapshot passes the proxy: give an empty `since`.
+    """
+    proxy.stall_after(at, direction, since)
     process = ModuleProcess(module, args)
     try:
         wait_until(lambda: proxy.stalled or process.process.poll() is not None, "the middle of the transfer")

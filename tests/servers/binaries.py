@@ -139,7 +139,6 @@ def _find_or_build(program: _Program) -> Path:
     ready = _ready(program, cached)
     if ready:
         return ready
-    cached.parent.parent.mkdir(parents=True, exist_ok=True)
     with fetching(cached.parent.parent / f".{cached.parent.name}.lock"):
         # Another process may have built it while this one waited for the lock.
         ready = _ready(program, cached)

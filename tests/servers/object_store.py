@@ -24,7 +24,7 @@ from typing import Any
 from servers import process
 from servers.binaries import BinaryError
 from servers.credentials import make_tls
-from servers.packages import from_conda
+from servers.packages import program
 
 ACCESS_KEY, SECRET_KEY = "tester", "a-secret-of-the-tests"
 # The last one that wants a Content-MD5, as many S3 servers do.
@@ -33,8 +33,7 @@ VERSION = "2024.12.18"
 
 def minio() -> Path:
     """Return the path of the server program. Raises BinaryError if it cannot be had."""
-    found = shutil.which("minio")
-    return Path(found) if found else from_conda("minio-server", VERSION, "bin/minio", home=f"minio-{VERSION}")
+    return program("minio", "minio-server", VERSION)
 
 
 def _add_md5(params: dict[str, Any], **_more: Any) -> None:

@@ -13,10 +13,10 @@ from pathlib import Path
 from servers.binaries import BinaryError, cache_dir, fetching, requested
 
 
-def from_conda(package: str, version: str, file: str, home: str = "") -> Path:
+def from_conda(package: str, version: str, file: str) -> Path:
     """Return a file of a package of conda-forge, which is installed into the cache first. Raises BinaryError."""
     command = ["micromamba", "create", "-y", "-q", "-c", "conda-forge", f"{package}={version}", "-p"]
-    return _installed(command, home or f"{package}-{version}", file)
+    return _installed(command, f"{package}-{version}", file)
 
 
 def from_npm(package: str, version: str, file: str) -> Path:

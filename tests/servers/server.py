@@ -61,6 +61,11 @@ class Endpoint:
         """The version's major and minor number."""
         return self.setup.options.line
 
+    @property
+    def snapshot_format(self) -> str:
+        """The format in which this version writes snapshots."""
+        return "V2" if self.line >= (2, 15) else "V1"
+
     def auth(self, user: str = "app") -> dict[str, Any]:
         """Return nats-py's keyword arguments for `user`: `await nats.connect(server.urls, **server.auth("app"))`."""
         return self.setup.nats_py(user)

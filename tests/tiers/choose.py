@@ -38,16 +38,15 @@ def fits(record, tier):
 
 def choose(measured, required, budgets):
     """The tier of each measured test."""
-    chosen = {one.test: required.get(rules.names(one.test)[0], "full") for one in measured if one.slow}
-    functions = defaultdict(list)
+    chosen, functions = {}, defaultdict(list)
     for one in measured:
         functions[rules.names(one.test)[1]].append(one)
     for cases in functions.values():
         # Measuring costs each case about 0.02 seconds.
         total = sum(cost(one) - 0.02 for one in cases)
         for one in cases:
-            if tier := rules.match(required, one.test):
-                chosen.setdefault(one.test, tier)
+            if tier := rules.match(required, one.test, slow=one.slow):
+                chosen[one.test] = tier
             for tier, limit in UNIT_LIMITS.items():
                 if one.test.startswith("tests/unit/") and total <= limit and fits(one, tier):
                     chosen.setdefault(one.test, tier)
@@ -89,7 +88,7 @@ def main():
     measured = records.load(branches)
     chosen = choose(measured, required, BUDGETS)
     found = as_rules(
-        {one.test: chosen[one.test] for one in measured if not (one.slow or rules.match(required, one.test))}
+        {one.test: chosen[one.test] for one in measured if not rules.match(required, one.test, slow=one.slow)}
     )
     listed = {tier: sorted(rule for rule in found if found[rule] == tier) for tier in rules.TIERS}
     heading = "---\n# Written by `make tiers`. Put your own rules into required.yml.\n# yamllint disable\n"

@@ -30,7 +30,10 @@ def default_tier(test):
     return "quick" if names(test)[0].startswith("unit/") else "full"
 
 
-def match(rules, test):
+def match(rules, test, *, slow=False):
+    """The tier that the rules give a test, if any. A slow test leaves the full tier only by its own name."""
+    if slow:
+        return rules.get(names(test)[0], "full")
     return next((rules[name] for name in names(test) if name in rules), None)
 
 
@@ -42,9 +45,7 @@ class Rules:
 
     def tier(self, test, *, slow=False):
         """The first tier that runs a test. The later ones include it."""
-        if slow:
-            return self.required.get(names(test)[0], "full")
-        return match(self.required, test) or match(self.selected, test) or default_tier(test)
+        return match(self.required, test, slow=slow) or match(self.selected, test) or default_tier(test)
 
     def of(self, tier):
         """The rules of a tier."""

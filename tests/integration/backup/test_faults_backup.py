@@ -98,7 +98,7 @@ def prepared(
         fill(server, "BIG", 6 * MIB)
         template = tmp_path_factory.mktemp("template") / "BIG"
         result = run_module(BACKUP, {**server.connection(), "stream": "BIG", "path": str(template)})
-        assert result["format"] == ("V2" if server.line >= (2, 15) else "V1"), result
+        assert result["format"] == server.snapshot_format, result
         publish(server, "BIG", 1, 1000)
         yield Prepared(server, template)
 

@@ -50,7 +50,9 @@ def account(server_version: str, tmp_path_factory: pytest.TempPathFactory) -> Pa
     return path
 
 
-@pytest.mark.parametrize("count", [3, pytest.param(50, marks=pytest.mark.slow)])
+# After each killed prune, the next run waits 30 seconds for its mark to expire.
+@pytest.mark.timeout(1200)
+@pytest.mark.parametrize("count", [4, pytest.param(68, marks=pytest.mark.slow)])
 def test_killed_at_any_moment(store: ObjectStore, account: Path, tmp_path: Path, count: int) -> None:
     """A run is killed, and the next one just does its work. No set is lost, and nothing stays locked."""
     address, login = f"s3://backups/killed-{count}", {"store": store.options}
@@ -60,24 +62,29 @@ def test_killed_at_any_moment(store: ObjectStore, account: Path, tmp_path: Path,
         "prune": {"path": f"{address}/APP", "keep_last": 1, **login},
         "fetch": {"source": f"{address}/APP", "path": str(back), **login},
     }
-    points: dict[str, list[str]] = {}
-    for number in range(count + 6):
-        name = list(runs)[number % 3]
-        if name == "fetch":
-            shutil.rmtree(back, ignore_errors=True)
-        # From the second round on, each run has the same work.
-        if number < 6:
-            points[name] = sorted(one.name for one in trace(f"backup_{name}", runs[name]) if one.name.endswith("#1"))
+    oldest = min(account.glob("2*.json")).stem
+    # With each run, the sets that the fetch finds in its directory.
+    order, points = (("copy", []), ("prune", []), ("fetch", []), ("fetch", [oldest])), {}
+    for number in range(count + len(order)):
+        step = number % len(order)
+        name, present = order[step]
+        shutil.rmtree(back, ignore_errors=True)
+        for one in present:
+            shutil.copytree(account / one, back / one)
+            shutil.copy(account / f"{one}.json", back)
+        if step not in points:
+            points[step] = [one.name for one in trace(f"backup_{name}", runs[name]) if one.name.endswith("#1")]
         else:
-            kill_at(f"backup_{name}", runs[name], random.Random(f"{count} {number}").choice(points[name]))
+            # After a kill, a prune leaves the data, and a copy finds it. Such a run is killed at its last point.
+            chosen = random.Random(f"{count} {number}").choice(sorted(points[step]))
+            kill_at(f"backup_{name}", runs[name], chosen, points[step][-1])
         done = run_module(f"jetstream_backup_{name}", runs[name])
         assert "error" not in done, (number, done)
         if name == "fetch":
-            newest = done["set"]
-            assert tree(back / newest) == tree(account / newest), number
+            sets = [*present, done["set"]]
+            assert [tree(back / one) for one in sets] == [tree(account / one) for one in sets], number
             assert hidden(back) == []
-            for one in back.iterdir():
-                assert one.name in (newest, f"{newest}.json", "latest")
+            assert {one.name.removesuffix(".json") for one in back.iterdir()} <= {*sets, "latest"}
     # Every set can be copied and fetched again.
     assert "error" not in run_module("jetstream_backup_copy", runs["copy"])
     for path in account.glob("2*.json"):
@@ -184,7 +191,7 @@ def test_the_store_is_killed_while_data_moves(store: ObjectStore, large: Path, t
         copy = {"path": str(large), "dest": "s3://backups/dies", **login}
         fetch = {"source": "s3://backups/dies/APP", "path": str(tmp_path / "APP"), **login}
         for name, options, direction in (("copy", copy, "up"), ("fetch", fetch, "down")):
-            running = start_and_stall(f"jetstream_backup_{name}", options, proxy, 6 * MIB, direction)
+            running = start_and_stall(f"jetstream_backup_{name}", options, proxy, 6 * MIB, direction, since=b"")
             store.kill()
             store.start()
             proxy.cut(refuse=False)

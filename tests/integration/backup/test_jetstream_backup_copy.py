@@ -9,6 +9,7 @@ import contextlib
 import hashlib
 import json
 import re
+import socket
 import subprocess
 import threading
 from collections.abc import Callable, Iterable, Iterator
@@ -24,7 +25,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._store.opening i
 from chaos.driver import kill_at
 from integration import rounds
 from servers import Options, Server, oracle
-from servers.ansible import run_module
+from servers.ansible import ModuleProcess, run_module
 from servers.binaries import nats_cli
 from servers.object_store import ObjectStore
 from servers.places import AzureBucket, Directory, GoogleBucket, NatsBucket
@@ -131,7 +132,12 @@ def test_killed_copies_and_a_killed_store(store: Store, account: Path, tmp_path:
         assert fetch(store, tmp_path / "half", "killed")["error"] == "set_not_found"
     if isinstance(store, NatsBucket):
         store.kill()
-        threading.Timer(3, store.start).start()
+        # The server stays down until the copy has failed to connect.
+        with socket.create_server(("127.0.0.1", store.server.port)) as listener:
+            retrying = ModuleProcess("jetstream_backup_copy", arguments)
+            listener.accept()[0].close()
+        store.start()
+        assert "error" not in retrying.wait()
     elif not isinstance(store, Directory):
         # These can start slower than a copy retries. test_faults_places.py restarts one during a copy.
         store.kill()

@@ -139,7 +139,7 @@ def test_a_run_at_work_keeps_its_data(store: ObjectStore, account: Path, large: 
     with Proxy(int(store.options["endpoint"].rpartition(":")[2])) as proxy:
         slow = {"store": {**store.options, "endpoint": f"https://localhost:{proxy.port}"}}
         copy = {"path": str(later), "dest": "s3://backups/b", "take_over": sets[-1]}
-        running = start_and_stall("jetstream_backup_copy", {**copy, **slow}, proxy, MIB, "up")
+        running = start_and_stall("jetstream_backup_copy", {**copy, **slow}, proxy, MIB, "up", since=b"")
         before = objects(store, "b")
         pruned = run("prune", store, **address)
         assert sets[0] in pruned["removed"]
@@ -149,7 +149,7 @@ def test_a_run_at_work_keeps_its_data(store: ObjectStore, account: Path, large: 
         assert [one["set"] for one in running.wait()["copied"]] == [second]
 
         fetch = {"source": address["path"], "path": str(tmp_path / "back" / "APP")}
-        running = start_and_stall("jetstream_backup_fetch", {**fetch, **slow}, proxy, MIB, "down")
+        running = start_and_stall("jetstream_backup_fetch", {**fetch, **slow}, proxy, MIB, "down", since=b"")
         changed(account / sets[0], third, later)
         run("copy", store, **copy)
         assert second in run("prune", store, **address)["removed"]

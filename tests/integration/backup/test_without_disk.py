@@ -182,7 +182,7 @@ def test_runs_at_once(server: Server, other: Server, s3: ObjectStore, tmp_path: 
     before = messages(server)
     with Proxy(s3.port) as proxy:
         slow = nights.options(store={**s3.options, "endpoint": f"https://localhost:{proxy.port}"})
-        first = start_and_stall("jetstream_account_backup", slow, proxy, MIB, "up")
+        first = start_and_stall("jetstream_account_backup", slow, proxy, MIB, "up", since=b"")
         rounds.delete(server, ["GOES"])
         later = [ModuleProcess("jetstream_account_backup", nights.options()) for _run in range(2)]
         proxy.resume()
@@ -371,7 +371,7 @@ def test_a_plan_fetches_no_data_and_a_killed_restore_leaves_none(
         assert rounds.statuses(nights.restore(other, check=True, store=store)) == {"LARGE": "would_create"}
         assert proxy.forwarded("down") < MIB
         options = {**other.connection(), **nights.where, "store": store, "temp_path": str(nights.temporary)}
-        start_and_stall("jetstream_account_restore", options, proxy, 5 * MIB, "down").kill()
+        start_and_stall("jetstream_account_restore", options, proxy, 5 * MIB, "down", since=b"").kill()
     assert list(nights.temporary.rglob("stream.*"))
     assert nights.restored(other) == messages(server)
 

@@ -241,7 +241,7 @@ def members(cluster: Cluster) -> list[str]:
     return sorted([leader.name, *(peer["name"] for peer in meta.get("replicas") or [])])
 
 
-def until_placed(cluster: Cluster, stream: str, copies: int, account: str = "APP") -> dict[str, Any]:
+def until_placed(cluster: Cluster, stream: str, copies: int, account: str = "APP") -> None:
     """Wait until a stream has a leader and that many copies, all of them current."""
     try:
         wait_for(lambda: len(server_of(cluster, stream, account)) >= copies, 90, f"{copies} copies of {stream}")
@@ -249,7 +249,6 @@ def until_placed(cluster: Cluster, stream: str, copies: int, account: str = "APP
         tails = "\n".join(node.tail(30) for node in cluster.nodes)
         raise ServerError(f"{error}; {server_of(cluster, stream, account)} have one\n{tails}") from None
     cluster.settle(stream, account=account)
-    return cluster.wait_stream_current(stream, account)
 
 
 def until_on_disk(cluster: Cluster, stream: str, last: int) -> None:

@@ -137,7 +137,8 @@ def runbooks(cluster: Supervised, tmp_path: Path) -> Runbooks:
 def create(cluster: Supervised, app: kit.App, *names: str, **config: Any) -> None:
     for name in names:
         app.stream(name, 3, **config)
-        placed = kit.until_placed(cluster, name, 3)
+        kit.until_placed(cluster, name, 3)
+        placed = cluster.wait_stream_current(name)
         # A server forgets the last entry of its meta log, and then deletes the stream of that entry by itself.
         assert "error" not in app.api(f"STREAM.UPDATE.{name}", {**placed["config"], "description": "placed"})
 

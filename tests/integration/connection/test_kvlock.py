@@ -203,7 +203,9 @@ async def hold():
     await asyncio.sleep(60)
 
 options = make_options({"servers": [sys.argv[1]], "user": "app", "password": sys.argv[2]})
-asyncio.run(KeyValueLock(options, LockOptions("natsops-locks", "backup", float(sys.argv[3]))).guard(hold))
+short = KeyValueLock(options, LockOptions("natsops-locks", "backup", float(sys.argv[3])))
+long = KeyValueLock(options, LockOptions("natsops-locks", "long", float(sys.argv[4])))
+asyncio.run(long.guard(lambda: short.guard(hold)))
 """
 
 
@@ -213,15 +215,16 @@ def test_a_killed_holder_keeps_the_next_backup_out_until_its_lock_expires(
     server = make_server()
     make_streams(server, ["PLAIN"])
     path, expiry = tmp_path / "APP", 2 * EXPIRY
-    words = [sys.executable, "-c", HOLDER, server.url, PASSWORD, str(expiry)]
+    words = [sys.executable, "-c", HOLDER, server.url, PASSWORD, str(expiry), str(NEVER)]
     env = {**os.environ, "PYTHONPATH": str(collections_path())}
     with subprocess.Popen(words, stdout=subprocess.PIPE, text=True, env=env) as holder:
         assert holder.stdout
         assert holder.stdout.readline() == "held\n"
-        other = lock_on(server.url, "backup", "the next one", bucket="natsops-locks")
-        with pytest.raises(LockedError, match=f"process {holder.pid} on"):
-            oracle.run(other.guard(lambda: asyncio.sleep(0)))
         holder.kill()
+    # On a busy machine, the short lock may have expired by now.
+    other = lock_on(server.url, "long", "the next one", bucket="natsops-locks")
+    with pytest.raises(LockedError, match=f"process {holder.pid} on"):
+        oracle.run(other.guard(lambda: asyncio.sleep(0)))
     refreshed = written_at(server, "backup", "natsops-locks")
     after = run_module("jetstream_account_backup", backup(server, path, lock_wait=60))
     assert after.get("changed") is True, after

@@ -101,7 +101,7 @@ def prepared(
         fill(server, "BIG", 6 * MIB)
         backup = tmp_path_factory.mktemp("backup") / "BIG"
         result = run_module("jetstream_stream_backup", {**server.connection(), "stream": "BIG", "path": str(backup)})
-        assert result["format"] == ("V2" if server.line >= (2, 15) else "V1"), result
+        assert result["format"] == server.snapshot_format, result
         yield server, backup, oracle.picture(server)
 
 
@@ -351,7 +351,7 @@ def test_account_restore_killed_again_and_again(seed: int, make_server: Any, tmp
 
 
 def kill_account_restore(endpoint: Server | Cluster, path: Path, seed: int, replicas: int) -> None:
-    """40 streams lost; kill -9 at random steps of four restores, then a fifth: everything there, no debris."""
+    """40 streams lost; kill -9 at random steps of six restores, then a seventh: everything there, no debris."""
     chance = random.Random(seed)
     for number in range(40):
         fill(endpoint, f"S{number:02}", chance.choice([2000, 50_000, 900_000]), message=2000, num_replicas=replicas)
@@ -362,9 +362,9 @@ def kill_account_restore(endpoint: Server | Cluster, path: Path, seed: int, repl
         api(endpoint, f"STREAM.DELETE.{name}")
     files = tree(path)
     args = {**endpoint.connection(), "path": str(path)}
-    for _kill in range(4):
+    for _kill in range(6):
         step = chance.choice(["STREAM.RESTORE.answer", "chunk", "STREAM.UPDATE"])
-        kill_at("account_restore", args, f":{step}#{chance.randint(1, 6)}")
+        kill_at("account_restore", args, f":{step}#{chance.randint(1, 3)}")
     result = run_module(ACCOUNT, args, timeout=180)
     assert not result.get("failed"), result["msg"]
     assert_as_before(endpoint, before)

@@ -31,7 +31,7 @@ class Home:
 
     def __init__(self, server: Server, cli: Cli, root: Path) -> None:
         self.server, self.cli, self.root = server, cli, root
-        self.format = "V2" if server.line >= (2, 15) else "V1"
+        self.format = server.snapshot_format
         make_streams(server, KEYS)
         self.before: Picture = oracle.picture(server)
 

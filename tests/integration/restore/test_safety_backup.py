@@ -76,7 +76,7 @@ def scene(request: pytest.FixtureRequest, server_version: str, tmp_path: Path) -
         fill(server, "BIG", 3 * MIB)
         backup = tmp_path / "backup" / "BIG"
         taken = run_module("jetstream_stream_backup", {**server.connection(), "stream": "BIG", "path": str(backup)})
-        assert taken["format"] == ("V2" if server.line >= (2, 15) else "V1"), taken
+        assert taken["format"] == server.snapshot_format, taken
         made = Scene(server, backup, tmp_path)
         yield made
         made.proxy.close()

@@ -135,7 +135,7 @@ def test_a_host_is_killed_while_it_sends(make_server: MakeServer, tmp_path: Path
             return list(done[-1]["accounts"][0]["waits_for"])
 
         stalls = {**options(victim, "first"), "store": {**s3.options, "endpoint": f"https://localhost:{proxy.port}"}}
-        start_and_stall("jetstream_backup_copy", stalls, proxy, 4 * MIB, "up").kill()
+        start_and_stall("jetstream_backup_copy", stalls, proxy, 4 * MIB, "up", since=b"").kill()
         assert copy([name for name in HOSTS if name != victim], "first") == [victim]
         assert "Contents" not in s3.client().list_objects_v2(Bucket="backups", Prefix="APP/sets/")
         assert copy(HOSTS, "second") == []

@@ -130,7 +130,11 @@ async def test_what_would_go_is_what_goes(js: JetStream, reader: Reader, field: 
         # These servers delete them when the next message of the subject arrives.
         for subject in ("a", "b", "b.with.a.long.name"):
             await reader.publish(f"SHRINK.{subject}", 1)
-    await holds(reader, "SHRINK", before["messages"] - loss.messages)
+    if field == "max_age":
+        # A timer enforces this limit. The server enforces the others before its response.
+        assert loss.messages == before["messages"] - 2
+        await holds(reader, "SHRINK", 2)
+    assert before["messages"] - (await state(reader, "SHRINK"))["messages"] == loss.messages
 
 
 @pytest.mark.parametrize(("acknowledged", "exact"), [((), False), ((4,), True), ((5, 3), True)])
@@ -143,8 +147,7 @@ async def test_interest_retention_says_what_nobody_waits_for(
         await reader.consumer("WAITED", f"c{number}")
         await reader.take("WAITED", f"c{number}", count)
     (loss,) = (await make(js, "WAITED", {"retention": "interest"}, allow_data_loss=True)).losses
-    if exact:
-        await holds(reader, "WAITED", 8 - loss.messages)
+    # A single server deletes them before it responds to the update.
     gone = 8 - (await state(reader, "WAITED"))["messages"]
     assert loss.exact is exact
     assert gone == loss.messages if exact else gone <= loss.messages

@@ -12,6 +12,7 @@ from collections.abc import Iterator
 
 import pytest
 
+from servers import wait_for
 from servers.proxy import Proxy
 
 
@@ -117,6 +118,16 @@ def test_cut_drops_and_refuses_until_resumed(echo_port: int) -> None:
         proxy.resume()
         with connect(proxy) as third:
             assert exchange(third, b"again") == b"again"
+
+
+def test_only_the_bytes_since_a_marker_count(echo_port):
+    with Proxy(echo_port) as proxy, connect(proxy) as client:
+        proxy.stall_after(10, "up", since=b"MARK")
+        for data in (b"more than ten bytes", b"MARK", b"12345"):
+            exchange(client, data)
+            assert not proxy.stalled
+        client.sendall(b"6")
+        wait_for(lambda: proxy.stalled, 60, "the stall")
 
 
 def test_cuts_by_itself_after_a_count(echo_port: int) -> None:
