@@ -59,8 +59,9 @@ sys.path.append(str(checkout.link_collection()))
 _VIOLATIONS = Path(os.environ["NATSOPS_KEPT"], f"violations-{os.getpid()}")
 os.environ["NATSOPS_VIOLATIONS"] = str(_VIOLATIONS)
 sys.addaudithook(isolation.guard)
-# Tests start the programs of this environment, also if it is not activated.
+# Tests start the programs of this environment, also if it is not activated, and scripts that import from tests/.
 os.environ["PATH"] = f"{checkout.BIN}{os.pathsep}{os.environ.get('PATH', os.defpath)}"
+os.environ["PYTHONPATH"] = os.pathsep.join(filter(None, [os.environ.get("PYTHONPATH"), _TESTS]))
 os.environ["ANSIBLE_HOME"] = os.path.join(os.environ["NATSOPS_KEPT"], "ansible")
 os.environ.setdefault("LC_ALL", "C.UTF-8")
 
