@@ -89,6 +89,7 @@ def restore_until_done(cluster: Cluster, path: Path, before: dict[str, Any], pat
         assert result["error"] != "unexpected", result
         assert time.monotonic() < deadline, result["msg"]
     wait_until(lambda: oracle.stream_names(cluster) == ["BIG"], "only the stream is there")
+    cluster.settle("BIG")
     assert_as_before(cluster, before)
     assert MARKER not in oracle.stream_info(cluster, "BIG")["config"].get("metadata", {})
 
