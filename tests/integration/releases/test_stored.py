@@ -67,11 +67,20 @@ def seen(stored, name):
     return picture
 
 
+def with_server_defaults(server, picture):
+    """Before 2.14, a sourcing stream always has a duplicate window."""
+    default = {"duplicate_window": 120 * 10**9} if server.line < (2, 14) else {}
+    return {
+        name: {**one, "config": default | one["config"]} if one["config"].get("sources") else one
+        for name, one in picture.items()
+    }
+
+
 def assert_restores(server, expected, path, **options):
     rounds.delete_all(server)
     result = do("account_restore", **server.connection(), path=path, **options)
     results = {one["stream"]: one for one in result["streams"]}
-    assert rounds.differences(expected, oracle.picture(server), results) == []
+    assert rounds.differences(with_server_defaults(server, expected), oracle.picture(server), results) == []
 
 
 def sets_in(account):
@@ -179,7 +188,8 @@ def test_exported_state(stored, name, layout, make_server):
     def configurations(picture):
         return {name: {**one, "messages": [], "consumers": {}} for name, one in picture.items()}
 
-    server, expected = make_server(), seen(stored, "single")
+    server = make_server()
+    expected = with_server_defaults(server, seen(stored, "single"))
     do("account_apply", **server.connection(), path=stored / name)
     applied = oracle.picture(server)
     assert rounds.differences(configurations(expected), configurations(applied)) == []

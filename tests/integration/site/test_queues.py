@@ -76,6 +76,16 @@ def put_worker(sites: Sites, name: str, **config: Any) -> None:
     finally:
         kit.resume(sites)
     wait_for(lambda: 0 <= oracle.stream_info(sites.standby, name)["mirror"]["active"] < 2e9, 90, "the mirror goes on")
+    # The mirror can abandon its first new consumer, which then keeps finished jobs. 2.10 does not list such consumers.
+    if a.line >= (2, 11):
+        wait_for(lambda: has_one_mirror_consumer(a, name), 90, "a single consumer of the mirror")
+
+
+def has_one_mirror_consumer(origin, name):
+    """Whether the only hidden consumer is in use. 2.11 lists just one, but each has a subscription for flow control."""
+    bound = any(one.get("push_bound") for one in origin.streams()[name].get("direct_consumer_detail") or ())
+    subscriptions = origin.monitor("/subsz?subs=true&acc=APP")["subscriptions_list"]
+    return bound and sum(one["subject"].startswith(f"$JS.FC.{name}.") for one in subscriptions) == 1
 
 
 def held(site: Any, name: str) -> list[int]:

@@ -10,6 +10,7 @@ from typing import Any
 
 import pytest
 
+from integration import rounds
 from integration.site import application_kit as app
 from integration.site import mirror_kit as kit
 from integration.site import promotion_kit
@@ -140,8 +141,8 @@ def test_a_consumer_still_waits_for_its_start(sites: Sites, tmp_path: Path) -> N
     kit.mirror(sites, streams=["LATER"])
     promotion_kit.run("switch", b, a, tmp_path, streams=["LATER"])
     kit.publish(b, "later.x", 4)
-    # 2.10 moves such a start to the end of the stream.
-    assert oracle.consumers(b, "LATER")["worker"]["num_pending"] == (2 if b.line >= (2, 11) else 4)
+    # Before 2.12, num_pending also counts the messages before the start.
+    assert [seq for seq, _count in rounds.take(b, "LATER", "worker", 4)] == [3, 4]
 
 
 @pytest.mark.parametrize("version", ["2.12.15", "2.15.3"])
