@@ -248,9 +248,8 @@ class Server(Endpoint):
 
     def streams(self, account: str = "APP") -> dict[str, dict[str, Any]]:
         """This server's own view of an account's streams, by name."""
-        details = self.monitor("/jsz?accounts=true&streams=true&consumers=true&direct-consumers=true&config=true").get(
-            "account_details"
-        )
+        query = "accounts=true&streams=true&consumers=true&direct-consumers=true&config=true"
+        details = self.monitor(f"/jsz?{query}").get("account_details")
         own = (one for one in details or () if account in (one.get("name"), one.get("id")))
         return {stream["name"]: stream for one in own for stream in one.get("stream_detail") or ()}
 

@@ -117,7 +117,7 @@ def test_ten_thousand_consumers(version, tmp_path):
         {"path": str(tmp_path / "MANY"), "server_binary": str(nats_server(version))},
         timeout=600,
     )
-    assert drilled["passed"], drilled
+    assert drilled["passed"], drilled["msg"]
     assert drilled["streams"][0]["consumers"] == 10_000
 
 

@@ -14,7 +14,7 @@ from pathlib import Path
 import pytest
 
 from integration.buckets import MODULE, Bucket, before_the_writes, statuses
-from integration.expect import fails, works
+from integration.expect import NEVER, fails, works
 from servers import PASSWORD, Options, Server, User, wait_for
 from servers.ansible import ModuleProcess, run_module
 from servers.process import free_ports
@@ -154,16 +154,13 @@ def test_the_leader_dies_during_the_writes(make_cluster, tmp_path, connected):
     bucket, then = spoilt(cluster, tmp_path, 20_000, num_replicas=3)
     leader = cluster.stream_leader(bucket.stream)
     others = [one.url for one in cluster.running if one is not leader]
+    servers = [leader.url, *others] if connected == "leader" else others
     with ThreadPoolExecutor(1) as pool:
-
-        def kill():
-            wait_for(lambda: bucket.last_seq > 41_000, 60, "some writes", 0.01)
-            leader.kill()
-
-        done = pool.submit(kill)
-        servers = [leader.url, *others] if connected == "leader" else others
-        result = works(MODULE, bucket.arguments(servers=servers))
-        done.result()
+        running = pool.submit(works, MODULE, bucket.arguments(servers=servers))
+        wait_for(lambda: running.done() or bucket.last_seq > 41_000, NEVER, "some writes", 0.01)
+        assert not running.done(), running.result()
+        leader.kill()
+        result = running.result()
     assert (result["summary"]["restored"], result["warning_kinds"]) == (20_000, [])
     assert (bucket.raw(), bucket.last_seq) == (then, 60_000)
 

@@ -60,6 +60,8 @@ def test_its_environment_is_its_own(tmp_path: Path) -> None:
 
 
 def test_what_an_interpreter_reads_at_its_start(tmp_path: Path) -> None:
+    # The first module of a test process sets the environment of all forks.
+    ModuleProcess(INFO, {"path": str(tmp_path)}).wait()
     process = ModuleProcess(INFO, {"path": str(tmp_path)}, env={"PYTHONWARNINGS": "ignore"})
     assert not isinstance(process.process, Child)
     assert process.wait()["backups"] == []
