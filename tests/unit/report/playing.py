@@ -80,6 +80,10 @@ def steps(report: Json, part: str = "results") -> list[str]:
     ]
 
 
-def taken_steps(done: Json) -> str:
-    """What a step runner has done or tried, in its order."""
-    return ", ".join(f"{one['step']} {one['object']}" for one in done["steps"])
+def take_steps(verb: str, host: Host, **own: Any) -> tuple[str, str]:
+    """Carry out a confirmed plan. Returns the steps that were done or tried, in their order, and the failure."""
+    own = variables(verb, **own)
+    plan = engine.plan(verb, own, host, check_mode=False)
+    assert plan["act"], plan["decision"]
+    done, failed = engine.act({**own, "verb": verb}, host, plan["decision"], print)
+    return ", ".join(f"{one['step']} {one['object']}" for one in done["steps"]), failed

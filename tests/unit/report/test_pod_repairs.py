@@ -8,12 +8,11 @@ from __future__ import annotations
 from unittest import mock
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import engine
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared import steps
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared.supervisors import StatefulSet
 
 from unit.report.clusters import KUBERNETES, PODS, picture, raw_pod, raw_statefulset, reviews
-from unit.report.playing import Host, failure, play, taken_steps, variables
+from unit.report.playing import Host, failure, play, take_steps
 
 pytestmark = pytest.mark.usefixtures("pauses")
 
@@ -46,12 +45,8 @@ def report_of(verb, host, **own):
 
 def act(verb, host, **own):
     """The steps of a confirmed plan, and its failure. The supervisor has its own tests."""
-    own = variables(verb, kubernetes=KUBERNETES, **{**CONFIRMED[verb], **own})
-    plan = engine.plan(verb, own, host, check_mode=False)
-    assert plan["act"], plan["decision"]
     with mock.patch.object(steps, "supervisor_of", return_value=mock.Mock(StatefulSet)):
-        done, failed = engine.act({**own, "verb": verb}, host, plan["decision"], print)
-    return taken_steps(done), failed
+        return take_steps(verb, host, kubernetes=KUBERNETES, **{**CONFIRMED[verb], **own})
 
 
 @pytest.mark.parametrize(

@@ -6,11 +6,10 @@
 from __future__ import annotations
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import engine
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared.cluster import CatchUp
 
 from unit.report.clusters import COMMANDS, NAMES, picture, stream
-from unit.report.playing import Host, failure, play, taken_steps, variables
+from unit.report.playing import Host, failure, play, take_steps
 
 pytestmark = pytest.mark.usefixtures("pauses")
 
@@ -26,12 +25,7 @@ def host_with(*states, **answers):
 
 
 def act(verb, host, **own):
-    """The steps of a confirmed plan, and its failure."""
-    own = variables(verb, **{"commands": COMMANDS, **own})
-    plan = engine.plan(verb, own, host, check_mode=False)
-    assert plan["act"], plan["decision"]
-    done, failed = engine.act({**own, "verb": verb}, host, plan["decision"], print)
-    return taken_steps(done), failed
+    return take_steps(verb, host, **{"commands": COMMANDS, **own})
 
 
 def scale_down(*after_the_stop, **own):
