@@ -90,7 +90,7 @@ test-slow: venv ## the integration tests marked `slow` (PYTEST_ARGS for more wor
 test-lines: venv ## the quick tier and the tests marked `lines`, on every supported server version
 	@$(RUN) -m tools.full 'server-*'
 
-test-cores: venv ## a short real round on every supported ansible-core (CORES='2.16 2.21' for some of them)
+test-cores: venv ## a short real round on every supported ansible-core (CORES='2.16 2.22' for some of them)
 	@$(RUN) -m tools.cores $(CORES)
 
 test-network: venv ## partitions and lost packets, in network namespaces

@@ -41,6 +41,10 @@ class Core:
     version: str
     pythons: tuple[str, ...]
 
+    @property
+    def oldest_python(self) -> str:
+        return min(self.pythons, key=lambda version: int(version.partition(".")[2]))
+
 
 CORES = {
     "2.16": Core("2.16.19", ("3.10", "3.11", "3.12")),
@@ -49,6 +53,7 @@ CORES = {
     "2.19": Core("2.19.14", ("3.11", "3.12", "3.13")),
     "2.20": Core("2.20.10", ("3.12", "3.13", "3.14")),
     "2.21": Core("2.21.5", ("3.13", "3.12", "3.14")),
+    "2.22": Core("2.22.0", ("3.13", "3.14", "3.15")),
 }
 OLDEST_AND_NEWEST = (next(iter(CORES)), list(CORES)[-1])
 

@@ -33,12 +33,12 @@ def sources() -> dict[Path, tuple[str, str]]:
     locks[LOCKS / "demo.txt"] = (demo, "3.11")
     # The package ansible is here for its collection kubernetes.core.
     locks[LOCKS / "kubernetes.txt"] = (f"ansible=={ANSIBLE}\nkubernetes\n-r {RUNTIME}\n", "3.11")
-    newest = cores.CORES[cores.OLDEST_AND_NEWEST[1]].version
-    locks[LOCKS / "ee.txt"] = (f"ansible-core=={newest}\n-r {RUNTIME.with_name('ee-requirements.txt')}\n", "3.12")
+    newest = cores.CORES[cores.OLDEST_AND_NEWEST[1]]
+    image = f"ansible-core=={newest.version}\n-r {RUNTIME.with_name('ee-requirements.txt')}\n"
+    locks[LOCKS / "ee.txt"] = (image, newest.oldest_python)
     for line, core in cores.CORES.items():
-        oldest = min(core.pythons, key=lambda version: int(version.partition(".")[2]))
         library = f"{OLDEST_NATS}\n" if line == cores.OLDEST_AND_NEWEST[0] else ""
-        locks[cores.requirements(line)] = (f"ansible-core=={core.version}\n-r {RUNTIME}\n{library}", oldest)
+        locks[cores.requirements(line)] = (f"ansible-core=={core.version}\n-r {RUNTIME}\n{library}", core.oldest_python)
     return locks
 
 
