@@ -8,13 +8,21 @@
   gather_facts: false
   vars_files: [common/hosts.yml]
   tasks:
+    - name: Find the default directories of this user
+      natsops.jetstream.runbook_write:
+        defaults:
+          backups: /var/backups/nats
+          reports: /var/log/natsops
+      register: report_usable
+      when: jetstream_repository is not defined or (jetstream_reports is not defined and report_page is not defined)
+
     - name: Write the page
       natsops.jetstream.jetstream_backup_report:
-        path: "{{ jetstream_repository | default('/var/backups/nats') }}"
+        path: "{{ jetstream_repository | default(report_usable.defaults.backups) }}"
         store: "{{ jetstream_store | default(omit, true) }}"
         identity_file: "{{ jetstream_identity_file | default(omit, true) }}"
         identity_command: "{{ jetstream_identity_command | default(omit, true) }}"
-        dest: "{{ report_page | default((jetstream_reports | default('/var/log/natsops')) ~ '/backups.html') }}"
+        dest: "{{ report_page | default((jetstream_reports | default(report_usable.defaults.reports)) ~ '/backups.html') }}"
         title: "{{ report_title | default('JetStream backups') }}"
         max_age: "{{ report_max_age | default(omit) }}"
       register: report_written

@@ -20,12 +20,12 @@ class ActionModule(RunbookAction):
     """See the documentation in plugins/modules/runbook_act.yml."""
 
     _supports_check_mode = False
-    _VALID_ARGS = frozenset({"verb", "given", "options", "kubernetes", "decision"})
+    _VALID_ARGS = frozenset({"verb", "given", "options", "kubernetes", "decision", "paths"})
 
     def run(self, tmp: t.Any = None, task_vars: t.Any = None) -> Json:
         """Print each step as it begins. Return what was done, also after a failure."""
         result = dict(super().run(tmp, task_vars))
-        own, decision = self.own(task_vars), plain(self._task.args["decision"])
+        own, decision = self.own(task_vars, self._task.args.get("paths")), plain(self._task.args["decision"])
         asking, parent = self.asking(task_vars), os.getppid()
 
         def ask(*words: t.Any, **named: t.Any) -> t.Any:

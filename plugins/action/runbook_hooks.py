@@ -8,13 +8,13 @@ from __future__ import annotations
 
 import typing as t
 
-from ansible.plugins.action import ActionBase
 from ansible.utils.display import Display
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.checked_action import CheckedAction
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.hooks import read_hooks, run_hooks
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report import Json
 
 
-class ActionModule(ActionBase):  # type: ignore[misc]
+class ActionModule(CheckedAction):
     """See the documentation in plugins/modules/runbook_hooks.yml."""
 
     _supports_check_mode = True
@@ -29,7 +29,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         result.update(changed=False, vetoed=False, _ansible_verbose_override=True)
         if self._task.check_mode:
             return {**result, "skipped": True}
-        done = run_hooks(self._execute_module, at, hooks, known, task_vars)
+        done = run_hooks(self.command, at, hooks, known, task_vars)
         for said, trouble in [("", str(args["trouble"]))] if args.get("trouble") else done:
             if trouble:
                 vetoed = at == f"before_{known['NATSOPS_RUNBOOK']}"

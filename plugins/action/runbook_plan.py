@@ -33,6 +33,9 @@ from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.unknown
     unknown_variables,
 )
 
+#: The tasks of the roles take these variables from the plan.
+_OF_TASKS = ("repository", "reports", "save_path")
+
 
 class ActionModule(RunbookAction):
     """See the documentation in plugins/modules/runbook_plan.yml."""
@@ -54,9 +57,10 @@ class ActionModule(RunbookAction):
         unheard = cut_values(verb, typed) or misplaced_hosts(task_vars) or unknown.refusal
         wrong = unheard or refusal(verb, given, args["options"]) or wrong_hooks
         run, hosts = shared_run(task_vars), list(task_vars["groups"]["all"])
-        own: ClusterVariables = {**self.own(task_vars), "hosts": hosts, "run": run}
-        if wrong:
-            plan: engine.Plan = {"facts": {}, "decision": engine.refused(verb, wrong), "act": False}
+        paths, misplaced, unresolved = self.resolve_paths(self.own(task_vars), task_vars)
+        own: ClusterVariables = {**self.own(task_vars, paths), "hosts": hosts, "run": run}
+        if wrong or unresolved:
+            plan: engine.Plan = {"facts": {}, "decision": engine.refused(verb, wrong or unresolved), "act": False}
         else:
             plan = engine.plan(verb, own, self.asking(task_vars), check_mode=bool(self._task.check_mode))
         files = {} if self._task.check_mode else files
@@ -65,9 +69,11 @@ class ActionModule(RunbookAction):
         # Jinja would make 0 of 26h, so tasks that compute with a duration take it from here.
         options = {name.removeprefix(f"{verb}_"): one for name, one in args["options"].items()}
         result["seconds"] = {name: value for name, value in own.items() if unit_of(name, options.get(name, {}))}
-        result["unknown"] = unknown.warnings
-        if verb == "archive" and unknown.warnings:  # its report comes an hour later
-            result["warnings"] = [*result.get("warnings", ()), *unknown.warnings]
+        result["paths"] = {**{name: own[name] for name in _OF_TASKS if name in own}, **paths}
+        result["host_unreachable"] = self.host_unreachable
+        result["unknown"] = [*misplaced, *unknown.warnings]
+        if verb == "archive" and result["unknown"]:  # its report comes an hour later
+            result["warnings"] = [*result.get("warnings", ()), *result["unknown"]]
         # With -v, Ansible would print everything that was seen.
         result.update(plan, changed=False, started_at=started, run=uuid.uuid4().hex, _ansible_verbose_override=True)
         return result

@@ -7,26 +7,30 @@
 from __future__ import annotations
 
 import contextlib
+import functools
 import json
+import traceback
 import typing as t
 
-from ansible.errors import AnsibleError
+from ansible.utils.display import Display
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.files import replace_files
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import shown
 from ansible_collections.natsops.jetstream.plugins.module_utils._render.report import last, markdown, terminal
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.aside import taken_back
-from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import engine
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.evidence import is_fatal
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import engine, failures
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.action import RunbookAction
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.command_line import call_of, complete
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report import (
     Json,
+    Report,
     now,
     plain,
     sentence_of,
     texts,
 )
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared.variables import ClusterVariables
 
-_NO_PLAN: Json = {"facts": {}, "decision": {}}
 #: The runbooks that keep a repository current, or look at a standby site.
 _MEASURED = ("backup", "verify", "drill", "site_status")
 
@@ -42,39 +46,25 @@ class ActionModule(RunbookAction):
         """Return the outcome, its sentence as `msg`, and the `lines` for the terminal."""
         result = dict(super().run(tmp, task_vars))
         args, check = self._task.args, bool(self._task.check_mode)
-        verb, directory = str(args["verb"]), str(args["directory"])
-        plan = args["plan"] if "decision" in args["plan"] else {**_NO_PLAN, "started_at": now()}
-        known: engine.Run = {
-            "facts": plain(plan["facts"]),
-            "decision": plain(plan["decision"]),
-            "started_at": plain(plan["started_at"]),
-            "done": taken_back(args.get("done") or {}),
-            "failure": plain(args.get("failure") or ""),
-            "check_mode": check,
-        }
-        own = self.own(task_vars)
-        report, stats = engine.finish(verb, own, self.asking(task_vars), known)
-        report["warnings"] = [*plain(plan.get("unknown") or []), *report["warnings"]]
-        report = complete(report, call_of(verb, task_vars or {}))
-        file_path = ""
+        verb = str(args["verb"])
+        plan = args["plan"] if "decision" in args["plan"] else self._without_plan(task_vars)
+        own = self.own(task_vars, plan["paths"])
+        report, stats, files = self._conclude(plan, own, task_vars)
+        report["warnings"] = [*plain(plan["unknown"]), *report["warnings"]]
+        report = complete(report, call_of(verb, task_vars, plain(plan["paths"])))
+
+        stem, warnings = "", list[str]()
         if not check:
             stamp = report["finished_at"].replace("-", "").replace(":", "")
-            file_path = f"{directory}/{verb}-{stamp}"
-            files = {
-                **engine.files_to_keep(verb, plan["facts"], plan["decision"]),
-                f"{file_path}.json": json.dumps(report, indent=4, sort_keys=True, ensure_ascii=False) + "\n",
-                f"{file_path}.md": markdown(report),
-            }
-            trouble = self._write(files, task_vars)
-            if trouble:
-                # The sentence matters more than its file.
-                text = f"The report could not be written to {directory}: {trouble}"
-                report["warnings"] = [text, *report["warnings"]]
-                file_path = ""
-        file = f"{file_path}.json" if file_path else ""
-        warnings = self._notify(file, args.get("notify") or {}, task_vars)
-        if not check and verb in _MEASURED and args.get("given"):
-            warnings += self._measure(file, own.get("repository"), args.get("metrics") or {}, task_vars)
+            stem = self._save(report, f"{own['reports']}/{verb}-{stamp}", files, task_vars)
+            for part in (functools.partial(self._measure, own), self._notify):
+                done = part(report, stem, task_vars)
+                warnings += texts(done.get("warnings"))
+                if done.get("fatal"):
+                    failures.fail(report, [done["msg"]])
+                    stem = stem and self._save(report, stem, {}, task_vars)
+
+        file = f"{stem}.json" if stem else ""
         outcome = {**{key: report[key] for key in ("outcome", "sentence", "changed")}, "report": file}
         result.update(
             # Otherwise the tasks say what they changed.
@@ -89,7 +79,8 @@ class ActionModule(RunbookAction):
                 "NATSOPS_REPORT": file,
             },
             content=report,
-            lines=terminal(report, f"{file_path}.md" if file_path else ""),
+            lines=terminal(report, f"{stem}.md" if stem else ""),
+            host_unreachable=self.host_unreachable or (check and bool(plan.get("host_unreachable"))),
             ansible_stats={"data": {f"natsops_{verb}": {**outcome, **stats}}, "per_host": False, "aggregate": False},
             _ansible_verbose_override=True,
         )
@@ -97,32 +88,90 @@ class ActionModule(RunbookAction):
             result["warnings"] = warnings
         return result
 
-    def _notify(self, file: str, options: Json, task_vars: t.Any) -> list[str]:
-        """Send the report to people. Returns what went wrong with that, which never makes a run fail."""
-        if not (file and options):
-            return []
-        return self._also("notify", {**options, "about": file}, "The report was not sent", task_vars)
+    def _without_plan(self, task_vars: Json) -> Json:
+        """What stands in for the plan if its task has failed."""
+        given = {"reports": str(self._task.args["directory"])}
+        paths, warnings, _failure = self.resolve_paths(given, task_vars)
+        return {"facts": {}, "decision": {}, "started_at": now(), "paths": {**given, **paths}, "unknown": warnings}
 
-    def _measure(self, file: str, repository: str | None, options: Json, task_vars: t.Any) -> list[str]:
-        """Write figures for Prometheus. Returns what went wrong with that, which never makes a run fail."""
-        if not options or not (repository or file):
-            return []
-        given = {**({"path": repository} if repository else {}), **options, **({"report": file} if file else {})}
-        return self._also("backup_metrics", given, "The metrics were not written", task_vars)
+    def _conclude(self, plan: Json, own: ClusterVariables, task_vars: Json) -> tuple[Report, Json, dict[str, str]]:
+        """The report, the facts for a workflow, and the files to write beside the report."""
+        args, verb = self._task.args, own["verb"]
+        known: engine.Run = {
+            "facts": plain(plan["facts"]),
+            "decision": plain(plan["decision"]),
+            "problems": plain(plan.get("problems") or []),
+            "started_at": plain(plan["started_at"]),
+            "done": taken_back(args.get("done") or {}),
+            "failure": plain(args.get("failure") or ""),
+            "check_mode": bool(self._task.check_mode),
+        }
+        try:
+            report, stats = engine.finish(verb, own, self.asking(task_vars), known)
+            return report, stats, engine.files_to_keep(verb, plan["facts"], plan["decision"])
+        except Exception as exc:  # the boundary: without a report, nobody would be notified
+            Display().vvv(traceback.format_exc())
+            return engine.unfinished(verb, known, exc), dict(engine.runbook_of(verb).stats), {}
 
-    def _also(self, module: str, options: Json, trouble: str, task_vars: t.Any) -> list[str]:
-        done = self.execute(f"natsops.jetstream.jetstream_{module}", options, task_vars)
-        failure = [f"{trouble}: {sentence_of(done)}"] if done.get("failed") else []
-        return [*texts(done.get("warnings")), *failure]
-
-    def _write(self, files: Json, task_vars: t.Any) -> str:
-        """Write the files on the host; return why that was not possible."""
+    def _save(self, report: Report, stem: str, others: dict[str, str], task_vars: Json) -> str:
+        """Write the report on the host, and return `stem`. If that fails, say so in the report, and return nothing."""
+        files = {
+            **others,
+            f"{stem}.json": json.dumps(report, indent=4, sort_keys=True, ensure_ascii=False) + "\n",
+            f"{stem}.md": markdown(report),
+        }
         if all(name.startswith(("/", "~/")) for name in files) and self.is_like_its_modules(task_vars):
             with contextlib.suppress(OSError, UnicodeError):  # the module says what is wrong
                 replace_files(files)
-                return ""
-        try:
-            done = self.execute("natsops.jetstream.runbook_write", {"files": files}, task_vars)
-        except AnsibleError as exc:
-            return str(exc)
-        return sentence_of(done) if done.get("failed") else ""
+                return stem
+        done = self._module("runbook_write", {"files": files}, task_vars)
+        if not done.get("failed"):
+            return stem
+        text = f"The report could not be written to {stem.rpartition('/')[0]}"
+        report["warnings"] = [f"{text}: {sentence_of(done)}", *report["warnings"]]
+        failures.fail(report, [sentence_of(done)] if is_fatal(done) else [])
+        report["sentence"] += f" {text}."
+        return ""
+
+    def _measure(self, own: ClusterVariables, _report: Report, stem: str, task_vars: Json) -> Json:
+        """Write the metrics for Prometheus."""
+        options = self._task.args.get("metrics")
+        path = {"path": own["repository"]} if own.get("repository") else {}
+        file = {"report": f"{stem}.json"} if stem else {}
+        if not (options and own["verb"] in _MEASURED and self._task.args.get("given") and (path or file)):
+            return {}
+        done = self._module("jetstream_backup_metrics", {**path, **options, **file}, task_vars)
+        return _judged(done, "The metrics were not written")
+
+    def _notify(self, report: Report, stem: str, task_vars: Json) -> Json:
+        """Send the report to people. If the host cannot, the controller does."""
+        options = self._task.args.get("notify")
+        if not options:
+            return {}
+        content = {**report, "streams": [], "details": {}}
+        done = self._module("jetstream_notify", {**options, "about": f"{stem}.json" if stem else content}, task_vars)
+        judged = _judged(done, "The report was not sent")
+        undelivered = done.get("warnings") and not done.get("sent") and self._connection.transport != "local"
+        if done.get("failed") or undelivered:
+            # It imports the libraries for HTTP and mail, which a run seldom needs.
+            from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import (  # noqa: PLC0415
+                notifications,
+            )
+
+            failures.fail(t.cast("Report", content), [judged["msg"]] if judged["fatal"] else [])
+            judged["warnings"] += notifications.send_from_controller({**plain(options), "about": content})
+        return judged
+
+    def _module(self, name: str, options: Json, task_vars: Json) -> Json:
+        """Run a module of this collection, unless the host has just been unreachable."""
+        if self.host_unreachable:
+            return {"failed": True, "msg": "Its host is unreachable."}
+        return self.attempt(lambda: self.execute(f"natsops.jetstream.{name}", options, task_vars), task_vars)
+
+
+def _judged(done: Json, trouble: str) -> Json:
+    """A receiver that is down only gives a warning. Options that never work, or a missing library, fail the run."""
+    message = f"{trouble}: {sentence_of(done)}" if done.get("failed") else ""
+    fatal = is_fatal(done) or done.get("error") == "invalid_options"
+    warnings = [*texts(done.get("warnings")), *([message] if message and not fatal else [])]
+    return {"warnings": warnings, "fatal": fatal, "msg": message}

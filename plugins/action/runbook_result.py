@@ -9,9 +9,9 @@ from __future__ import annotations
 import typing as t
 
 from ansible import constants
-from ansible.errors import AnsibleActionFail
-from ansible.plugins.action import ActionBase
+from ansible.errors import AnsibleActionFail, AnsibleConnectionFailure
 from ansible.utils.display import Display
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.checked_action import CheckedAction
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.hooks import read_hooks, run_hooks
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report import Json
 
@@ -24,7 +24,7 @@ class Failure(AnsibleActionFail):  # type: ignore[misc]
     omit_exception_key = True
 
 
-class ActionModule(ActionBase):  # type: ignore[misc]
+class ActionModule(CheckedAction):
     """See the documentation in plugins/modules/runbook_result.yml."""
 
     _supports_check_mode = True
@@ -43,6 +43,9 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         *lines, last = report["lines"]
         for line in lines:
             Display().display(f"{host}{line}")
+        if report["host_unreachable"]:
+            # Only now: Ansible runs no further task for such a host. It keeps the exit code that it has for this.
+            raise AnsibleConnectionFailure(str(report["msg"]))
         if failed or troubles:
             # Ansible prints the message of a failure itself.
             failure = Failure(" ".join([str(report["msg"]), *troubles]))
@@ -56,10 +59,10 @@ class ActionModule(ActionBase):  # type: ignore[misc]
     def _hooks(self, report: Json, task_vars: Json) -> list[str]:
         """Run the commands after the runbook, also if it failed. Returns why some failed; that stops no other."""
         hooks, wrong = read_hooks(self._task.args.get("hooks"))
-        if wrong or self._task.check_mode:
+        if wrong or self._task.check_mode or report["host_unreachable"]:
             return []
         at = f"after_{report['content']['verb']}"
-        done = list(run_hooks(self._execute_module, at, hooks, report["known"], task_vars))
+        done = list(run_hooks(self.command, at, hooks, report["known"], task_vars))
         for said, trouble in done:
             if not trouble:
                 Display().display(f"hook {said}")

@@ -18,8 +18,8 @@ description:
 options:
   about:
     description:
-      - What to send. This is the path of a runbook's report, a JSON file on the host, or an event of the source
-        C(natsops.jetstream.watch) as a dictionary.
+      - What to send. This is the path of a runbook's report, a JSON file on the host. It can also be a report, or an
+        event of the source C(natsops.jetstream.watch), as a dictionary.
     type: raw
     required: true
   outcomes:

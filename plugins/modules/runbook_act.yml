@@ -31,6 +31,11 @@ DOCUMENTATION:
       description: The plan, as M(natsops.jetstream.runbook_plan) returns it.
       type: dict
       required: true
+    paths:
+      description: The resolved path variables, from M(natsops.jetstream.runbook_plan).
+      type: dict
+      default: {}
+      version_added: 1.2.0
   extends_documentation_fragment:
     - natsops.jetstream.attributes
   attributes:

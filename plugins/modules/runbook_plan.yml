@@ -75,6 +75,15 @@ RETURN:
     description: The hooks with task files, by the names of their steps. Empty in check mode.
     returned: always
     type: dict
+  paths:
+    description: The directories and files of the run, by the names of their variables without the role's prefix.
+    returned: always
+    type: dict
+  problems:
+    description: Why modules could not do their work. Each makes the run fail at its end.
+    returned: always
+    type: list
+    elements: str
   known:
     description: What hooks learn of the run, as environment variables.
     returned: always

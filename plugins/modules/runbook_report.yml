@@ -90,6 +90,10 @@ RETURN:
     description: What hooks learn of the run, as environment variables.
     returned: always
     type: dict
+  host_unreachable:
+    description: Whether the host did not answer.
+    returned: always
+    type: bool
   lines:
     description: The lines for the terminal.
     returned: always

@@ -14,11 +14,20 @@ author:
 description:
   - Internal. Only the roles of this collection use it, and it may change with them.
   - Writes several files in one step, because starting a module takes longer than writing them.
+  - For the plan, it finds out where the run can write.
 options:
   files:
     description: The content of each file by its path. Missing directories are created. Only the user can read them.
     type: dict
-    required: true
+  directories:
+    description: Directories that the run will write to. They are checked, and not created.
+    type: list
+    elements: str
+    version_added: 1.2.0
+  defaults:
+    description: Default directories by their names. One that this user cannot use is replaced by one in their home.
+    type: dict
+    version_added: 1.2.0
 extends_documentation_fragment:
   - natsops.jetstream.attributes
 attributes:
@@ -40,6 +49,15 @@ EXAMPLES = r"""
 """
 
 RETURN = r"""
+unwritable:
+  description: Those of O(directories) that cannot be written to, with C(directory), C(exists), C(cause) and C(reason).
+  type: list
+  elements: dict
+  returned: success
+defaults:
+  description: The directory to use for each of O(defaults).
+  type: dict
+  returned: success
 duration:
   description: Seconds the module took.
   type: float

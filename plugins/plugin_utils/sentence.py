@@ -13,8 +13,10 @@ from ansible.utils.display import Display
 from ansible.utils.vars import merge_hash
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.times import ASYNC
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.aside import keep_warnings, set_aside
-from ansible_collections.natsops.jetstream.plugins.plugin_utils.installed import ModuleAction
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.checked_action import CheckedAction
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.evidence import is_fatal
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.play_hosts import misplaced_hosts
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.relative_paths import is_relative, locate
 
 _OWN_ROLES = "natsops.jetstream."
 #: Modules without the option result_file. A runbook asks all others for their whole result.
@@ -27,7 +29,7 @@ ALWAYS_WHOLE = tuple(
 )
 
 
-class SentenceAction(ModuleAction):
+class SentenceAction(CheckedAction):
     """Runs the module as always, and then prints its `msg`."""
 
     _supports_check_mode = True
@@ -44,17 +46,27 @@ class SentenceAction(ModuleAction):
         if not runbook and (refusal := misplaced_hosts(task_vars)):  # A runbook says so in its report.
             return {**result, "failed": True, "error": "invalid_options", "msg": refusal}
         own = runbook and self._in_role(task_vars)
-        args = dict(self._task.args)
-        if own and self._task.action.rpartition(".")[2] not in ALWAYS_WHOLE:
+        args, module = dict(self._task.args), self._task.action.rpartition(".")[2]
+        if own and module.startswith("jetstream_") and module not in ALWAYS_WHOLE:
             # Whatever module_defaults say: a runbook that misses a list would report that all is well.
             args["result_file"] = "none"
-        done = self.run_module(args, task_vars, wrap_async=wrap_async)
-        if not wrap_async:
-            self._remove_tmp_path(self._connection._shell.tmpdir)  # noqa: SLF001 - as Ansible's own action does
+        if self.from_user_directory and not runbook and is_relative(args.get("path")):  # A runbook has done this.
+            args["path"], warning = locate(args["path"], writes=module == "jetstream_account_backup")
+            if warning:
+                Display().warning(warning)
+
+        def call() -> dict[str, t.Any]:
+            found = self.run_module(args, task_vars, wrap_async=wrap_async)
+            if not wrap_async:
+                self._remove_tmp_path(self._connection._shell.tmpdir)  # noqa: SLF001 - as Ansible's own action does
+            return found
+
+        done = self.attempt(call, task_vars) if own else call()
         # The runbooks print a report at their end.
         quiet = self._task.no_log or runbook
         if own:
-            done = keep_warnings(done)
+            # Tasks that tolerate a failure read `fatal`.
+            done = {**keep_warnings(done), "fatal": is_fatal(done)}
             if done.get("failed") and self._task.failed_when != [False]:
                 done = set_aside(done)
         # Ansible itself prints the msg of a failure.

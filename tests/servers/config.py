@@ -31,6 +31,7 @@ class User:
     name: str
     account: str = "APP"
     permissions: dict[str, Any] | None = None
+    password: str = PASSWORD
 
 
 #: user → account; NOJS has no JetStream, SYS is the system account.
@@ -200,11 +201,11 @@ class Setup:
         accounts: dict[str, Any] = {}
         for user in (*STANDARD_USERS, *options.users):
             account = accounts.setdefault(user.account, {"users": []})
-            entry: dict[str, Any] = {"user": user.name, "password": PASSWORD}
+            entry: dict[str, Any] = {"user": user.name, "password": user.password}
             if user.permissions:
                 entry["permissions"] = user.permissions
             account["users"].append(entry)
-            self._identities[user.name] = Identity(user=user.name, password=PASSWORD)
+            self._identities[user.name] = Identity(user=user.name, password=user.password)
         if options.nkey:
             key = credentials.make_key("user")
             seed = self.folder / "app.nk"

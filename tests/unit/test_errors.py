@@ -51,6 +51,7 @@ def words_in(source: str) -> set[str]:
 def words_of_code() -> set[str]:
     # Snapshots have words of their own, the problems.
     files = [path for path in MODULE_UTILS.rglob("*.py") if "_snapshot" not in path.parts]
+    files.append(ROOT / "plugins" / "plugin_utils" / "evidence.py")
     return {word for path in files for word in words_in(path.read_text(encoding="utf-8")) if WORD.fullmatch(word)}
 
 

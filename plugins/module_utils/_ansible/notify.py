@@ -68,11 +68,11 @@ async def notify(context: Context) -> Outcome:
         raise OptionsError("mail_to needs mail_from, the sender's address.")
     about = params["about"]
     if not about or not isinstance(about, (str, dict)):
-        raise OptionsError("about must be the path of a report, or a finding as a dictionary.")
-    if isinstance(about, dict):
+        raise OptionsError("about must be the path of a report, or a report or a finding as a dictionary.")
+    if isinstance(about, dict) and about.get("schema") != SCHEMA:
         message = of_finding(about)
     else:
-        report = read_report(about, "about")
+        report = about if isinstance(about, dict) else read_report(about, "about")
         message = of_report(report)
         if report["outcome"] not in params["outcomes"]:
             sentence = f"Nothing was sent: outcomes does not have {report['outcome']}."

@@ -12,7 +12,7 @@ import json
 import os
 import typing as t
 
-from ansible import constants
+from ansible import constants, release
 from ansible.module_utils.common import validation
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
 from ansible.utils.display import Display
@@ -21,8 +21,11 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices im
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.connection_options import CONNECTION
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import shown
 from ansible_collections.natsops.jetstream.plugins.module_utils._store.place import Login, StoreError, parse_place
-from ansible_collections.natsops.jetstream.plugins.plugin_utils.installed import LOOKING, ModuleAction
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.checked_action import CheckedAction
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.evidence import with_evidence
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.installed import LOOKING
 
+from . import directories
 from .command_line import HIDDEN, without_logins
 from .report import Json, plain
 from .shared import variables
@@ -33,6 +36,8 @@ _COLLECTION = "natsops.jetstream."
 _GROUP = f"group/{_COLLECTION}jetstream"
 # The names of modules that connect to no server of the user begin with these.
 _OFFLINE = (f"{_COLLECTION}jetstream_backup_", f"{_COLLECTION}jetstream_salvage", f"{_COLLECTION}runbook_")
+# Whether Ansible has templated module_defaults before an action starts.
+_TEMPLATED_DEFAULTS = tuple(int(part) for part in release.__version__.split(".")[:2]) < (2, 19)
 _ALWAYS_THERE = (_COLLECTION, "ansible.builtin.")
 # Only accounts know what a dead server alone held.
 _NEED_ACCOUNTS = ("cluster_loss", "node_loss", "quorum_loss", "replace_disks", "salvage", "scale_down")
@@ -54,7 +59,7 @@ _FROM_TEXT: dict[str, t.Callable[[str], t.Any]] = {
 }
 
 
-class RunbookAction(ModuleAction):
+class RunbookAction(CheckedAction):
     """An action that runs modules of its own."""
 
     _supports_check_mode = True
@@ -67,12 +72,28 @@ class RunbookAction(ModuleAction):
             given[server] = self._templar.template(task_vars[peer])
         return given
 
-    def own(self, task_vars: Json) -> ClusterVariables:
-        """The variables of the role as in `own_variables`, with `verb` and `kubernetes`."""
+    def own(self, task_vars: Json, paths: t.Mapping[str, str] | None = None) -> ClusterVariables:
+        """The variables of the role as in `own_variables`, with `verb`, `kubernetes` and the `paths` of the plan."""
         args = self._task.args
         found = own_variables(str(args["verb"]), self.given(task_vars), args.get("options") or {})
-        found.update(verb=str(args["verb"]), kubernetes=plain(args.get("kubernetes") or {}))
+        found.update(plain(paths or {}), verb=str(args["verb"]), kubernetes=plain(args.get("kubernetes") or {}))
         return t.cast("ClusterVariables", found)
+
+    def resolve_paths(self, own: t.Mapping[str, t.Any], task_vars: Json) -> tuple[dict[str, str], list[str], str]:
+        """The path variables that get another value, warnings about them, and why the host could not be asked."""
+        verb = str(self._task.args["verb"])
+        paths, warnings = directories.from_user_directory(verb, own) if self.from_user_directory else ({}, [])
+        unset = [
+            name.removeprefix(f"{verb}_")
+            for name, option in self._task.args["options"].items()
+            if str(task_vars.get(name)) == str(option.get("default"))
+            and directories.shared_name(verb, name.removeprefix(f"{verb}_")) not in task_vars
+        ]
+        try:
+            paths.update(directories.usable_defaults(verb, {**own, **paths}, unset, self.asking(task_vars)))
+        except InputError as exc:
+            return paths, warnings, str(exc)
+        return paths, warnings, ""
 
     def asking(self, task_vars: Json) -> Ask:
         """The function with which a runbook runs modules."""
@@ -89,10 +110,13 @@ class RunbookAction(ModuleAction):
             task.args, task.failed_when = {**self._defaults(name, login), **given}, [False]
             if not self._task.no_log:
                 Display().v(describe_call(name, given, check_mode=bool(task.check_mode)))
-            if name in LOOKING and self.is_like_its_modules(task_vars):
-                return _readable(self.execute(name, task.args, task_vars))
-            result = self.other(name, task).run(task_vars=task_vars)
-            return _readable(result)
+
+            def call() -> Json:
+                if name in LOOKING and self.is_like_its_modules(task_vars):
+                    return self.execute(name, task.args, task_vars)
+                return with_evidence(name, dict(self.other(name, task).run(task_vars=task_vars)))
+
+            return _readable(self.attempt(call, task_vars))
 
         return t.cast("Ask", ask)
 
@@ -115,12 +139,15 @@ class RunbookAction(ModuleAction):
         defaults: Json = {}
         for one in self._task.module_defaults or ():
             defaults.update(one)
+
+        def of(key: str) -> Json:
+            given = defaults.get(key, {})
+            return dict(given if _TEMPLATED_DEFAULTS else self._templar.template(given))
+
         if not name.startswith(_COLLECTION) or name.startswith(_OFFLINE):
-            defaults.pop(_GROUP, None)
-        elif login is not None:
-            defaults[_GROUP] = login
-        chosen = {key: self._templar.template(defaults[key]) for key in (_GROUP, name) if key in defaults}
-        return {**chosen.get(_GROUP, {}), **chosen.get(name, {})}
+            return of(name)
+        # A login comes from the task's arguments. A second pass would read a password with `{#` as a template.
+        return {**(of(_GROUP) if login is None else login), **of(name)}
 
 
 def describe_call(module: str, options: Json, *, check_mode: bool) -> str:

@@ -18,11 +18,12 @@ from ansible.parsing.splitter import parse_kv
 from ansible.parsing.yaml.loader import AnsibleLoader
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import each_text, secrets_in
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.commands import PLAYBOOK, words_for
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.relative_paths import is_relative
 
 from .report import Json, Report, plain
 from .survey import launch
 
-# Options with a value, and those without one. No one of them holds a secret.
+# Options with a value, and those without one. No one of them is meant for a secret.
 _VALUES = {
     "subset": "--limit",
     "vault_ids": "--vault-id",
@@ -30,11 +31,32 @@ _VALUES = {
     "connection": "-c",
     "remote_user": "-u",
     "private_key_file": "--private-key",
+    "connection_password_file": "--connection-password-file",
+    "timeout": "-T",
+    "ssh_common_args": "--ssh-common-args",
+    "ssh_extra_args": "--ssh-extra-args",
+    "sftp_extra_args": "--sftp-extra-args",
+    "scp_extra_args": "--scp-extra-args",
+    "become_user": "--become-user",
+    "become_method": "--become-method",
+    "become_password_file": "--become-password-file",
+    "module_path": "-M",
+    "forks": "-f",
 }
-_FLAGS = {"ask_vault_pass": "--ask-vault-password", "become": "-b", "become_ask_pass": "-K"}
-_DEFAULTS = {"connection": "DEFAULT_TRANSPORT", "remote_user": "DEFAULT_REMOTE_USER", "become": "DEFAULT_BECOME"}
+_FLAGS = {"ask_vault_pass": "--ask-vault-password", "ask_pass": "-k", "become": "-b", "become_ask_pass": "-K"}
+# These choose tasks of the user's playbook. In another one, they would skip everything.
+_TAGS = {"tags": "--tags", "skip_tags": "--skip-tags"}
+_DEFAULTS = {
+    "connection": "DEFAULT_TRANSPORT",
+    "remote_user": "DEFAULT_REMOTE_USER",
+    "become": "DEFAULT_BECOME",
+    "become_method": "DEFAULT_BECOME_METHOD",
+    "forks": "DEFAULT_FORKS",
+}
+_SSHPASS = re.compile(r"(sshpass\s+-p\s*)\S+")
 _WORD = r"""(?:'[^']*'|"[^"]*"|[^\s'"])+"""
 _COMMAND = re.compile(rf"{re.escape(PLAYBOOK)}(?P<verb>[a-z_]+)(?P<given>(?: -e {_WORD})*)")
+_AD_HOC = re.compile(r"ansible localhost (-m natsops\.jetstream\.\w+)(?= -a )")
 # The end of a sentence, after a command.
 _PUNCTUATION = ".,;:)"
 # The address of a webhook is its secret. client_key is a path, and lock_key a name.
@@ -58,6 +80,7 @@ class Call:
     """How this run was started. `playbook`: as it was named. `words`: options, as a shell takes them.
 
     `variables`: those given on the command line, without files. `controller`: whether AWX or a controller started it.
+    `selection`: further playbooks and tags, which belong only to this playbook. `host`: where the run's modules ran.
     """
 
     verb: str
@@ -65,22 +88,22 @@ class Call:
     words: tuple[str, ...] = ()
     variables: Json = dataclasses.field(default_factory=dict)
     controller: bool = False
+    selection: tuple[str, ...] = ()
+    host: str = "localhost"
 
 
-def call_of(verb: str, task_vars: t.Mapping[str, t.Any]) -> Call:
-    """The command line of this run, for the commands in its report."""
+def call_of(verb: str, task_vars: t.Mapping[str, t.Any], paths: t.Mapping[str, str] | None = None) -> Call:
+    """The command line of this run, for the commands in its report. `paths`: those of the plan."""
     args = context.CLIARGS
-    playbooks = args.get("args") or ()
-    playbook = str(playbooks[0]) if isinstance(playbooks, (list, tuple)) and playbooks else f"natsops.jetstream.{verb}"
+    given = args.get("args")
+    playbooks = [_near(str(one)) for one in given] if isinstance(given, (list, tuple)) else []
+    own = f"natsops.jetstream.{verb}"
+    playbook, *others = [own] if own in playbooks or not playbooks else playbooks
     words: list[str] = []
     if list(args.get("inventory") or ()) != list(constants.DEFAULT_HOST_LIST):
         for one in args.get("inventory") or ():
             words += ["-i", _near(str(one))]
-    for name, option in _VALUES.items():
-        value = args.get(name)
-        if value and not _is_default(name, value):
-            for one in value if isinstance(value, (list, tuple)) else [value]:
-                words += [option, _near(str(one))]
+    words += _options(_VALUES)
     words += [option for name, option in _FLAGS.items() if args.get(name) and not _is_default(name, args.get(name))]
     variables: Json = {}
     for one in args.get("extra_vars") or ():
@@ -88,8 +111,32 @@ def call_of(verb: str, task_vars: t.Mapping[str, t.Any]) -> Call:
             words += ["-e", f"@{_near(str(one)[1:])}"]
         else:
             variables.update(_parsed(str(one)))
+    for name, value in variables.items():
+        # Only what the plan has resolved in this way: backups inside the collection are found by their relative path.
+        if name.startswith((f"{verb}_", "jetstream_")) and is_relative(value):
+            resolved = (paths or {}).get(name.removeprefix(f"{verb}_").removeprefix("jetstream_"))
+            variables[name] = resolved if resolved == os.path.abspath(value) else value
     controller = "awx_job_id" in task_vars or "tower_job_id" in task_vars
-    return Call(verb, _near(playbook), tuple(words), variables, controller)
+    host = str(task_vars.get("inventory_hostname") or "localhost")
+    return Call(verb, playbook, tuple(words), variables, controller, (*others, *_options(_TAGS)), host)
+
+
+def _options(known: t.Mapping[str, str]) -> list[str]:
+    """The words for those of these options that the run was given."""
+    words = []
+    for name, option in known.items():
+        given = context.CLIARGS.get(name)
+        if not given or _is_default(name, given) or (name, list(_each(given))) == ("tags", ["all"]):
+            continue
+        for value in _each(given):
+            text = _SSHPASS.sub(rf"\1{HIDDEN}", _LOGIN_IN_URL.sub(HIDDEN, _near(value)))
+            # argparse would take a value with a leading dash for an option.
+            words += [f"{option}={text}"] if text.startswith("-") and option.startswith("--") else [option, text]
+    return words
+
+
+def _each(given: object) -> t.Iterator[str]:
+    return map(str, given if isinstance(given, (list, tuple)) else [given])
 
 
 def _is_default(name: str, value: t.Any) -> bool:
@@ -111,10 +158,21 @@ def _parsed(text: str) -> Json:
 
 def complete(report: Report, call: Call) -> Report:
     """The report with every command in it completed."""
-    found: Report = each_text(report, lambda text: _COMMAND.sub(lambda match: _completed(match, call), text))
+
+    def completed(text: str) -> str:
+        text = _COMMAND.sub(lambda match: _completed(match, call), text)
+        return text if call.controller else _AD_HOC.sub(lambda match: _ad_hoc(match[1], call), text)
+
+    found: Report = each_text(report, completed)
     if any(HIDDEN in command for command in found["next"]):
         found["next"] = [_NOTE, *found["next"]]
     return found
+
+
+def _ad_hoc(module: str, call: Call) -> str:
+    """The start of a command that runs one module on the same host, as the same user."""
+    kept = {name: without_logins(name, one) for name, one in call.variables.items() if name.startswith("ansible_")}
+    return shlex.join(["ansible", call.host, *module.split(), *call.words, *words_for(kept)])
 
 
 def _completed(match: re.Match[str], call: Call) -> str:
@@ -131,8 +189,8 @@ def _command(verb: str, given: Json, call: Call) -> str:
         return launch(verb, given)
     names = {name: _name_for(verb, name, call) for name in call.variables}
     kept = {new: without_logins(name, call.variables[name]) for name, new in names.items() if new}
-    playbook = call.playbook if verb == call.verb else f"natsops.jetstream.{verb}"
-    return shlex.join(["ansible-playbook", playbook, *call.words, *words_for({**kept, **given})])
+    playbook = [call.playbook, *call.selection] if verb == call.verb else [f"natsops.jetstream.{verb}"]
+    return shlex.join(["ansible-playbook", *playbook, *call.words, *words_for({**kept, **given})])
 
 
 def _variables(text: str) -> Json:

@@ -19,13 +19,15 @@ never have a login in them.
 
 from __future__ import annotations
 
+import contextlib
 import importlib
 import typing as t
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import Corrected, InputError, one_of
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import without_secrets
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.commands import PLAYBOOK, run
 
-from . import wording
+from . import directories, failures, wording
 from .report import Json, Report, make_report, plain
 from .shared.facts import BaseDecision, BaseFacts
 from .shared.modules import Ask
@@ -58,8 +60,16 @@ VERBS = (
     "verify",
 )
 
+#: These change no stream and no server. They continue after a problem, because a refused backup protects nothing.
+HARMLESS = ("archive", "assess", "backup", "drill", "site_status", "verify")
 
-class Plan(t.TypedDict):
+
+class _Problems(t.TypedDict, total=False):
+    #: Why modules could not do their work. Each makes the run fail.
+    problems: list[str]
+
+
+class Plan(_Problems):
     """`act`: whether the tasks of the role run now."""
 
     facts: BaseFacts
@@ -67,7 +77,7 @@ class Plan(t.TypedDict):
     act: bool
 
 
-class Run(t.TypedDict):
+class Run(_Problems):
     """`done`: what the tasks of the role registered, if they ran. `failure`: the sentence of a task that failed."""
 
     facts: BaseFacts
@@ -89,21 +99,25 @@ def plan(verb: str, own: BaseVariables, ask: Ask, *, check_mode: bool) -> Plan:
     runbook = runbook_of(verb)
     facts: BaseFacts = {}
     decision: BaseDecision
+    problems: list[str] = []
+    ask = failures.recording(ask, problems) if verb in HARMLESS else failures.strict(ask)
     try:
         check_repository(verb, own)
         own = {**own, "verb": verb}
         decision = {"refusal": "", **runbook.look(ask, own, facts)}
-        acts = _acts(decision) and (runbook.runs_in_check_mode or not check_mode)
+        acts = _has_work(decision) and bool(decision["confirmed"]) and (runbook.runs_in_check_mode or not check_mode)
+        if _has_work(decision):
+            directories.check_writable(ask, own, decision, reports=verb not in HARMLESS)
         if acts and "sets" in decision:
             fetch(ask, own, facts, decision["sets"])
     except InputError as exc:
         decision, acts = refused(verb, str(exc), exc.corrected), False
-    return {"facts": facts, "decision": decision, "act": acts}
+    return {"facts": facts, "decision": decision, "act": acts, "problems": problems}
 
 
-def _acts(decision: BaseDecision) -> bool:
-    """Whether there is something to do, and it may be done."""
-    return bool(decision["plan"] and decision["confirmed"]) and decision.get("action") not in ("none", "manual")
+def _has_work(decision: BaseDecision) -> bool:
+    """Whether the plan has steps that the runbook can take."""
+    return bool(decision["plan"]) and decision.get("action") not in ("none", "manual")
 
 
 def refused(verb: str, sentence: str, corrected: Corrected | None = None) -> BaseDecision:
@@ -123,7 +137,7 @@ def act(own: ClusterVariables, ask: Ask, decision: BaseDecision, say: t.Callable
     steps = runbook_of(own["verb"]).act
     if steps is None:
         raise ValueError(f"The runbook {own['verb']} has only tasks.")
-    runner = StepRunner(ask, own, decision, say)
+    runner = StepRunner(failures.strict(ask), own, decision, say)
     try:
         steps(runner)
     except InputError as exc:
@@ -135,8 +149,11 @@ def finish(verb: str, own: BaseVariables, ask: Ask, known: Run) -> tuple[Report,
     """The report of a runbook after a last look, and facts for the next node of a workflow."""
     runbook = runbook_of(verb)
     done, decision = plain(known["done"]), known["decision"]
+    problems = [*known.get("problems", ()), *failures.in_tasks(done)]
+    ask, tolerated = failures.recording(ask, problems), failures.of_commands(done)
     facts: BaseFacts = {**known["facts"], "decision": decision, "acted": bool(done), "check_mode": known["check_mode"]}
     if done:
+        done.pop("commands", None)
         steps = done.pop("runner", None) or {}
         done.update({key: steps[key] for key in Done.__annotations__ if key in steps})
         if runbook.take_results:
@@ -152,8 +169,11 @@ def finish(verb: str, own: BaseVariables, ask: Ask, known: Run) -> tuple[Report,
     parts = wording.in_runbook(verb, runbook.conclude(facts))
     parts = wording.on_kubernetes(parts) if own.get("kubernetes") else parts
     report = make_report({"started_at": known["started_at"], "check_mode": known["check_mode"], **parts})
+    report["warnings"] += tolerated
     if facts.get("copy"):
-        remove_copy(ask, facts["copy"], report)
+        with contextlib.suppress(InputError):  # it is among the problems
+            remove_copy(ask, facts["copy"], report)
+    failures.fail(report, wording.in_runbook(verb, problems))
     if facts.get("fetched_into") and facts["acted"]:
         report["evidence"].append(f"This run fetched each stream into {facts['fetched_into']}, and removed it again.")
     if report["outcome"] == "refused":
@@ -161,6 +181,16 @@ def finish(verb: str, own: BaseVariables, ask: Ask, known: Run) -> tuple[Report,
     found: Json = {**facts, **decision}
     found.update(found.get("done") or {})
     return report, {name: found.get(name, default) for name, default in runbook.stats.items()}
+
+
+def unfinished(verb: str, known: Run, defect: Exception) -> Report:
+    """The report of a run for which `finish` has raised an error."""
+    cause = known["failure"] or known["decision"].get("refusal") or ""
+    text = f"The outcome could not be determined: {type(defect).__name__}: {without_secrets(str(defect))}"
+    parts = {"verb": verb, "started_at": known["started_at"], "check_mode": known["check_mode"]}
+    report = make_report({**parts, "failure": f"{cause} {text}".strip(), "acted": bool(known["done"])})
+    failures.fail(report, [*known.get("problems", ()), *failures.in_tasks(plain(known["done"]))])
+    return report
 
 
 def _corrected(verb: str, own: t.Mapping[str, t.Any], corrected: Corrected) -> Json:

@@ -15,8 +15,8 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.text impor
 
 from . import engine
 from .report import Json, plain, sentence_of
+from .shared.commands import TIMED_OUT, unattended
 from .shared.facts import BaseFacts
-from .shared.results import Command
 from .shared.variables import BaseVariables
 
 NAME = "jetstream_hooks"
@@ -33,8 +33,6 @@ _FIELDS: Json = {
 _SPEC: Json = {NAME: {"type": "list", "elements": "dict", "options": _FIELDS}}
 # The end of a hook's output says why it failed.
 _LONGEST = 400
-# timeout(1) answers 124, or 137 if the command ignored its first signal.
-_TIMED_OUT = (124, 137)
 
 
 class Hook(t.TypedDict):
@@ -115,9 +113,9 @@ def environment(verb: str, facts: BaseFacts, own: BaseVariables) -> dict[str, st
 
 
 class Runner(t.Protocol):
-    """Runs a module on the host."""
+    """Runs ansible.builtin.command on the host."""
 
-    def __call__(self, *, module_name: str, module_args: Json, task_vars: t.Any) -> Command:
+    def __call__(self, *, options: Json, task_vars: t.Any) -> Json:
         """Return its result."""
 
 
@@ -128,20 +126,15 @@ def run_hooks(
     for hook in hooks:
         if hook["at"] != at or not hook["command"]:
             continue
-        facts = [f"{name}={value}" for name, value in {**known, "NATSOPS_HOOK": at}.items()]
-        limit = ["timeout", "-k", "5", str(hook["timeout"])]
-        command = {
-            "argv": ["env", *facts, *limit, "/bin/sh", "-c", hook["command"]],
-            "expand_argument_vars": False,
-        }
-        done = run(module_name="ansible.builtin.command", module_args=command, task_vars=task_vars)
+        argv = unattended(["/bin/sh", "-c", hook["command"]], hook["timeout"], {**known, "NATSOPS_HOOK": at})
+        done = run(options={"argv": argv, "expand_argument_vars": False}, task_vars=task_vars)
         output = _end_of(done.get("stderr") or done.get("stdout"))
         name = f"The hook {hook['name']} ({at})"
         if not done.get("failed") and not done.get("rc"):
             yield f"{hook['name']}: {_end_of(done.get('stdout')) or 'done'}", ""
-        elif done.get("rc") in _TIMED_OUT:
+        elif done.get("rc") in TIMED_OUT:
             yield output, f"{name} took longer than {hook['timeout']} s."
-        elif done.get("rc") is None:
+        elif done.get("error"):
             yield output, f"{name} could not be started: {sentence_of(done)}"
         else:
             yield output, f"{name} failed with code {done['rc']}{f': {output}' if output else '.'}"

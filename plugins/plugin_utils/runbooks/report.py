@@ -20,6 +20,7 @@ if t.TYPE_CHECKING:
 
 Json = dict[str, t.Any]
 _TIME = "%Y-%m-%dT%H:%M:%SZ"
+_UNPARSED = " A variable is not a valid template. Tag a value that has {{, {% or {# in it with !unsafe."
 _SENTENCES = ("evidence", "warnings", "next")
 
 
@@ -196,6 +197,8 @@ def sentence_of(result: object) -> str:
     text = str(message or result.get("stderr") or result.get("reason") or "It failed without a message.")
     # ansible-core before 2.19 adds where the error was.
     text = text.partition("\n\nThe error appears to be in")[0]
+    # It also quotes a template that it cannot parse, and that may be a password.
+    text = re.sub(r"(?s)(?:An unhandled exception occurred while templating .*|\. String: .*)", _UNPARSED, text)
     # Ansible puts words of its own before an error.
     return re.sub(r"^.*?The filter plugin '[\w.]+' failed: |^Task failed: ", "", text, flags=re.DOTALL).strip()
 

@@ -13,7 +13,7 @@ import typing as t
 
 from ansible.parsing.splitter import split_args
 
-from .engine import VERBS
+from .engine import HARMLESS, VERBS
 
 #: The variables that all runbooks share.
 SHARED = (
@@ -29,9 +29,7 @@ SHARED = (
     "natsops_hosts",
     "natsops_pack_modules",
 )
-# These change no stream and no server. A backup that is refused protects nothing, so they only warn.
-_HARMLESS = ("archive", "assess", "backup", "drill", "site_status", "verify")
-# But these rules say which backups are removed.
+# A harmless runbook only warns, but these rules say which backups are removed.
 _RETENTION = "backup_keep"
 _NAME = re.compile(r"([\w-]+)=")
 
@@ -63,7 +61,7 @@ def unknown_variables(
         if not (own or nearest):
             continue
         sentence = f"The runbook {verb} has no variable {name}.{f' Did you mean {nearest}?' if nearest else ''}"
-        harms = verb not in _HARMLESS or meant.startswith(_RETENTION)
+        harms = verb not in HARMLESS or meant.startswith(_RETENTION)
         (refusals if meant and harms else warnings).append(sentence)
     remedy = " Correct the name; if the variable is one of your own, rename it. Nothing was touched."
     return Unknown(warnings, " ".join(refusals) + remedy if refusals else "")

@@ -24,11 +24,6 @@ _WITHOUT = (
     (re.compile(r"then set fenced\. Or set frozen_timeout to 130: "), "then run this again: "),
     (re.compile(r" If they were deleted, set them to 0 in known_states\."), ""),
     (re.compile(r'set given_up to "\*"'), 'set backup_given_up to "ACCOUNT > *"'),
-    # Only root can make the default directory.
-    (
-        re.compile(r"(path /var/lib/natsops/fetched\S* cannot be written to: [^.]*\.) Check the directory and its \w+"),
-        r"\1 Set jetstream_fetch_path to a directory that this user may write to",
-    ),
 )
 #: The runbooks that do the work of these modules.
 _MODULES = {

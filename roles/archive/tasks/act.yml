@@ -1,7 +1,7 @@
 ---
 - name: Archive what is new, again and again
   natsops.jetstream.jetstream_account_archive:
-    path: "{{ archive_repository }}/{{ __common_plan.decision.account | natsops.jetstream.directory }}"
+    path: "{{ __common_plan.paths.repository }}/{{ __common_plan.decision.account | natsops.jetstream.directory }}"
     streams: "{{ archive_streams }}"
     exclude: "{{ archive_exclude }}"
     interval: "{{ archive_interval }}"

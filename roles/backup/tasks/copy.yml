@@ -1,7 +1,7 @@
 ---
 - name: Copy new sets to other places
   natsops.jetstream.jetstream_backup_copy:
-    path: "{{ backup_repository }}"
+    path: "{{ __common_plan.paths.repository }}"
     accounts: "{{ __common_plan.facts.accounts }}"
     dest: "{{ __backup_place }}"
     recipients: "{{ __backup_copy.recipients | default([]) }}"

@@ -42,7 +42,7 @@
       natsops.jetstream.runbook_report:
         verb: "{{ common_verb }}"
         given: "{{ common_given if 'run' in __common_plan else {} }}"
-        options: "{{ common_options if 'run' in __common_plan else {} }}"
+        options: "{{ common_options }}"
         kubernetes: "{{ jetstream_kubernetes | default({}) }}"
         plan: "{{ __common_plan }}"
         done: "{{ common_done if __common_plan.act | default(false) and not __common_failed.vetoed | default(false) else {} }}"

@@ -6,4 +6,5 @@
     options: "{{ common_options }}"
     kubernetes: "{{ jetstream_kubernetes | default({}) }}"
     decision: "{{ __common_plan.decision }}"
+    paths: "{{ __common_plan.paths }}"
   register: __common_steps

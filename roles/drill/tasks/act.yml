@@ -16,7 +16,7 @@
 
 - name: Write the page about the repository
   natsops.jetstream.jetstream_backup_report:
-    path: "{{ drill_repository }}"
+    path: "{{ __common_plan.paths.repository }}"
     store: "{{ drill_store or omit }}"
     identity_file: "{{ drill_identity_file or omit }}"
     identity_command: "{{ drill_identity_command or omit }}"

@@ -8,26 +8,26 @@
   register: __node_loss_evacuated
 
 - name: Start the server, if there is a command for it
-  ansible.builtin.command:
-    argv: "{{ node_loss_commands[__common_plan.decision.server].start }}"
+  natsops.jetstream.runbook_command:
+    commands: "{{ node_loss_commands }}"
+    server: "{{ __common_plan.decision.server }}"
+    verb: start
+    wait_timeout: "{{ __common_plan.seconds.wait_timeout }}"
+    may_fail: true
   register: __node_loss_started
-  failed_when: false
-  changed_when: true
-  when:
-    - __common_plan.decision.wait
-    - "'start' in node_loss_commands[__common_plan.decision.server] | default({})"
+  when: __common_plan.decision.wait
 
 - name: Wait until the server is back
   natsops.jetstream.jetstream_cluster_info:
     streams: false
     sample_interval: 0
   register: __node_loss_look
-  until:
-    - __node_loss_look.servers is defined
-    - __node_loss_look.servers | selectattr('name', 'eq', __common_plan.decision.server) | selectattr('alive') | list | length > 0
+  until: >-
+    __node_loss_look.fatal or __node_loss_look.servers | default([])
+    | selectattr('name', 'eq', __common_plan.decision.server) | selectattr('alive') | list | length > 0
   retries: "{{ [__common_plan.seconds.wait_return | int // 5, 1] | max }}"
   delay: 5
-  failed_when: false
+  failed_when: __node_loss_look.fatal
   when:
     - __common_plan.decision.wait
     - __common_plan.seconds.wait_return | int > 0

@@ -9,6 +9,7 @@
   vars:
     common_verb: node_loss
     common_done:
+      commands: ["{{ __node_loss_started }}"]
       stopped: "{{ __node_loss_stopped }}"
       stopped_service: "{{ __node_loss_stopped_service }}"
       held: "{{ {'results': __node_loss_held.results | default([])} }}"

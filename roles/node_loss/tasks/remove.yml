@@ -1,11 +1,12 @@
 ---
 - name: Stop and disable the server with its command
-  ansible.builtin.command:
-    argv: "{{ node_loss_commands[__common_plan.decision.server].stop }}"
+  natsops.jetstream.runbook_command:
+    commands: "{{ node_loss_commands }}"
+    server: "{{ __common_plan.decision.server }}"
+    verb: stop
+    wait_timeout: "{{ __common_plan.seconds.wait_timeout }}"
+    may_fail: true
   register: __node_loss_stopped
-  failed_when: false
-  changed_when: __node_loss_stopped.rc == 0
-  when: "'stop' in node_loss_commands[__common_plan.decision.server] | default({})"
 
 - name: Stop and disable its service
   ansible.builtin.service:
@@ -17,13 +18,14 @@
   register: __node_loss_stopped_service
   failed_when: false
   ignore_unreachable: true
+  timeout: "{{ [__common_plan.seconds.wait_timeout | int, 60] | max }}"
   when:
     - "'stop' not in node_loss_commands[__common_plan.decision.server] | default({})"
     - __common_plan.decision.server in groups['all']
 
 - name: Keep publishers away from streams that need a restore
   natsops.jetstream.jetstream_account_hold:
-    path: "{{ node_loss_repository }}/{{ item | natsops.jetstream.directory }}"
+    path: "{{ __common_plan.paths.repository }}/{{ item | natsops.jetstream.directory }}"
     streams: "{{ __common_plan.decision.streams[item] }}"
     placement: "{{ node_loss_placement or omit }}"
   module_defaults:

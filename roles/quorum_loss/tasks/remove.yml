@@ -10,7 +10,7 @@
 
 - name: Keep publishers away from streams that need a restore
   natsops.jetstream.jetstream_account_hold:
-    path: "{{ quorum_loss_repository }}/{{ item | natsops.jetstream.directory }}"
+    path: "{{ __common_plan.paths.repository }}/{{ item | natsops.jetstream.directory }}"
     placement: "{{ quorum_loss_placement or omit }}"
   module_defaults:
     group/natsops.jetstream.jetstream: "{{ quorum_loss_accounts | natsops.jetstream.account(item, quorum_loss_system) }}"

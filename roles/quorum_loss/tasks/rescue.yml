@@ -3,14 +3,14 @@
   ansible.builtin.import_tasks: save.yml
 
 - name: Stop and disable the dead servers, if there are commands for it
-  ansible.builtin.command:
-    argv: "{{ quorum_loss_commands[item].stop }}"
+  natsops.jetstream.runbook_command:
+    commands: "{{ quorum_loss_commands }}"
+    server: "{{ item }}"
+    verb: stop
+    wait_timeout: "{{ __common_plan.seconds.wait_timeout }}"
+    may_fail: true
   register: __quorum_loss_stopped
-  failed_when: false
-  changed_when: __quorum_loss_stopped.rc == 0
-  loop: "{{ __common_plan.decision.dead | select('in', __quorum_loss_stoppable) | list }}"
-  vars:
-    __quorum_loss_stoppable: "{{ quorum_loss_commands | dict2items | selectattr('value.stop', 'defined') | map(attribute='key') }}"
+  loop: "{{ __common_plan.decision.dead }}"
 
 - name: Remove the dead servers
   ansible.builtin.import_tasks: remove.yml

@@ -1,7 +1,7 @@
 ---
 - name: Restore the streams that came back empty
   natsops.jetstream.jetstream_account_recover:
-    path: "{{ quorum_loss_repository }}/{{ item | natsops.jetstream.directory }}"
+    path: "{{ __common_plan.paths.repository }}/{{ item | natsops.jetstream.directory }}"
     placement: "{{ quorum_loss_placement or omit }}"
   module_defaults:
     group/natsops.jetstream.jetstream: "{{ quorum_loss_accounts | natsops.jetstream.account(item, quorum_loss_system) }}"

@@ -8,12 +8,13 @@
     __salvage_recovered: {}
 
 - name: Stop and disable the server with its command
-  ansible.builtin.command:
-    argv: "{{ salvage_commands[__common_plan.decision.server].stop }}"
+  natsops.jetstream.runbook_command:
+    commands: "{{ salvage_commands }}"
+    server: "{{ __common_plan.decision.server }}"
+    verb: stop
+    wait_timeout: "{{ __common_plan.seconds.wait_timeout }}"
+    may_fail: true
   register: __salvage_stopped
-  failed_when: false
-  changed_when: __salvage_stopped.rc == 0
-  when: __common_plan.facts.fence
 
 - name: Save the streams from the disk
   natsops.jetstream.jetstream_salvage:

@@ -7,13 +7,11 @@ from __future__ import annotations
 
 import email
 import email.policy
-import http.server
 import json
 import re
 import socketserver
 import subprocess
 import sys
-import threading
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -24,6 +22,7 @@ from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report 
 
 from servers import PASSWORD, Options, Server
 from servers.ansible import playbook_environment, run_module
+from servers.receivers import Webhook, receiver
 from servers.samples import make_streams
 
 TOKEN = "t0ken-in-the-address"
@@ -36,19 +35,6 @@ FINDING = {
     "detail": f"<!channel> {SEED}",
     "remedy": "Start it again.",
 }
-
-
-class Hook(http.server.BaseHTTPRequestHandler):
-    """Keeps what is posted; the path is the status that it answers with."""
-
-    def do_POST(self) -> None:
-        content = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
-        self.server.taken.append((self.headers.get("Authorization"), content))  # type: ignore[attr-defined]
-        self.send_response(int(self.path.split("/")[1]))
-        self.end_headers()
-
-    def log_message(self, *_words: Any) -> None:
-        """Tests print nothing."""
 
 
 class Mail(socketserver.StreamRequestHandler):
@@ -71,14 +57,8 @@ class Mail(socketserver.StreamRequestHandler):
 @pytest.fixture
 def servers() -> Iterator[tuple[Any, Any]]:
     """An HTTP server and an SMTP server; what they got is in `taken`."""
-    made: list[Any] = [socketserver.ThreadingTCPServer(("127.0.0.1", 0), kind) for kind in (Hook, Mail)]
-    for one in made:
-        one.taken = []
-        threading.Thread(target=one.serve_forever, daemon=True).start()
-    yield made[0], made[1]
-    for one in made:
-        one.shutdown()
-        one.server_close()
+    with receiver(Webhook) as hook, receiver(Mail) as mail:
+        yield hook, mail
 
 
 def mail_options(server: Any) -> dict[str, Any]:

@@ -199,7 +199,7 @@ def test_every_module_with_the_options_has_the_plugin() -> None:
     plugins = {name: route["action_plugin"] for name, route in routes.items()}
     assert documented == {name for name, action in plugins.items() if action == "natsops.jetstream.progress"}
     assert {plugins[name] for name in plugins.keys() - documented} == {"natsops.jetstream.sentence"}
-    assert set(plugins) == {path.stem for path in modules.glob("jetstream_*.py")}
+    assert set(plugins) == {path.stem for path in modules.glob("*.py")}
     assert len(documented) >= 8
     fragment = (checkout.ROOT / "plugins" / "doc_fragments" / "progress.py").read_text(encoding="utf-8")
     options = yaml.safe_load(fragment.split('"""')[-2])["options"]

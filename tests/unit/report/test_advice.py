@@ -10,7 +10,6 @@ from typing import Any
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.changes.plan import FENCE
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.directory import path_error
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import (
     assess,
     cluster_loss,
@@ -188,9 +187,3 @@ def test_sentences_name_the_variables_of_the_runbook() -> None:
     # The runbooks have no variables for these options.
     assert "fenced" in FENCE
     assert "stays off, then run this again: the connections" in in_runbook("node_loss", FENCE)
-
-
-def test_a_user_who_is_not_root_hears_of_the_variable_for_fetched_backups() -> None:
-    denied = PermissionError(13, "Permission denied", "/var/lib/natsops")
-    said = in_runbook("restore", str(path_error("/var/lib/natsops/fetched/place", denied)))
-    assert said.endswith("(/var/lib/natsops). Set jetstream_fetch_path to a directory that this user may write to.")

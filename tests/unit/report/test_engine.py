@@ -19,7 +19,7 @@ OWN: dict[str, Any] = {
     "exclude": [],
     "sample": "",
 }
-OWN |= {"rto": 0, "rpo": 0, "page": ""}
+OWN |= {"rto": 0, "rpo": 0, "page": "", "temp_path": ""}
 BACKUPS = {"path": "/r", "backups": [{"path": f"/r/APP/{name}"} for name in ("ORDERS", "EVENTS")], "sets": []}
 
 

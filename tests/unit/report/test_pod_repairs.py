@@ -34,7 +34,7 @@ def host_with(*states, pod=None, statefulset=STATEFULSET, **answers):
         found = pod if options["kind"] == "Pod" else statefulset
         return {"resources": [found] if found else []}
 
-    usual = {name: {} for name in ("account_hold", "account_recover", "peer_evacuate", "slurp", "runbook_write")}
+    usual = {name: {} for name in ("account_hold", "account_recover", "peer_evacuate", "slurp")}
     usual |= {"meta_rescue": {"leader": "nats-0"}, "peer_remove": {"members": PODS[:2]}}
     return Host(**{"cluster_info": list(states), "k8s_info": read, "k8s": reviews(), **usual, **answers})
 

@@ -23,6 +23,17 @@ R = t.TypeVar("R", bound=Result)
 T = t.TypeVar("T", bound=t.Mapping[str, object])
 
 
+class ModuleError(InputError):
+    """A module could not do its work at all."""
+
+
+class Written(Result, total=False):
+    """The result of runbook_write."""
+
+    defaults: dict[str, str]
+    unwritable: list[Json]
+
+
 class Module(str, t.Generic[R]):
     """The name of a module. Its type says what the module returns."""
 
@@ -50,7 +61,7 @@ SITE_REJOIN = Module[results.Rejoin]("jetstream_site_rejoin")
 SITE_SWITCH = Module[results.Takeover]("jetstream_site_switch")
 SITE_SYNC = Module[results.SiteSync]("jetstream_site_sync")
 STREAM_RESTORE = Module[results.Restore]("jetstream_stream_restore")
-WRITE = Module[Result]("runbook_write")
+WRITE = Module[Written]("runbook_write")
 COMMAND = Module[results.Command]("ansible.builtin.command")
 FILE = Module[Result]("ansible.builtin.file")
 FIND = Module[results.Find]("ansible.builtin.find")

@@ -17,9 +17,9 @@ import typing as t
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
 
 from ..report import Json, sentence_of
-from . import pods
+from . import commands, pods
 from .facts import Pod, PodSet
-from .modules import COMMAND, NO_MODULE, Ask, Module, has_failed
+from .modules import COMMAND, NO_MODULE, Ask, Module, ModuleError, has_failed
 from .results import Result
 from .variables import ClusterVariables, Kubernetes
 
@@ -58,33 +58,33 @@ class Supervisor(t.Protocol):
 class Commands:
     """The commands of `jetstream_commands`. They run on the play's host."""
 
-    def __init__(self, ask: Ask, commands: t.Mapping[str, t.Mapping[str, t.Sequence[str]]]) -> None:
+    def __init__(self, ask: Ask, own: ClusterVariables) -> None:
         self._ask = ask
-        self._commands = commands
+        self._commands = own["commands"] or {}
+        self._wait_timeout = own["wait_timeout"]
 
     def can(self, verb: str, server: str) -> bool:
         return bool((self._commands.get(server) or {}).get(verb))
 
     def stop(self, server: str, *, dead: bool = False) -> str:
         try:
-            return self._run("stop", server)
-        except InputError:
-            if not dead:
+            return self.run("stop", server)
+        except InputError as exc:
+            if not dead or isinstance(exc, ModuleError):
                 raise
             return "its command failed, and it does not answer"
 
     def wipe(self, server: str) -> str:
-        return self._run("wipe", server)
+        return self.run("wipe", server)
 
     def start(self, server: str, *, dead: bool = False) -> str:  # noqa: ARG002 - a command knows no difference
-        return self._run("start", server)
+        return self.run("start", server)
 
-    def _run(self, verb: str, server: str) -> str:
-        done = self._ask(COMMAND, {"argv": self._commands[server][verb]})
-        if done.get("rc") != 0:
-            # Not the command itself: it may have a password in it.
-            why = str(done.get("stderr") or sentence_of(done))[-200:].rstrip(".")
-            raise InputError(f"The command {verb} of {server} failed: {why}. Correct it, and run this again.")
+    def run(self, verb: str, server: str) -> str:
+        """Run any command of a server. Raises InputError."""
+        done = self._ask(COMMAND, commands.options_of(verb, self._commands[server][verb], self._wait_timeout))
+        if failure := commands.failure_of(verb, server, done, self._wait_timeout):
+            raise InputError(failure)
         return ""
 
 
@@ -244,7 +244,7 @@ def _review(given: Kubernetes, verb: str, group: str, resource: str) -> Json:
 
 def supervisor_of(ask: Ask, own: ClusterVariables) -> Supervisor:
     """The StatefulSet if the inventory names one, else the commands."""
-    return StatefulSet(ask, own) if own.get("kubernetes") else Commands(ask, own["commands"] or {})
+    return StatefulSet(ask, own) if own.get("kubernetes") else Commands(ask, own)
 
 
 def need_commands(own: ClusterVariables, servers: t.Iterable[str], *verbs: str) -> None:

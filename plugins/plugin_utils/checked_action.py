@@ -1,0 +1,61 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The base of all actions that run modules: it resolves relative paths before, and demands evidence afterwards."""
+
+from __future__ import annotations
+
+import os
+import typing as t
+
+from ansible.errors import AnsibleConnectionFailure, AnsibleError
+from ansible_collections.natsops.jetstream.plugins.plugin_utils import evidence, relative_paths
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.installed import Json, ModuleAction
+
+
+class CheckedAction(ModuleAction):
+    """An action whose modules fail unless their results prove a success."""
+
+    #: Whether relative paths start in the directory where the user ran the command.
+    from_user_directory = False
+    #: Whether a call of `attempt` has found the host unreachable.
+    host_unreachable = False
+
+    def run(self, tmp: t.Any = None, task_vars: t.Any = None) -> Json:
+        """Begin the task."""
+        local = self._connection.transport.rpartition("_")[2] == "local"  # Mitogen's is mitogen_local
+        self.from_user_directory = local and relative_paths.is_own_playbook(task_vars or {})
+        if self.from_user_directory:
+            # Ansible starts local modules there. This covers commands, and paths in the environment.
+            self._loader.set_basedir(os.getcwd())
+        return super().run(tmp, task_vars)
+
+    def execute(self, name: str, args: Json, task_vars: Json, *, wrap_async: bool = False) -> Json:
+        """Run a module, and return its result. That of an asynchronous task only names the job."""
+        args = relative_paths.absolute_options(args) if self.from_user_directory else args
+        result = super().execute(name, args, task_vars, wrap_async=wrap_async)
+        return result if self._task.async_val else evidence.with_evidence(name, result)
+
+    def attempt(self, call: t.Callable[[], Json], task_vars: Json) -> Json:
+        """The result of `call`. Ansible's own errors become failed results, so that a runbook still reports them.
+
+        Ansible runs neither `rescue` nor `always` for a host that it has found unreachable.
+        """
+        try:
+            result = call()
+        except AnsibleConnectionFailure as exc:
+            self._connection._shell.tmpdir = None  # noqa: SLF001 - or Ansible would connect again to remove it
+            result = evidence.unreachable(str(task_vars.get("inventory_hostname")), exc)
+        except AnsibleError as exc:
+            result = evidence.not_run(exc)
+        self.host_unreachable |= result.get("error") == "host_unreachable"
+        return result
+
+    def command(self, options: Json, task_vars: Json) -> Json:
+        """Run ansible.builtin.command, and return its result."""
+        name = "ansible.builtin.command"
+        return self.attempt(
+            lambda: evidence.with_evidence(name, dict(self._execute_module(name, options, task_vars=task_vars))),
+            task_vars,
+        )

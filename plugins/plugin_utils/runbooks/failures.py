@@ -1,0 +1,71 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Makes a run fail if one of its modules could not do its work, whatever the runbook has made of that result."""
+
+from __future__ import annotations
+
+import typing as t
+
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.evidence import is_fatal
+
+from .report import Json, Report, sentence_of
+from .shared.modules import Ask, ModuleError
+
+# The supervisor for Kubernetes raises for every failure itself, and knows the remedy.
+_JUDGED_BY_CALLER = "kubernetes.core."
+
+
+def recording(ask: Ask, problems: list[str]) -> Ask:
+    """The same function, which also adds the cause of each fatal failure to `problems`."""
+    return _on_fatal(ask, problems.append)
+
+
+def strict(ask: Ask) -> Ask:
+    """The same function, which raises ModuleError for a fatal failure. No change may follow one."""
+
+    def stop(cause: str) -> None:
+        raise ModuleError(cause)
+
+    return _on_fatal(ask, stop)
+
+
+def _on_fatal(ask: Ask, handle: t.Callable[[str], None]) -> Ask:
+    def call(module: t.Any, *words: t.Any, **named: t.Any) -> t.Any:
+        result = ask(module, *words, **named)
+        if is_fatal(result) and not module.startswith(_JUDGED_BY_CALLER):
+            handle(sentence_of(result))
+        return result
+
+    return t.cast("Ask", call)
+
+
+def in_tasks(registered: Json) -> list[str]:
+    """The causes of the fatal failures among what the tasks of a role have registered."""
+    return [sentence_of(one) for each in registered.values() for one in _results(each) if is_fatal(one)]
+
+
+def _results(registered: t.Any) -> t.Iterator[Json]:
+    if isinstance(registered, list):
+        for one in registered:
+            yield from _results(one)
+    elif isinstance(registered, dict):
+        yield registered
+        yield from _results(registered.get("results"))
+
+
+def of_commands(registered: Json) -> list[str]:
+    """A warning for each command that has failed without stopping the run."""
+    return [str(one["msg"]) for one in registered.get("commands") or () if one.get("rc")]
+
+
+def fail(report: Report, problems: t.Sequence[str]) -> None:
+    """Let the report fail for these problems, and name them in its closing message."""
+    if not problems:
+        return
+    if report["outcome"] not in ("refused", "failed"):
+        # Its claims may rest on what was never seen.
+        report.update({"outcome": "failed", "sentence": "The run is incomplete."})
+    unnamed = [one.rstrip(".") for one in dict.fromkeys(problems) if one.rstrip(".") not in report["sentence"]]
+    report["sentence"] = " ".join([report["sentence"], *(f"{one}." for one in unnamed)])

@@ -1,0 +1,31 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Sends a report to people from the controller, if the backup host could not."""
+
+from __future__ import annotations
+
+import asyncio
+
+from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.module import Context
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.notify import NOTIFY, notify
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.arguments import read_options
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors import OptionsError
+
+from .report import Json
+
+
+def send_from_controller(options: Json) -> list[str]:
+    """Do the work of jetstream_notify in this process, which needs no disk and no connection. Returns its warnings."""
+    arguments = read_options(NOTIFY.argument_spec, options)
+    checked = ArgumentSpecValidator(**NOTIFY.to_kwargs()).validate(arguments.read)
+    if arguments.errors or checked.error_messages:
+        return ["The controller did not send the report: jetstream_notifications has invalid options."]
+    try:
+        outcome = asyncio.run(notify(Context(checked.validated_parameters, check_mode=False, options=None)))
+    except OptionsError as exc:
+        return [f"The controller did not send the report: {exc}"]
+    sent = [f"The controller sent the report to {name}." for name in outcome.values["sent"]]
+    return [*sent, *(f"From the controller: {warning}" for warning in outcome.warnings)]

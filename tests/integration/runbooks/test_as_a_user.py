@@ -1,0 +1,174 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The installed collection in the hands of a user who is not root, on the newest ansible-core."""
+
+import json
+import os
+import shlex
+import shutil
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from servers import PASSWORD, oracle
+from servers.samples import make_streams
+from servers.sshd import Sshd
+from servers.user import ACCOUNT, ROOT, ordinary_user
+
+pytestmark = pytest.mark.timeout(900)
+
+
+@pytest.fixture(scope="module")
+def user():
+    with ordinary_user() as made:
+        yield made
+
+
+@pytest.fixture
+def work(user, tmp_path):
+    """The directory in which the user runs the commands."""
+    return user.directory(user.home / tmp_path.name)
+
+
+@pytest.fixture
+def stocked(make_server):
+    server = make_server()
+    make_streams(server, ["PLAIN"])
+    return server
+
+
+def login(server):
+    return {"NATS_URL": server.url, "NATS_USER": "app", "NATS_PASSWORD": PASSWORD}
+
+
+def play(user, work, verb, *variables, **environment):
+    words = [word for one in variables for word in ("-e", one)]
+    done = user.run("playbook", f"natsops.jetstream.{verb}", *words, cwd=work, **environment)
+    assert done.returncode == 0, done.stdout
+    return done.stdout
+
+
+def test_backups_with_relative_paths_outlive_an_upgrade(user, work, make_server):
+    server = make_server(auth="jwt")
+    make_streams(server, ["PLAIN"])
+    before = oracle.picture(server)
+    (work / "app.creds").write_text(Path(server.connection("app")["credentials"]).read_text())
+    accounts = json.dumps(
+        {"jetstream_accounts": [{"name": "APP", "servers": [server.url], "credentials": "app.creds"}]}
+    )
+    hook = json.dumps({"jetstream_hooks": [{"name": "mine", "at": "after_backup", "command": "touch hooked"}]})
+
+    output = play(user, work, "backup", "backup_path=./nats-backup", accounts, hook)
+    assert f"report: {work}/nats-backup/.reports/backup-" in output
+    assert (work / "nats-backup/APP/latest/PLAIN/backup.json").stat().st_uid == ACCOUNT.pw_uid != 0
+    assert (work / "hooked").exists()
+    assert "DEPRECATION" not in output
+
+    user.install()
+    oracle.ask(server, "STREAM.DELETE.PLAIN")
+    output = play(user, work, "restore", "restore_path=nats-backup", "restore_account=APP", accounts)
+    assert "restore: done. 1 stream restored" in output
+    assert oracle.compare(before, oracle.picture(server)) == []
+
+
+def test_a_path_in_the_environment_is_relative_too(user, work, make_server):
+    server = make_server(auth="jwt")
+    make_streams(server, ["PLAIN"])
+    (work / "app.creds").write_text(Path(server.connection("app")["credentials"]).read_text())
+    play(user, work, "account_backup", "natsops_path=flat", NATS_URL=server.url, NATS_CREDS="app.creds")
+    assert (work / "flat/PLAIN/backup.json").exists()
+
+
+def test_the_users_own_playbook_keeps_the_convention_of_ansible(user, work, stocked):
+    plays = user.directory(work / "plays")
+    role = {"hosts": "localhost", "gather_facts": False, "roles": ["natsops.jetstream.backup"]}
+    imported = {"import_playbook": "natsops.jetstream.backup", "vars": {"backup_path": "imported"}}
+    (plays / "own.yml").write_text(json.dumps([{**role, "vars": {"backup_path": "own"}}, imported]))
+    done = user.run("playbook", "plays/own.yml", cwd=work, **login(stocked))
+    assert done.returncode == 0, done.stdout
+    found = {str(path.parents[1].relative_to(work)) for path in work.rglob("latest")}
+    assert found == {"plays/own", "imported"}
+
+
+def test_backups_inside_the_collection_are_found_and_can_be_moved(user, work, stocked):
+    old, before = user.collection / "playbooks" / "left", oracle.picture(stocked)
+    play(user, work, "backup", f"backup_path={old}", **login(stocked))
+    (first,) = [path.name for path in (old / "APP").glob("2*Z")]
+    oracle.ask(stocked, "STREAM.DELETE.PLAIN")
+    output = play(user, work, "restore", "restore_path=left", **login(stocked))
+    assert f"inside the installed collection, in {old}." in output
+    assert oracle.compare(before, oracle.picture(stocked)) == []
+
+    # A new backup never goes there. The old set is still found by its name.
+    make_streams(stocked, ["EMPTY"])
+    output = play(user, work, "backup", "backup_path=left", **login(stocked))
+    assert [path.name for path in (old / "APP").glob("2*Z")] == [first]
+    assert (work / "left/APP/latest/EMPTY").is_dir()
+    assert "as in the backup" in play(
+        user, work, "restore", "restore_path=left", f"restore_set={first}", **login(stocked)
+    )
+
+    (command,) = [line.partition("old directory: ")[2] for line in output.splitlines() if "old directory: " in line]
+    subprocess.run(command, shell=True, check=True)
+    shutil.rmtree(old)
+    output = play(user, work, "restore", "restore_path=left", f"restore_set={first}", **login(stocked))
+    assert "installed collection" not in output
+    assert (work / "left/APP/latest/EMPTY").is_dir()
+
+
+def test_the_defaults_need_no_root(user, work, stocked):
+    assert not os.path.exists("/var/backups/nats"), "this machine has a repository, and the test must not read it"
+    state = user.home / ".local/state/natsops"
+    assert f"report: {state}/reports/backup-" in play(user, work, "backup", **login(stocked))
+    assert (state / "backups/APP/latest/PLAIN").is_dir()
+    oracle.ask(stocked, "STREAM.DELETE.PLAIN")
+    assert "1 stream restored" in play(user, work, "restore", **login(stocked))
+    play(user, work, "report")
+    assert "PLAIN" in (state / "reports/backups.html").read_text()
+
+
+def test_over_ssh_with_become(user, work, stocked, tmp_path):
+    """Relative paths start in the home of the SSH user. The pasted command runs as the same user."""
+    before = oracle.picture(stocked)
+    if ROOT:
+        method, become = "su", {"ansible_become_flags": "-s /bin/sh"}
+    else:
+        # Only root becomes another user without a password.
+        (tmp_path / "sudo").write_text('#!/bin/sh\nwhile [ "$1" != /bin/sh ]; do shift; done\nexec "$@"\n')
+        (tmp_path / "sudo").chmod(0o700)
+        method, become = "sudo", {"ansible_become_exe": str(tmp_path / "sudo")}
+    (tmp_path / "ansible-playbook").write_text(f'#!/bin/sh\nexec {user.python} -m ansible playbook "$@"\n')
+    (tmp_path / "ansible-playbook").chmod(0o700)
+
+    def run(command):
+        settings = {"ANSIBLE_BECOME_ALLOW_SAME_USER": "true", "ANSIBLE_HOME": str(tmp_path / "ansible")}
+        settings |= {"ANSIBLE_COLLECTIONS_PATH": str(user.collection.parents[2]), "PYTHONDONTWRITEBYTECODE": "1"}
+        settings |= {"ANSIBLE_REMOTE_TMP": str(work / "tmp"), "PATH": f"{tmp_path}:{os.defpath}"}
+        env = user.environment(**settings)
+        done = subprocess.run(command, shell=True, cwd=tmp_path, env=env, capture_output=True, text=True, check=False)
+        assert done.returncode == 0, done.stdout + done.stderr
+        return done.stdout
+
+    user.directory(work / "tmp")
+    with Sshd(work) as sshd:
+        variables = {
+            "natsops_hosts": "keeper",
+            "jetstream_accounts": [{"name": "APP", **stocked.connection("app")}],
+            "jetstream_repository": "backups",
+            "jetstream_reports": "reports",
+            "jetstream_safety_path": "safety",
+        }
+        host = {**sshd.variables, **become, "ansible_python_interpreter": str(user.python)}
+        (tmp_path / "hosts.yml").write_text(json.dumps({"all": {"hosts": {"keeper": host}, "vars": variables}}))
+        options = shlex.join(["-i", "hosts.yml", "-b", "--become-user", ACCOUNT.pw_name, "--become-method", method])
+        run(f"ansible-playbook natsops.jetstream.backup {options}")
+        oracle.ask(stocked, "STREAM.PURGE.PLAIN")
+        planned = run(f"ansible-playbook natsops.jetstream.restore {options} -e restore_on_conflict=replace")
+        (command,) = [line.removeprefix("next: ") for line in planned.splitlines() if line.startswith("next: ")]
+        assert "restore: done." in run(command)
+    assert oracle.compare(before, oracle.picture(stocked)) == []
+    written = [path for name in ("backups", "reports", "safety") for path in (work / name).rglob("*")]
+    assert {path.lstat().st_uid for path in written} == {ACCOUNT.pw_uid}
+    assert list((work / "safety").rglob("backup.json"))
