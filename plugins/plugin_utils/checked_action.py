@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import os
 import typing as t
 
@@ -45,11 +46,16 @@ class CheckedAction(ModuleAction):
         try:
             result = call()
         except AnsibleConnectionFailure as exc:
-            self._connection._shell.tmpdir = None  # noqa: SLF001 - or Ansible would connect again to remove it
             result = evidence.unreachable(str(task_vars.get("inventory_hostname")), exc)
         except AnsibleError as exc:
             result = evidence.not_run(exc)
         self.host_unreachable |= result.get("error") == "host_unreachable"
+        # Ansible would remove its temporary directory after the task, and could find the host unreachable then.
+        shell = self._connection._shell  # noqa: SLF001 - as Ansible's own actions do
+        if not self.host_unreachable:
+            with contextlib.suppress(AnsibleConnectionFailure):
+                self._remove_tmp_path(shell.tmpdir)
+        shell.tmpdir = None
         return result
 
     def command(self, options: Json, task_vars: Json) -> Json:

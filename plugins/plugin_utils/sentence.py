@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import functools
 import typing as t
 
 from ansible import constants
@@ -54,14 +55,10 @@ class SentenceAction(CheckedAction):
             args["path"], warning = locate(args["path"], writes=module == "jetstream_account_backup")
             if warning:
                 Display().warning(warning)
-
-        def call() -> dict[str, t.Any]:
-            found = self.run_module(args, task_vars, wrap_async=wrap_async)
-            if not wrap_async:
-                self._remove_tmp_path(self._connection._shell.tmpdir)  # noqa: SLF001 - as Ansible's own action does
-            return found
-
+        call = functools.partial(self.run_module, args, task_vars, wrap_async=wrap_async)
         done = self.attempt(call, task_vars) if own else call()
+        if not wrap_async:
+            self._remove_tmp_path(self._connection._shell.tmpdir)  # noqa: SLF001 - as Ansible's own action does
         # The runbooks print a report at their end.
         quiet = self._task.no_log or runbook
         if own:

@@ -20,7 +20,8 @@ if t.TYPE_CHECKING:
 
 Json = dict[str, t.Any]
 _TIME = "%Y-%m-%dT%H:%M:%SZ"
-_UNPARSED = " A variable is not a valid template. Tag a value that has {{, {% or {# in it with !unsafe."
+_UNDEFINED = re.compile(r"'\w+' is undefined|'\w+ object' has no attribute '\w+'")
+_UNPARSED = re.compile("An unhandled exception occurred while templating|template error while templating")
 _SENTENCES = ("evidence", "warnings", "next")
 
 
@@ -197,8 +198,11 @@ def sentence_of(result: object) -> str:
     text = str(message or result.get("stderr") or result.get("reason") or "It failed without a message.")
     # ansible-core before 2.19 adds where the error was.
     text = text.partition("\n\nThe error appears to be in")[0]
-    # It also quotes a template that it cannot parse, and that may be a password.
-    text = re.sub(r"(?s)(?:An unhandled exception occurred while templating .*|\. String: .*)", _UNPARSED, text)
+    # Its errors about templates quote the whole variable, with any password in it.
+    if undefined := _UNDEFINED.search(text):
+        return f"A variable cannot be evaluated: {undefined[0]}. Define it, or correct its name."
+    if _UNPARSED.search(text):
+        return "A variable is not a valid template. Tag a value that contains {{, {% or {# with !unsafe."
     # Ansible puts words of its own before an error.
     return re.sub(r"^.*?The filter plugin '[\w.]+' failed: |^Task failed: ", "", text, flags=re.DOTALL).strip()
 

@@ -41,7 +41,8 @@
         __common_failed: "{{ __common_failure if __common_failure.run | default('-') == __common_plan.run | default('') else {} }}"
       natsops.jetstream.runbook_report:
         verb: "{{ common_verb }}"
-        given: "{{ common_given if 'run' in __common_plan else {} }}"
+        # The plan may have failed at these variables. Before ansible-core 2.19, naming them is enough to fail again.
+        given: "{{ lookup('ansible.builtin.vars', 'common_given') if 'run' in __common_plan else {} }}"
         options: "{{ common_options }}"
         kubernetes: "{{ jetstream_kubernetes | default({}) }}"
         plan: "{{ __common_plan }}"

@@ -13,7 +13,7 @@ from servers.ansible import playbook_environment
 from tools import cores
 
 SECRET = "pw{#7c1e{{ 6 * 7 }}{%"
-STREAM = "{{6*7}}"
+STREAM = "{{6+7}}"
 INVENTORY = """
 all:
   hosts:
