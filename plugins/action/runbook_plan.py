@@ -69,7 +69,7 @@ class ActionModule(RunbookAction):
         # Jinja would make 0 of 26h, so tasks that compute with a duration take it from here.
         options = {name.removeprefix(f"{verb}_"): one for name, one in args["options"].items()}
         result["seconds"] = {name: value for name, value in own.items() if unit_of(name, options.get(name, {}))}
-        result["paths"] = {**{name: own[name] for name in _OF_TASKS if name in own}, **paths}
+        result["paths"] = {**{name: value for name, value in own.items() if name in _OF_TASKS}, **paths}
         result["host_unreachable"] = self.host_unreachable
         result["unknown"] = [*misplaced, *unknown.warnings]
         if verb == "archive" and result["unknown"]:  # its report comes an hour later
