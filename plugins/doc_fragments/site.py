@@ -124,6 +124,7 @@ options:
       - Directory for the backups of the old streams, on the host that runs the module. The module makes a backup of each
         old stream before it replaces it, and never removes one.
       - The default is that of M(natsops.jetstream.jetstream_stream_restore).
+      - If not set, the value of the environment variable E(NATSOPS_SAFETY_PATH) is used.
     type: path
   this_api_prefix:
     description:

@@ -43,6 +43,7 @@ options:
         promote a mirror. That is so on servers before 2.12, for streams with C(allow_msg_counter), C(persist_mode) or
         C(allow_msg_schedules), and for some streams with sources. A mirror that loses most of its messages is saved there too.
       - The default is that of M(natsops.jetstream.jetstream_stream_restore).
+      - If not set, the value of the environment variable E(NATSOPS_SAFETY_PATH) is used.
     type: path
 extends_documentation_fragment:
   - natsops.jetstream.site

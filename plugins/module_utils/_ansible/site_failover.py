@@ -21,6 +21,7 @@ from .._sites.promotion.failover import Failover, FailoverOptions
 from .._sites.promotion.result import Promoted, all_warnings
 from .argspec import PROGRESS, ArgumentSpec, positive
 from .module import Context, Outcome
+from .shared.restore import RESTORE
 from .shared.site import ORIGIN, origin_connection
 
 _RESCUE = (
@@ -33,7 +34,7 @@ FAILOVER = ORIGIN.merge(
             "confirm": {"type": "str"},
             "wait": {"type": "float", "default": 10.0},
             "catch_up_timeout": {"type": "float", "default": 60.0},
-            "safety_path": {"type": "path"},
+            "safety_path": RESTORE["safety_path"],
             **PROGRESS,
         }
     )

@@ -8,7 +8,9 @@ from __future__ import annotations
 from types import SimpleNamespace
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.site_failover import failure_of
+from ansible.module_utils.common.parameters import set_fallbacks
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.shared.demotion import DEMOTION
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.site_failover import FAILOVER, failure_of
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors import api_error
 
 
@@ -18,3 +20,11 @@ def test_an_update_without_quorum_names_the_rescue(code, word, rescue):
     failed = SimpleNamespace(stream="S", action="failed", failure=error, reason=error.message, changed=False)
     found = failure_of([failed], None)
     assert (found.error, "jetstream_meta_rescue" in found.message) == (word, rescue)
+
+
+@pytest.mark.parametrize("options", [FAILOVER.argument_spec, DEMOTION], ids=["failover", "switch and rejoin"])
+def test_the_environment_names_the_safety_directory(options, monkeypatch):
+    monkeypatch.setenv("NATSOPS_SAFETY_PATH", "/srv/safety")
+    params = {}
+    set_fallbacks(options, params)
+    assert params["safety_path"] == "/srv/safety"

@@ -20,12 +20,13 @@ from ..._sites.promotion.candidates import require_other_site
 from ..._sites.promotion.demote import Demotion
 from ..argspec import PROGRESS
 from ..module import Context
+from .restore import RESTORE
 from .site import origin_connection
 
 #: Options about the new mirrors; documented in the fragment `site.demotion`.
 DEMOTION: dict[str, t.Any] = {
     "copy_over_link": {"type": "bool", "default": False},
-    "safety_path": {"type": "path"},
+    "safety_path": RESTORE["safety_path"],
     "this_api_prefix": {"type": "str"},
     "this_deliver_prefix": {"type": "str"},
     **PROGRESS,
