@@ -16,6 +16,7 @@ description:
     playbook for backups works on this directory.
   - Compares every file with its digest. The set appears in the directory when all of it has arrived.
   - If a run is interrupted, the next one continues. Streams that have arrived are not fetched again.
+  - Backups that are already here are compared with their digests. Damaged or missing ones are fetched again.
 options:
   source:
     description: Address of an account's sets, such as V(s3://bucket/prefix/APP).

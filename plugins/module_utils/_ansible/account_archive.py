@@ -21,6 +21,7 @@ from .._backup.options import BackupOptions
 from .._backup.sets import SetBackup
 from .._backup.stream import MOST_MOMENTS
 from .._base.directories import directory, make_directories
+from .._base.lookup import status
 from .._base.progress import meter
 from .._base.text import count, duration
 from .._base.threads import in_thread
@@ -92,7 +93,7 @@ async def account_archive(context: Context) -> Outcome:
         make_directories(os.path.dirname(path))
         with directory(os.path.dirname(path)) as parent:
             name = f".{os.path.basename(path)}.natsops-archive"
-            lock = LockFile(f"the archive of {path}", name, parent)
+            lock = LockFile(f"the archive of {path}", name, parent, like=status(path))
             await _take(lock, params["lock_wait"])
             try:
                 follow = await _follow(context, path, options)

@@ -12,6 +12,7 @@ import typing as t
 
 from .._base.directories import make_directories
 from .._base.files import read_text, replace_file
+from .._base.lookup import exists, is_dir
 from .._base.paths import account_directory_name, is_transient
 from .._base.shapes import VERSION, too_new
 from .._base.text import count
@@ -117,9 +118,9 @@ def _place(given: str | None, layout: str) -> str:
         return ""
     path = os.path.realpath(normal_path(given))
     if layout == "streams":
-        if os.path.exists(path) and not os.path.isdir(path):
+        if exists(path, follow=True) and not is_dir(path):
             raise OptionsError(f"path {path} is a file. With layout=streams, give a directory.")
-    elif os.path.isdir(path):
+    elif is_dir(path):
         raise OptionsError(f"path {path} is a directory. Give the name of a file in it, or set layout=streams.")
     return path
 
@@ -129,7 +130,7 @@ def _write(path: str, text: str | None) -> None:
         os.unlink(path)
         return
     make_directories(os.path.dirname(path))
-    mode = os.stat(path).st_mode & 0o777 if os.path.exists(path) else _MODE
+    mode = os.stat(path).st_mode & 0o777 if exists(path, follow=True) else _MODE
     replace_file(path, text.encode(), mode=mode)
 
 
@@ -157,7 +158,7 @@ def _file_name(entry: Json, kind: str) -> str:
 
 def stale_files(path: str, kept: t.Collection[str]) -> list[str]:
     """Files in a directory that an earlier export wrote for streams that do not exist any more."""
-    if not os.path.isdir(path):
+    if not is_dir(path):
         return []
     file_paths = [os.path.join(path, name) for name in sorted(os.listdir(path)) if name.endswith(".yml")]
     return [

@@ -11,6 +11,7 @@ import os
 import typing as t
 
 from .._base.locks import hold
+from .._base.lookup import is_link
 from .._base.paths import is_address
 from .._base.times import with_both_names
 from .._nats.errors import OptionsError
@@ -18,7 +19,7 @@ from .._nats.session import Session
 from .._repository.errors import CriticalWarningError, PathError, RestoreError
 from .._repository.local.as_of import AsOf, as_of
 from .._repository.local.directory import normal_path
-from .._repository.local.sets import BackupSet, choose, holds_sets, sets_of
+from .._repository.local.sets import BackupSet, choose, holds_sets, listed_sets
 from .._repository.local.vanished import lacking
 from .._repository.local.wrong_path import account_path, check_account
 from .._repository.results import RestoreResult, restore_json, summary_of_failures
@@ -134,11 +135,11 @@ def chosen_set(path: str, params: t.Mapping[str, t.Any]) -> tuple[str, BackupSet
     wanted, before = params["set"], params["before"]
     check_account(path, sets=bool(wanted or before))
     if before:
-        moment = as_of(sets_of(path), path, before)
+        moment = as_of(listed_sets(path), path, before)
         chosen = moment.chosen or moment.later
         return chosen.path, chosen, moment
     if wanted:
-        chosen = choose(sets_of(path), path, wanted)
+        chosen = choose(listed_sets(path), path, wanted)
         return chosen.path, chosen, None
     if holds_sets(path):
         raise PathError(
@@ -146,7 +147,7 @@ def chosen_set(path: str, params: t.Mapping[str, t.Any]) -> tuple[str, BackupSet
             error="path_not_backup",
         )
     # Another run may change a link such as latest while the streams are restored.
-    path = os.path.realpath(path) if os.path.islink(path) else path
+    path = os.path.realpath(path) if is_link(path) else path
     hold(path)
     return path, None, None
 

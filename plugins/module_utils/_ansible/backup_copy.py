@@ -11,13 +11,15 @@ import functools
 import os
 import typing as t
 
+from .._base.files import UnreadableError
+from .._base.lookup import is_dir
 from .._base.notes import Note
 from .._base.paths import account_directory_name, account_of
 from .._nats.errors import OptionsError
 from .._nats.model import Json
 from .._repository.errors import BackupError
 from .._repository.local.directory import normal_path
-from .._repository.local.sets import parse_moment, sets_of
+from .._repository.local.sets import listed_sets, parse_moment
 from .._repository.local.vanished import loss_notes, vanished_json
 from .._repository.local.wrong_path import account_path, has_sets
 from .._repository.remote import upload
@@ -65,7 +67,7 @@ def _directories(params: t.Mapping[str, t.Any]) -> list[str]:
     path = normal_path(params["path"])
     if params["accounts"]:
         return [account_path(os.path.join(path, account_directory_name(name))) for name in params["accounts"]]
-    below = account_directories(path) if os.path.isdir(path) and not has_sets(path) else []
+    below = account_directories(path) if is_dir(path) and not has_sets(path) else []
     return below or [sets_directory(path)]
 
 
@@ -132,7 +134,7 @@ def _copy(context: Context) -> Outcome:
         except StoreError as exc:
             failure = exc
             break  # The other accounts would wait for the same place.
-        except BackupError as exc:
+        except (BackupError, UnreadableError) as exc:
             failure = failure or exc
             continue
         account, newest[path] = account_of(os.path.basename(path)), max(there, default="")
@@ -183,5 +185,5 @@ def _behind(path: str, place: str, newest: str) -> Json:
         "account": account_of(os.path.basename(path)),
         "source": f"{place}/{os.path.basename(path)}",
         "newest": newest or None,
-        "behind": sum(one.whole and one.name > newest for one in sets_of(path)),
+        "behind": sum(one.whole and one.name > newest for one in listed_sets(path)),
     }

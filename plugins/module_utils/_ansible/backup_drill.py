@@ -13,7 +13,7 @@ import re
 import time
 import typing as t
 
-from .._base.files import holds
+from .._base.lookup import is_empty
 from .._base.times import format_ns, now, parse_ns, with_both_names
 from .._nats.errors import OptionsError
 from .._nats.model import Json
@@ -107,7 +107,7 @@ def _find(params: t.Mapping[str, t.Any]) -> tuple[str, list[Backup], tuple[str, 
     backups = [
         inspect(directory, "none")
         for directory in directories
-        if os.path.basename(directory) in selector and holds(directory) is not False
+        if os.path.basename(directory) in selector and not is_empty(directory)
     ]
     for name in selector.named:
         if name not in {os.path.basename(one.path) for one in backups}:

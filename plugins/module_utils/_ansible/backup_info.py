@@ -12,15 +12,17 @@ import os
 import threading
 import typing as t
 
+from .._base.lookup import is_dir
 from .._base.paths import is_address
 from .._nats.errors import OptionsError
 from .._nats.model import Json
+from .._repository.checks.backup import inspect, survey
 from .._repository.checks.batch import CheckResult, Share, check_backups
 from .._repository.checks.records import checked_json, drilled_json, last_drill
 from .._repository.local.as_of import restorable
 from .._repository.local.damage import loss_warnings, with_empty_warning
 from .._repository.local.directory import looks_like_backup, normal_path
-from .._repository.local.sets import BackupSet, sets_of
+from .._repository.local.sets import BackupSet, listed_sets, sets_of
 from .._repository.local.wrong_path import REPOSITORY, SETS, STREAM, STREAMS, account_path, no_sets, wrong_path_error
 from .argspec import OPENS, PROGRESS, ArgumentSpec
 from .module import Context, Outcome
@@ -66,7 +68,9 @@ async def backup_info(context: Context) -> Outcome:
     if context.params["as_of"]:
         raise OptionsError("as_of needs the address of an S3 bucket that keeps versions. For a directory, use before.")
     path, newest_only = real_directory(context.params["path"]), context.params["newest_only"]
-    accounts = [] if looks_like_backup(path) else account_directories(path)
+    # A selection says what a restore would take, so it has to be complete. The whole list shows each backup as it is.
+    selects = bool(context.params["set"] or context.params["before"] or newest_only)
+    accounts = [] if looks_like_backup(path) else account_directories(path, skip_unreadable=not selects)
     if context.params["set"] or context.params["before"]:
         if not accounts:
             raise no_sets(path)
@@ -77,7 +81,9 @@ async def backup_info(context: Context) -> Outcome:
     else:
         found = all_backups(path)
     known: dict[str, BackupSet | None] = {}
-    looked = check_backups(found, level, share, write=not context.check_mode, stop=stop.is_set)
+    looked = check_backups(
+        found, level, share, write=not context.check_mode, stop=stop.is_set, read=inspect if selects else survey
+    )
     try:
         listed, warnings = await loop.run_in_executor(None, _listed, looked, known)
     finally:
@@ -85,8 +91,10 @@ async def backup_info(context: Context) -> Outcome:
     lost: list[str] = []
     sets: list[Json] = []
     for account in accounts:
-        own = sets_of(account)
-        lost += loss_warnings(own)
+        own = listed_sets(account) if selects else sets_of(account)
+        # A set that cannot be read says nothing against the selected ones.
+        lost += loss_warnings(one for one in own if not one.unreadable)
+        warnings += loss_warnings(one for one in own if one.unreadable)
         sets += sets_json(account, own, known, newest_only=newest_only)
     values: Json = {
         "path": path,
@@ -120,7 +128,7 @@ def _listed(looked: t.Iterable[CheckResult], known: dict[str, BackupSet | None])
         passed = with_empty_warning(one.backup)
         rows.append(_Row(entry, entry if passed is one.backup else {**entry, **describe(passed)}, one.warning))
     # An archive removes sets whose moments are all in a later one.
-    rows = [row for row in rows if os.path.isdir(row.entry["path"])]
+    rows = [row for row in rows if is_dir(row.entry["path"])]
     # What the command line leaves for a stream in memory is passed over, unless it is all there is.
     named = any(row.entry["stream"] for row in rows)
     return [row.passed if named else row.entry for row in rows], [row.warning for row in rows if row.warning]
@@ -141,7 +149,7 @@ def check_share(params: t.Mapping[str, t.Any]) -> Share:
 def real_directory(given: str) -> str:
     """The directory without symbolic links. Raises PathError."""
     path = os.path.realpath(account_path(normal_path(given)))
-    if not os.path.isdir(path):
+    if not is_dir(path):
         raise wrong_path_error(path, (STREAM, STREAMS, SETS, REPOSITORY), "the backup of a stream or of an account")
     return path
 

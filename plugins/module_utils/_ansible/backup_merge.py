@@ -11,8 +11,9 @@ import os
 import typing as t
 
 from .._base.directories import lacking_room, sync_directories
-from .._base.files import bytes_in
+from .._base.files import bytes_in, make_directory
 from .._base.locks import hold
+from .._base.lookup import is_dir
 from .._base.progress import meter
 from .._base.threads import in_thread
 from .._nats.errors import OptionsError
@@ -24,7 +25,7 @@ from .._repository.local.chain import chained
 from .._repository.local.directory import Staging, check_directory_path, looks_like_backup, normal_path, os_errors
 from .._repository.local.merge import Merged, Wanted, mark_of, merge
 from .._repository.local.new_set import link_stream
-from .._repository.local.sets import choose, held_backup, in_ns, parse_moment, sets_of
+from .._repository.local.sets import choose, held_backup, in_ns, listed_sets, parse_moment
 from .._repository.local.wrong_path import SETS, STREAM, STREAMS, account_path, has_sets, kind, wrong_path_error
 from .._repository.selection import Selector
 from .argspec import PROGRESS, ArgumentSpec, named
@@ -60,7 +61,7 @@ def _merge_all(context: Context, stop: t.Callable[[], bool]) -> Outcome:
     check_directory_path(dest)
     directory = {name: dest if alone else os.path.join(dest, name) for name, _one, _backup in wanted}
     values: Json = {"path": path, "dest": dest}
-    if os.path.isdir(dest) and os.listdir(dest):
+    if is_dir(dest) and os.listdir(dest):
         if not all(_there(directory[name], one, backup) for name, one, backup in wanted) or (
             not alone and set(os.listdir(dest)) != set(directory)
         ):
@@ -89,7 +90,7 @@ def _merge_all(context: Context, stop: t.Callable[[], bool]) -> Outcome:
             made.append(_make(name, one, backup, directory[name], stage, stop))
             sync_directories([stage])
         sync_directories([] if alone else [whole])
-        if os.path.isdir(dest):
+        if is_dir(dest):
             os.rmdir(dest)
         staging.publish(os.path.join(whole, wanted[0][0]) if alone else whole, dest)
     values["streams"] = made
@@ -107,7 +108,7 @@ def _wanted(path: str, params: t.Mapping[str, t.Any]) -> tuple[bool, list[Work],
     if alone:
         directories = {os.path.basename(path): path}
     elif has_sets(path):
-        sets = sets_of(path)
+        sets = listed_sets(path)
         if before:
             found = as_of(sets, path, before)
             held, chosen = found.held, found.chosen
@@ -115,7 +116,7 @@ def _wanted(path: str, params: t.Mapping[str, t.Any]) -> tuple[bool, list[Work],
             chosen = choose(sets, path)
         directories = {os.path.basename(one): one for one in below(chosen.path)} if chosen else {}
         directories.update(held)
-    elif os.path.isdir(path) and kind(path) == STREAMS:
+    elif is_dir(path) and kind(path) == STREAMS:
         directories = {os.path.basename(one): one for one in below(path)}
     else:
         raise wrong_path_error(path, (STREAM, STREAMS, SETS), "the backup of a stream or of an account")
@@ -156,10 +157,13 @@ def _make(name: str, one: Wanted, backup: Backup, directory: str, stage: str, st
         if _copies(one, backup):
             inspect(one.source, "digest", stop).require_valid()
             if stage:
-                link_stream(one.source, stage)
+                # A hard link has the owner of its source.
+                link_stream(
+                    one.source, stage, copy=os.stat(one.source).st_uid != os.stat(os.path.dirname(stage)).st_uid
+                )
             return _json(name, directory, "copied", one, None, backup)
         if stage:
-            os.mkdir(stage, 0o700)
+            make_directory(stage)
         return _json(name, directory, "merged", one, merge(one, stage, stop, functools.partial(meter.moved, name)))
 
 

@@ -11,8 +11,9 @@ import os
 import time
 import typing as t
 
-from .._base.files import replace_file
+from .._base.files import UnreadableError, replace_file
 from .._base.locks import locked_directory
+from .._base.lookup import is_dir
 from .._base.paths import account_directory_name, is_address
 from .._nats.errors import MissingLibraryError, OptionsError
 from .._nats.model import Json
@@ -59,7 +60,7 @@ def check_dest(given: str) -> str:
     dest = normal_path(given)
     if not dest.endswith(_SUFFIX):
         raise OptionsError(f"dest must end in {_SUFFIX}, or the node exporter does not read it; it is {dest}.")
-    if not os.path.isdir(os.path.dirname(dest)):
+    if not is_dir(os.path.dirname(dest)):
         raise PathError(
             f"dest: there is no directory {os.path.dirname(dest)}. Give the one that the node exporter has as"
             " --collector.textfile.directory.",
@@ -105,11 +106,13 @@ def _measure(context: Context) -> Outcome:
     dest = check_dest(params["dest"])
     run = read_report(params["report"], "report") if params["report"] else None
     found: Json = {"accounts": [], "problems": []}
+    unreadable = None
     try:
         found = read_overview(params["path"], limits=Limits(now=time.time())) if params["path"] else found
-    except PathError:
+    except (PathError, UnreadableError) as exc:
         if run is None:
             raise
+        unreadable = exc if isinstance(exc, UnreadableError) else None
         # The run has said so itself. That it failed is what the figures must show now.
     samples: list[metrics.Sample] = []
     listed = (run or {}).get("details", {}).get("listed_places") or {"accounts": [], "places": []}
@@ -135,4 +138,6 @@ def _measure(context: Context) -> Outcome:
     accounts = [account["account"] for account in found["accounts"]]
     diff = {"before_header": dest, "after_header": dest, "before": before, "after": after}
     sentence = metrics_sentence(dest, len(accounts), changed=after != before, check=context.check_mode)
-    return Outcome(after != before, {"dest": dest, "accounts": accounts}, diff=diff, sentence=sentence)
+    return Outcome(
+        after != before, {"dest": dest, "accounts": accounts}, diff=diff, failure=unreadable, sentence=sentence
+    )

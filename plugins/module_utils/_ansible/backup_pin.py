@@ -16,7 +16,7 @@ from .._base.values import moment
 from .._nats.errors import OptionsError
 from .._nats.model import Json
 from .._repository.local.prune import Pin, pin, pin_of, unpin
-from .._repository.local.sets import choose, parse_moment, sets_of
+from .._repository.local.sets import choose, listed_sets, parse_moment
 from .argspec import ArgumentSpec
 from .backup_prune import sets_directory
 from .module import Context, Outcome
@@ -41,7 +41,7 @@ async def backup_pin(context: Context) -> Outcome:
 def _pin(context: Context) -> Outcome:
     params = context.params
     path = sets_directory(params["path"])
-    one = choose(sets_of(path), path, params["set"])
+    one = choose(listed_sets(path), path, params["set"])
     before = pin_of(one)
     if params["state"] == "absent":
         if before is not None and not context.check_mode:

@@ -15,6 +15,7 @@ import typing as t
 
 from .._base.directories import make_directories
 from .._base.files import REPORT, FileError, read_bytes, replace_file
+from .._base.lookup import is_dir, subdirectories
 from .._base.paths import is_address
 from .._nats.errors import OptionsError
 from .._nats.model import Json
@@ -24,7 +25,7 @@ from .._repository.checks.overview import Overview
 from .._repository.errors import PathError
 from .._repository.local.directory import looks_like_backup, normal_path, os_errors, path_error
 from .._repository.local.sets import holds_sets
-from .._repository.local.wrong_path import REPOSITORY, SETS, STREAMS, wrong_path_error
+from .._repository.local.wrong_path import REPOSITORY, SETS, STREAMS, kind, wrong_path_error
 from .argspec import OPENS, ArgumentSpec, positive
 from .module import Context, Outcome
 from .shared.sentences import report_sentence
@@ -68,7 +69,7 @@ def _report(params: t.Mapping[str, t.Any], dest: str, check: bool) -> Outcome:
         f"{stem}.md": markdown(overview),
         dest: page(overview),
     }
-    before = {name: earlier(name) for name in files}
+    before = {name: earlier(name, disposable=True) for name in files}
     changed = [name for name in files if before[name] != files[name]]
     if not check:
         with os_errors(dest):
@@ -94,7 +95,7 @@ def _report(params: t.Mapping[str, t.Any], dest: str, check: bool) -> Outcome:
 def read_overview(given: str, *, title: str = "", limits: Limits) -> Json:
     """The content of a report about a directory. Raises PathError."""
     path = os.path.realpath(normal_path(given))
-    if not os.path.isdir(path):
+    if not is_dir(path):
         raise wrong_path_error(path, (REPOSITORY, SETS, STREAMS), "a repository of backups")
     if looks_like_backup(path):
         raise PathError(
@@ -113,25 +114,24 @@ def _accounts(path: str) -> list[str]:
     """The directories of accounts: the given one, or those below it that hold backups."""
     if holds_sets(path) or _holds_streams(path):
         return [path]
-    below = sorted(
-        entry.path
-        for entry in os.scandir(path)
-        if not entry.name.startswith(".") and entry.is_dir(follow_symlinks=False)
-    )
-    return [place for place in below if holds_sets(place) or _holds_streams(place)]
+    return [place for place in subdirectories(path) if holds_sets(place) or _holds_streams(place)]
 
 
 def _holds_streams(path: str) -> bool:
-    return any(entry.is_dir(follow_symlinks=False) and looks_like_backup(entry.path) for entry in os.scandir(path))
+    """Raises UnreadableError if no backup is found, and a directory cannot be read."""
+    return kind(path, depth=1) == STREAMS
 
 
-def earlier(name: str) -> str:
-    """What a file of an earlier report holds. Raises PathError for a link, and for anything else that is not a file."""
+def earlier(name: str, *, disposable: bool = False) -> str:
+    """What a file of an earlier report holds. Raises PathError for a link, and for anything else that is not a file.
+
+    `disposable`: nothing of it is kept, so it need not be readable.
+    """
     try:
         return read_bytes(name, REPORT).decode(errors="replace")
     except FileNotFoundError:
         return ""
     except FileError as exc:
-        if exc.errno in (errno.EFBIG, errno.EACCES, errno.EPERM):
+        if exc.errno == errno.EFBIG or (disposable and exc.errno in (errno.EACCES, errno.EPERM)):
             return ""  # it is replaced, or that fails
         raise path_error(name, exc) from exc

@@ -8,8 +8,8 @@ from __future__ import annotations
 
 import asyncio
 import dataclasses
-import os
 
+from .._base.lookup import entries
 from .._base.progress import meter
 from .._nats.session import Session
 from .._nats.subjects import check_stream_name
@@ -57,7 +57,7 @@ async def stream_restore(context: Context) -> Outcome:
 def _open(path: str, options: RestoreOptions) -> Backup:
     path = held_backup(path)
     if not looks_like_backup(path):
-        if os.path.isdir(path) and any(looks_like_backup(entry.path) for entry in os.scandir(path)):
+        if any(looks_like_backup(entry.path) for entry in entries(path)):
             raise PathError(
                 f"path {path} is the backup of an account, not of one stream. Use jetstream_account_restore, or give"
                 " the directory of a stream in it.",

@@ -14,6 +14,8 @@ import typing as t
 
 from .._base.directories import directory as opened
 from .._base.directories import make_directories, remove_tree
+from .._base.files import UnreadableError
+from .._base.lookup import is_dir, names_in
 from .._base.notes import Note
 from .._base.paths import LOCK_STREAM, is_probe
 from .._base.progress import meter
@@ -311,7 +313,7 @@ class AccountBackup:
             return await predict_backup(
                 self._session, info, path, self._options_for(info), self._glanced.get(info.name)
             )
-        except NatsError as exc:
+        except (NatsError, UnreadableError) as exc:
             return failed(info.name, path, exc)
 
     async def _back_up(
@@ -338,7 +340,7 @@ class AccountBackup:
                         result = await transfer_if_changed(
                             self._session, info, path, options, staging, writer, known, snapshot_slot
                         )
-                except NatsError as exc:
+                except (NatsError, UnreadableError) as exc:
                     return await self._failure(info.name, path, exc)
         if committer is not None:
             # Outside of the slot: the next stream is transferred while this one is synced to the disk.
@@ -370,7 +372,7 @@ class AccountBackup:
         self._deleted.add(name)
         return StreamResult(name, "skipped", path, reason="it was deleted during the backup")
 
-    async def _failure(self, name: str, path: str, failure: NatsError) -> StreamResult:
+    async def _failure(self, name: str, path: str, failure: Exception) -> StreamResult:
         """The result of a failed backup. If somebody deleted the stream meanwhile, it is not a failure."""
         if not isinstance(failure, ConnectionLostError):
             with contextlib.suppress(NatsError):
@@ -414,11 +416,9 @@ class AccountBackup:
 def check_account_directory(path: str) -> None:
     """Refuse a directory that has anything other than backups of streams. Raises PathError."""
     check_directory_path(path)
-    if not os.path.isdir(path):
-        return
     debris = interrupted_below(path)
-    for name in sorted(set(os.listdir(path)).difference(*debris.values())):
-        if not os.path.isdir(os.path.join(path, name)) or os.path.islink(os.path.join(path, name)):
+    for name in sorted(set(names_in(path)).difference(*debris.values())):
+        if not is_dir(os.path.join(path, name), follow=False):
             raise PathError(
                 f"path {path} is not the backup of an account: it holds the file {name}. Nothing was changed. Give an"
                 " empty directory, or one that has only backups of streams, each in a directory with the stream's"
@@ -438,8 +438,7 @@ def prepare_account_directory(path: str) -> None:
 
 def backups_in(path: str) -> list[str]:
     """The names of the streams that have a backup in the directory."""
-    names = os.listdir(path) if os.path.isdir(path) else ()
-    return [name for name in names if not name.startswith(".") and looks_like_backup(os.path.join(path, name))]
+    return [name for name in names_in(path) if not name.startswith(".") and looks_like_backup(os.path.join(path, name))]
 
 
 def clean_account_directory(
@@ -451,11 +450,11 @@ def clean_account_directory(
     """
     warnings: list[Note] = []
     pruned = False
-    for name in sorted(os.listdir(path)) if os.path.isdir(path) else ():
+    for name in names_in(path):
         directory = os.path.join(path, name)
         if name in existing or name.startswith("."):
             continue
-        if not os.path.isdir(directory) or foreign_entries(directory):
+        if not is_dir(directory) or foreign_entries(directory):
             warnings.append(
                 Note("unknown_directory", f"{directory} is not the backup of a stream. It was not changed.")
             )

@@ -16,6 +16,7 @@ import zlib
 
 from .._base.directories import remove_path
 from .._base.locks import is_held
+from .._base.lookup import exists
 from .._base.notes import Note, kinds
 from .._base.progress import meter
 from .._base.text import and_more, count, duration, listing
@@ -34,7 +35,7 @@ from .._repository.local.held import needed_sets
 from .._repository.local.new_set import link_stream, publish_set, remove_set, removing
 from .._repository.local.prune import pin_path
 from .._repository.local.set_file import Member, SetFile, member_of, set_path
-from .._repository.local.sets import LATEST, BackupSet, is_set_name, newest, sets_of
+from .._repository.local.sets import LATEST, BackupSet, is_set_name, listed_sets, newest
 from .._repository.local.stream_directory import directory_of
 from .._repository.manifest import Manifest, load_manifest
 from .._repository.results import StreamResult
@@ -296,7 +297,7 @@ class Interval(SetBackup):
         self.listed, self._moment = time.monotonic(), now()
         listing, notes = await super()._look()
         if self._known.newest is None:
-            found = newest(sets_of(self._path))
+            found = newest(listed_sets(self._path))
             self._known.newest = found
         # The result of an archive warns only of what has happened, and this is always so.
         return self._without_kept(listing), tuple(note for note in notes if "origin_elsewhere" not in kinds([note]))
@@ -657,7 +658,7 @@ def take_over(old: str, previous: str, target: str) -> None:
     os.rename(old, target)
     for note in (CHECKED, DRILLED):
         source = os.path.join(previous, note)
-        if os.path.lexists(source):
+        if exists(source):
             with contextlib.suppress(OSError):
                 remove_path(os.path.join(target, note))
                 os.link(source, os.path.join(target, note), follow_symlinks=False)
@@ -669,7 +670,7 @@ def _has_own_notes(old: str, new: str) -> bool:
     for stream in os.listdir(old):
         for note in (CHECKED, DRILLED):
             source, target = os.path.join(old, stream, note), os.path.join(new, stream, note)
-            if not os.path.lexists(source) or os.path.lexists(target):
+            if not exists(source) or exists(target):
                 continue
             try:
                 if os.path.samefile(os.path.join(old, stream, MANIFEST), os.path.join(new, stream, MANIFEST)):

@@ -17,7 +17,7 @@ import time
 import typing as t
 
 from .._base.directories import link_file, remove_path
-from .._base.files import DATA, create_file, read_pieces, write_chunks, write_new
+from .._base.files import DATA, create_file, make_directory, read_pieces, write_chunks, write_new
 from .._base.notes import Note
 from .._base.threads import Worker, in_thread
 from .._base.times import format_ns, now
@@ -190,7 +190,7 @@ async def from_messages(js: JetStream, source: Source, config: Json | None, stag
 def _empty_backup(js: JetStream, source: Source, directory: str) -> Backup:
     """The backup of the stream before its first message."""
     info, moment = source.info, now()
-    os.mkdir(directory, 0o700)
+    make_directory(directory)
     with create_file(os.path.join(directory, DATA_V2)) as file:
         V2Writer(file, (), time.time_ns()).finish(_EMPTY, ())
     write_new(os.path.join(directory, BACKUP_JSON), readable({"config": info.config, "state": _EMPTY}))
@@ -228,7 +228,7 @@ async def at_one_moment(
     names = [MANIFEST, *(file.name for file in manifest.files)]
 
     def put_aside() -> Backup:
-        os.mkdir(directory, 0o700)
+        make_directory(directory)
         _move(names, stage, directory)
         return inspect(directory, "none")
 

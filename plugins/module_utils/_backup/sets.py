@@ -13,6 +13,7 @@ import os
 import typing as t
 
 from .._base.directories import directory, make_directories, remove_path
+from .._base.lookup import is_link
 from .._base.notes import Note
 from .._base.threads import Worker
 from .._base.times import now
@@ -25,7 +26,15 @@ from .._repository.local.damage import loss_warnings, move_latest_aside
 from .._repository.local.directory import Staging, has_increments, os_errors
 from .._repository.local.new_set import clear_unfinished, link_stream, link_verified, point_latest, publish_set
 from .._repository.local.set_file import Member, SetFile, Vanished, is_complete, member_of, store
-from .._repository.local.sets import LATEST, BackupSet, check_repository, newest, refuse_newer_set, set_name, sets_of
+from .._repository.local.sets import (
+    LATEST,
+    BackupSet,
+    check_repository,
+    listed_sets,
+    newest,
+    refuse_newer_set,
+    set_name,
+)
 from .._repository.local.stream_directory import directory_of
 from .._repository.local.vanished import loss_notes, vanished_streams
 from .._repository.manifest import load_manifest
@@ -126,7 +135,7 @@ class SetBackup(AccountBackup):
         sets = self._all_sets()
         whole = newest(sets)
         link = os.path.join(self._path, LATEST)
-        if whole and (not os.path.islink(link) or os.readlink(link) != whole.name):
+        if whole and (not is_link(link) or os.readlink(link) != whole.name):
             point_latest(self._path, whole.name)
         unfinished = [
             Note(
@@ -135,14 +144,14 @@ class SetBackup(AccountBackup):
                 " changed.",
             )
             for one in sets
-            if not one.whole and not one.gone
+            if not (one.whole or one.gone or one.unreadable)
         ]
         return [*notes, *unfinished, *loss_warnings(sets)]
 
     def _all_sets(self) -> list[BackupSet]:
         """The sets as they were when this run began to work. Their files are read once."""
         if self._sets is None:
-            self._sets = sets_of(self._path)
+            self._sets = listed_sets(self._path)
         refuse_newer_set(self._sets)
         return self._sets
 

@@ -14,6 +14,7 @@ import typing as t
 
 from .._base.directories import lacking_room, remove_path
 from .._base.files import DATA, file_size
+from .._base.lookup import exists, names_in
 from .._base.notes import Note
 from .._base.progress import meter
 from .._base.threads import Worker, in_thread
@@ -23,7 +24,7 @@ from .._nats.release_lines import ServerText
 from .._nats.session import Session
 from .._nats.subjects import check_stream_name
 from .._repository.checks import compare
-from .._repository.checks.backup import Backup, inspect
+from .._repository.checks.backup import Backup, inspect, survey
 from .._repository.checks.compare import consumers_back, merged_since, unchanged_since, went_back
 from .._repository.checks.records import last_check, last_drill, save_check, why_suspect
 from .._repository.errors import (
@@ -135,7 +136,7 @@ async def _decide(
     # In a thread of its own: in the writer's, a large backup would hold up the chunks of other streams.
     level = "none" if only_glances(options) else options.verify
     previous = described(path, known) if known is not None and level == "none" else None
-    if previous is None and os.path.lexists(path):  # noqa: ASYNC240  a thread costs far more than this look
+    if previous is None and exists(path):
         previous = await in_thread(
             lambda stop: check_previous(path, info.name, level, force=options.force, write=write, stop=stop)
         )
@@ -328,11 +329,7 @@ def check_previous(
     `write`: the result of a full check may be saved beside the backup. Raises PathError if the directory holds
     anything other than a backup of this stream.
     """
-    try:
-        entries = os.listdir(path)
-    except (FileNotFoundError, NotADirectoryError):
-        return None
-    if not entries:
+    if not names_in(path):
         return None
     foreign = foreign_entries(path)
     if foreign:
@@ -341,8 +338,9 @@ def check_previous(
             " Give an empty directory, or one with an earlier backup of this stream.",
             error="path_not_backup",
         )
-    backup = inspect(path, "none" if level == "none" else "digest", stop)
-    if level != "none" and backup.manifest is not None and backup.manifest.verified == "none":
+    # A failing disk must not prevent all further backups.
+    backup = (survey if force else inspect)(path, "none" if level == "none" else "digest", stop)
+    if level != "none" and backup.data and backup.manifest is not None and backup.manifest.verified == "none":
         backup = inspect(path, "quick", stop)  # it was never checked
     if level == "full" and backup.valid and last_check(backup) is None:
         # After an earlier full check, the digest that was just compared is enough: the bytes are the same.

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import contextlib
 import errno
-import glob
 import hashlib
 import os
 import re
@@ -16,7 +15,9 @@ import secrets
 import stat
 import time
 
-from .files import SIDE_FILE, FileError, read_bytes, replace_file, write_new
+from .files import SIDE_FILE, FileError, make_directories, read_bytes, replace_file, write_new
+from .homes import usable_home
+from .lookup import entries, exists
 
 #: Older results go after so many seconds, or if all results together have more bytes.
 _RESULTS_AGE, _RESULTS_SIZE = 86400, 500_000_000
@@ -28,15 +29,16 @@ def cache_directory() -> str:
 
     It is `natsops` in the user's cache, or NATSOPS_CACHE_PATH. If that variable is empty, there is none.
     """
-    base = os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache")
-    wanted = os.environ.get("NATSOPS_CACHE_PATH", os.path.join(base, "natsops"))
+    wanted, base = os.environ.get("NATSOPS_CACHE_PATH"), os.environ.get("XDG_CACHE_HOME")
+    if wanted is None:
+        wanted = os.path.join(base, "natsops") if base else usable_home(".cache/natsops")
     if not os.path.isabs(wanted):
         return ""
     path = os.sep
     try:
         for name in os.path.realpath(wanted).split(os.sep):
             path = os.path.join(path, name)
-            if not os.path.lexists(path):
+            if not exists(path):
                 os.mkdir(path, 0o700)
             found = os.lstat(path)
             # In a sticky directory, such as /tmp, others cannot replace our entries.
@@ -64,8 +66,8 @@ def cached_source(name: str, source: bytes) -> str:
     """
     directory = os.path.join(_required_directory(), f"{name}-{hashlib.sha256(source).hexdigest()[:32]}")
     path = os.path.join(directory, "source.py")
-    os.makedirs(directory, 0o700, exist_ok=True)
-    if not os.path.exists(path):
+    make_directories(directory)
+    if not exists(path):
         replace_file(path, source)
     with contextlib.suppress(OSError):
         if read_bytes(f"{path}.sha256", SIDE_FILE) == _checksum(path):
@@ -82,7 +84,8 @@ def record_checksum(path: str) -> None:
 
 
 def _code_files(path: str) -> list[str]:
-    return sorted(glob.glob(os.path.join(glob.escape(os.path.dirname(path)), "__pycache__", "*.nb[ci]")))
+    found = entries(os.path.join(os.path.dirname(path), "__pycache__"))
+    return [entry.path for entry in found if entry.name.endswith((".nbc", ".nbi"))]
 
 
 def _checksum(path: str) -> bytes:

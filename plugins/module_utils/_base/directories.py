@@ -16,7 +16,9 @@ import stat
 import tempfile
 import typing as t
 
-from .files import ANY, AnyPath, FileError, Kind, copy_file, explained, open_directory, sync
+from .files import ANY, AnyPath, FileError, Kind, copy_file, explained, make_directory, open_directory, sync
+from .files import make_directories as make_directories  # noqa: PLC0414  callers find it here
+from .lookup import nearest_existing, status
 from .text import size
 
 _RENAME_EXCHANGE = 2
@@ -40,29 +42,25 @@ def directory(path: AnyPath, *, follow: bool = True, within: int | None = None) 
         os.close(descriptor)
 
 
-def make_hidden(prefix: str, within: int) -> str:
-    """Create a directory of mode 0700 with a random name, and return the name."""
+def make_hidden(prefix: str, within: int, like: os.stat_result | None = None) -> str:
+    """Create a directory of mode 0700 with a random name, and return the name. `like`: as in `make_directory`."""
     name = f"{prefix}{secrets.token_hex(8)}"
     try:
-        os.mkdir(name, 0o700, dir_fd=within)
+        make_directory(name, within=within, like=like)
     except OSError as exc:
-        raise explained(exc, name) from exc
+        raise explained(exc, name, within) from exc
     return name
 
 
 def is_directory(name: str, within: int) -> bool:
     """Say whether an entry is a directory. A link to a directory is not."""
-    with contextlib.suppress(OSError):
-        return stat.S_ISDIR(os.stat(name, dir_fd=within, follow_symlinks=False).st_mode)
-    return False
+    found = status(name, within=within)
+    return found is not None and stat.S_ISDIR(found.st_mode)
 
 
 def is_there(name: str, within: int) -> bool:
     """Say whether there is an entry of this name, of any type."""
-    with contextlib.suppress(OSError):
-        os.stat(name, dir_fd=within, follow_symlinks=False)
-        return True
-    return False
+    return status(name, within=within) is not None
 
 
 def remove_tree(name: str, within: int) -> None:
@@ -81,7 +79,7 @@ def remove_tree(name: str, within: int) -> None:
                 remove_tree(entry, inner)
         os.rmdir(name, dir_fd=within)
     except OSError as exc:
-        raise explained(exc, name) from exc
+        raise explained(exc, name, within) from exc
 
 
 def remove_path(path: str) -> None:
@@ -103,7 +101,8 @@ def link_file(source: str, target: str, kind: Kind) -> None:
 
 def copy_tree(source: str, target: str) -> None:
     """Copy a directory of files and directories. Raises FileError for links and other types."""
-    os.makedirs(target, mode=0o700)
+    make_directories(os.path.dirname(target))
+    make_directory(target)
     for entry in os.scandir(source):
         other = os.path.join(target, entry.name)
         if entry.is_dir(follow_symlinks=False):
@@ -131,21 +130,7 @@ def require_same(path: str, descriptor: int) -> None:
 
 
 # ------------------------------------------------------------
-# Creates directories, and syncs written files to the disk.
-
-
-def make_directories(path: str) -> None:
-    """Create a directory and its missing parents, readable for this user only."""
-    missing, path = [], os.path.abspath(path)
-    while not os.path.isdir(path):
-        missing.append(path)
-        path = os.path.dirname(path)
-    for one in reversed(missing):
-        try:
-            os.mkdir(one, 0o700)
-        except FileExistsError:
-            if not os.path.isdir(one):
-                raise
+# Syncs written files to the disk.
 
 
 def begin_sync(descriptor: int) -> None:
@@ -177,8 +162,7 @@ def lacking_room(path: str, need: int, *, spare: float = 0.0) -> str:
 
     `spare`: the part of the disk that has to stay free.
     """
-    while not os.path.isdir(path) and path != os.path.dirname(path):
-        path = os.path.dirname(path)
+    path = nearest_existing(path)
     disk = shutil.disk_usage(path)
     if need <= disk.free - disk.total * spare:
         return ""

@@ -20,6 +20,7 @@ import tempfile
 import time
 import typing as t
 
+from .owners import Owner, create_as, hand_over, owner_to_keep, who_denies
 from .text import shown
 
 _KIB, _MIB = 1024, 1024 * 1024
@@ -47,7 +48,7 @@ _STALE = 3600.0
 AnyPath = t.Union[str, "os.PathLike[str]"]
 # The remedy for each error number.
 _REMEDIES = {
-    errno.EACCES: "Correct its owner or mode, or run as another user",
+    errno.EACCES: "Correct its owner or mode (for a repository, with chown -R), or run as another user",
     errno.EPERM: "Correct its owner, mode or attributes, or run as another user",
     errno.EROFS: "Mount the file system for writing, or choose another place",
     errno.ELOOP: "Give the file itself, or remove the link",
@@ -67,6 +68,8 @@ _REMEDIES = {
     errno.EFBIG: "Check what wrote it",
     errno.ETIMEDOUT: "Check the mount",
 }
+# These say what is at a path: nothing, or nothing that can be read as a file. Any other error leaves that unknown.
+_CONCLUSIVE = (errno.ENOENT, errno.ENOTDIR, errno.ENAMETOOLONG, errno.ELOOP, errno.EISDIR, errno.ENXIO)
 # Reasons that are clearer than the system's own text.
 _WORDS = {
     errno.ELOOP: "it is a symbolic link",
@@ -136,7 +139,7 @@ def _require_regular(found: os.stat_result, path: str) -> None:
 def open_descriptor(path: str | os.PathLike[str], kind: Kind) -> int:
     """Open a regular file and return its descriptor.
 
-    Raises FileNotFoundError, or FileError for a wrong type or size.
+    Raises FileNotFoundError, UnreadableError, or another FileError for a wrong type or size.
     """
     name = os.fspath(path)
     follow = kind.follow or bool(_HELD.fullmatch(name))
@@ -155,7 +158,7 @@ def open_descriptor(path: str | os.PathLike[str], kind: Kind) -> int:
             os.close(descriptor)
         if isinstance(exc, ValueError):  # a NUL in the name
             raise FileError(errno.EINVAL, "its name is not the name of a file", name, "Correct the path") from None
-        raise explained(exc, name) from exc
+        raise read_error(exc, name) from exc
     return descriptor
 
 
@@ -199,7 +202,7 @@ def open_file(path: str | os.PathLike[str], kind: Kind) -> t.Iterator[t.BinaryIO
         except OSError as exc:
             if exc.filename is not None:
                 raise  # of another file
-            raise explained(exc, path) from exc
+            raise read_error(exc, path) from exc
 
 
 def read_pieces(path: str | os.PathLike[str], kind: Kind, size: int = _SHORT) -> t.Iterator[bytes]:
@@ -209,7 +212,7 @@ def read_pieces(path: str | os.PathLike[str], kind: Kind, size: int = _SHORT) ->
         while piece := os.read(descriptor, size):
             yield piece
     except OSError as exc:
-        raise explained(exc, path) from exc
+        raise read_error(exc, path) from exc
     finally:
         os.close(descriptor)
 
@@ -222,6 +225,16 @@ def read_bytes(path: str | os.PathLike[str], kind: Kind) -> bytes:
         _require_fitting(size, os.fspath(path), kind)
         pieces.append(piece)
     return b"".join(pieces)
+
+
+def read_optional(path: str | os.PathLike[str], kind: Kind) -> bytes:
+    """Return the whole content; nothing if the file is missing, or has a wrong type or size. Raises UnreadableError."""
+    try:
+        return read_bytes(path, kind)
+    except UnreadableError:
+        raise
+    except OSError:
+        return b""
 
 
 def read_end(path: str | os.PathLike[str], kind: Kind, size: int) -> bytes:
@@ -240,25 +253,8 @@ def file_size(path: str | os.PathLike[str], kind: Kind) -> int:
         os.close(descriptor)
 
 
-def is_regular(path: str | os.PathLike[str], *, follow: bool = False) -> bool:
-    """Say whether the path is a regular file. With `follow`, a link to one counts too."""
-    try:
-        return stat.S_ISREG(os.stat(path, follow_symlinks=follow).st_mode)
-    except (OSError, ValueError):
-        return False
-
-
-def holds(path: str) -> bool | None:
-    """Say whether a directory has any entries. Return `None` if it cannot be read."""
-    try:
-        with os.scandir(path) as entries:
-            return next(entries, None) is not None
-    except OSError:
-        return None
-
-
 def bytes_in(path: str) -> int:
-    """Return the size in bytes of the files in a directory, without subdirectories. Return 0 if it cannot be read."""
+    """Estimate the bytes of the files in a directory, without subdirectories. Return 0 if it cannot be read."""
     try:
         with os.scandir(path) as entries:
             return sum(entry.stat(follow_symlinks=False).st_size for entry in entries)
@@ -353,7 +349,7 @@ def open_directory(path: AnyPath, *, follow: bool = True, within: int | None = N
     except OSError as exc:
         if exc.errno == errno.ENOTDIR and not follow and _is_link(path, within):
             raise FileError(errno.ELOOP, "it is a symbolic link", os.fspath(path)) from None
-        raise explained(exc, path) from exc
+        raise explained(exc, path, within) from exc
 
 
 def _is_link(path: AnyPath, within: int | None) -> bool:
@@ -363,12 +359,83 @@ def _is_link(path: AnyPath, within: int | None) -> bool:
         return False
 
 
-def create(path: AnyPath, *, within: int | None = None, append: bool = False) -> int:
-    """Create a file of mode 0600 and return its descriptor. Raises FileError if the name exists, also as a link."""
+@contextlib.contextmanager
+def _new_entry(
+    path: AnyPath, within: int | None, like: os.stat_result | None
+) -> t.Iterator[tuple[AnyPath, int | None, Owner | None]]:
+    """Yield the name, the parent's descriptor and the owner for a new entry. The owner is `None` for this user.
+
+    `like`: the file or directory that decides on the owner, if that is not the parent.
+    """
+    parent, name = os.path.split(path)
+    if os.geteuid() != 0 or not owner_to_keep(like or os.stat((parent or ".") if within is None else within)):
+        yield path, within, None
+        return
+    # The owner can replace the parent at any time. The one that decides has to be the one that gets the entry.
+    opened = open_directory(parent or ".", within=within)
     try:
-        return os.open(path, _NEW | os.O_APPEND if append else _NEW, 0o600, dir_fd=within)
+        yield name, opened, owner_to_keep(like or os.fstat(opened))
+    finally:
+        os.close(opened)
+
+
+def _open_new(path: AnyPath, flags: int, within: int | None, like: os.stat_result | None) -> int:
+    try:
+        with _new_entry(path, within, like) as (name, parent, owner):
+            make = functools.partial(os.open, name, flags, 0o600, dir_fd=parent)
+            if owner is None:
+                return make()
+            descriptor = create_as(owner, make)
+            hand_over(descriptor, owner)
+            return descriptor
     except OSError as exc:
-        raise explained(exc, path) from exc
+        raise explained(exc, path, within) from exc
+
+
+def create(
+    path: AnyPath, *, within: int | None = None, append: bool = False, like: os.stat_result | None = None
+) -> int:
+    """Create a file of mode 0600 and return its descriptor. Raises FileError if the name exists, also as a link."""
+    return _open_new(path, _NEW | os.O_APPEND if append else _NEW, within, like)
+
+
+def make_directory(path: AnyPath, *, within: int | None = None, like: os.stat_result | None = None) -> None:
+    """Create a directory of mode 0700. Raises the errors of `os.mkdir`."""
+    with _new_entry(path, within, like) as (name, parent, owner):
+        make = functools.partial(os.mkdir, name, 0o700, dir_fd=parent)
+        if owner is None:
+            make()
+            return
+        create_as(owner, make)
+        made = open_directory(name, follow=False, within=parent)
+        try:
+            hand_over(made, owner)
+        finally:
+            os.close(made)
+
+
+def make_directories(path: str) -> None:
+    """Create a directory and its missing parents, readable for their owner only."""
+    path = os.path.abspath(path)
+    # If it cannot be inspected, it cannot be created either, and that error says why.
+    if os.path.isdir(path):
+        return
+    make_directories(os.path.dirname(path))
+    try:
+        make_directory(path)
+    except FileExistsError:
+        if not os.path.isdir(path):
+            raise
+
+
+def make_link(target: str, name: str, within: int) -> None:
+    """Create a symbolic link."""
+    with _new_entry(name, within, None) as (_name, parent, owner):
+        make = functools.partial(os.symlink, target, name, dir_fd=parent)
+        if owner is None:
+            make()
+        else:
+            create_as(owner, make)
 
 
 def open_emptied(path: AnyPath) -> int:
@@ -384,7 +451,7 @@ def replace_files(texts: t.Mapping[str, str]) -> None:
     """`replace_file` for each path, which may begin with `~`. Creates their directories."""
     for name, text in texts.items():
         path = os.path.abspath(os.path.expanduser(name))
-        os.makedirs(os.path.dirname(path), mode=0o700, exist_ok=True)
+        make_directories(os.path.dirname(path))
         replace_file(path, text.encode())
 
 
@@ -408,10 +475,16 @@ def write_chunks(path: AnyPath, chunks: t.Iterable[bytes], *, sync: bool) -> Non
 
 
 def write_new(
-    path: AnyPath, content: bytes, *, sync: bool = False, within: int | None = None, mode: int | None = None
+    path: AnyPath,
+    content: bytes,
+    *,
+    sync: bool = False,
+    within: int | None = None,
+    mode: int | None = None,
+    like: os.stat_result | None = None,
 ) -> None:
-    """Create a file with this content."""
-    descriptor = create(path, within=within)
+    """Create a file with this content. `like`: as in `_new_entry`."""
+    descriptor = create(path, within=within, like=like)
     try:
         write_all(descriptor, content)
         if mode is not None:
@@ -451,7 +524,7 @@ def replace_file(
     - If the name is a link, the file replaces the link. The link's target stays as it is.
     - `same`: device and inode that the directory must have.
     - `within`: descriptor of the directory. Then only the last part of `path` counts.
-    - `mode`: permissions of the file, if others may read it.
+    - `mode`: permissions of the file, if others may read it. If all may, it keeps the owner of the old file.
     """
     parent, name = os.path.split(os.path.abspath(path))
     offset = os.dup(within) if within is not None else open_directory(parent)
@@ -463,7 +536,8 @@ def replace_file(
         _clear_stale(offset, name)
         temporary = temporary_name(name)
         try:
-            write_new(temporary, content, sync=True, within=offset, mode=mode)
+            like = _owned_file(name, offset) if (mode or 0) & stat.S_IROTH else None
+            write_new(temporary, content, sync=True, within=offset, mode=mode, like=like)
             os.replace(temporary, name, src_dir_fd=offset, dst_dir_fd=offset)
             os.fsync(offset)
         except OSError as exc:
@@ -472,6 +546,14 @@ def replace_file(
             raise FileError(exc.errno or 0, explained(exc, path).strerror or str(exc), os.fspath(path)) from exc
     finally:
         os.close(offset)
+
+
+def _owned_file(name: str, within: int) -> os.stat_result | None:
+    """The status of a regular file of another user than root. In a sticky directory, that user can replace no other."""
+    with contextlib.suppress(FileNotFoundError):
+        found = os.stat(name, dir_fd=within, follow_symlinks=False)
+        return found if stat.S_ISREG(found.st_mode) and found.st_uid else None
+    return None
 
 
 def _clear_stale(offset: int, name: str) -> None:
@@ -484,13 +566,12 @@ def _clear_stale(offset: int, name: str) -> None:
                     os.unlink(entry, dir_fd=offset)
 
 
-def open_lock(path: AnyPath, *, within: int | None = None, new: bool = False) -> int:
+def open_lock(
+    path: AnyPath, *, within: int | None = None, new: bool = False, like: os.stat_result | None = None
+) -> int:
     """Open a lock file, or create it, and return its descriptor. Raises FileError if it is not a regular file."""
     flags = os.O_RDWR | os.O_CREAT | os.O_NOFOLLOW | os.O_NONBLOCK | os.O_CLOEXEC | (os.O_EXCL if new else 0)
-    try:
-        descriptor = os.open(path, flags, 0o600, dir_fd=within)
-    except OSError as exc:
-        raise explained(exc, path) from exc
+    descriptor = _open_new(path, flags, within, like)
     found = os.fstat(descriptor)
     # With a second hard link, the lock's text would also appear in another file.
     if not stat.S_ISREG(found.st_mode) or found.st_nlink > 1:
@@ -562,7 +643,7 @@ def scratch_directory(parent: AnyPath, prefix: str) -> str:
 
 def sync(path: AnyPath) -> None:
     """Write a regular file or a directory to disk (fsync)."""
-    if os.path.isdir(path) and not os.path.islink(path):
+    if stat.S_ISDIR(os.lstat(path).st_mode):
         descriptor = open_directory(path, follow=False)
     else:
         descriptor = open_descriptor(path, ANY)
@@ -594,19 +675,46 @@ class FileError(OSError):
         return f"{shown(self.filename)}: {self.strerror}. {self.remedy}."
 
 
-def explained(exc: OSError, path: str | os.PathLike[str]) -> OSError:
-    """Return the error with its reason and remedy. A FileNotFoundError stays as it is."""
+class UnreadableError(FileError):
+    """Access was denied, or the disk failed. So the file may exist and be intact: it is neither missing nor damaged."""
+
+    def __str__(self) -> str:
+        return f"Cannot read {super().__str__()}"
+
+
+def explained(exc: OSError, path: str | os.PathLike[str], within: int | None = None) -> OSError:
+    """Return the error with its reason and remedy. A FileNotFoundError stays as it is.
+
+    `within`: the descriptor of the directory that `path` is relative to.
+    """
     if isinstance(exc, (FileError, FileNotFoundError)):
         return exc
-    return FileError(exc.errno or 0, why(exc), os.fsdecode(path))
+    name = os.fsdecode(path)
+    if within is not None and isinstance(exc, PermissionError):
+        with contextlib.suppress(OSError):  # without /proc, the name has to do
+            name = os.path.join(os.readlink(f"/proc/self/fd/{within}"), name)
+    return FileError(exc.errno or 0, why(exc, name), name)
 
 
-def why(exc: BaseException) -> str:
-    """Return the reason of an error without the path, for the middle of a sentence."""
-    if isinstance(exc, OSError):
-        known = _WORDS.get(exc.errno or 0) if not isinstance(exc, FileError) else None
-        return known or shown(exc.strerror or str(exc) or type(exc).__name__)
-    return shown(str(exc)) or type(exc).__name__
+def read_error(exc: OSError, path: str | os.PathLike[str], within: int | None = None) -> OSError:
+    """As `explained`, for reading. The result is an UnreadableError unless the error says what is at the path."""
+    error = explained(exc, path, within)
+    if error is exc or exc.errno in _CONCLUSIVE:
+        return error
+    return UnreadableError(error.errno or 0, error.strerror or "", error.filename)
+
+
+def why(exc: BaseException, path: str = "") -> str:
+    """Return the reason of an error for the middle of a sentence. `path`: of the file, if the error lacks it."""
+    if not isinstance(exc, OSError):
+        return shown(str(exc)) or type(exc).__name__
+    reason = exc.strerror or str(exc) or type(exc).__name__
+    if isinstance(exc, FileError):
+        return shown(reason)
+    path = path or str(exc.filename)
+    if isinstance(exc, PermissionError) and os.path.isabs(path):
+        reason += f": {who_denies(path)}"
+    return _WORDS.get(exc.errno or 0) or shown(reason)
 
 
 def unreadable(exc: OSError, *, named: bool = False) -> str:

@@ -29,17 +29,17 @@ def hold(path: AnyPath) -> None:
 
 
 def is_held(path: AnyPath) -> bool:
-    """Whether another process reads a directory. Nobody reads one that is missing."""
+    """Whether another process reads a directory. Nobody reads one that is missing. Raises FileError."""
     try:
         descriptor = open_directory(path, follow=False)
-    except OSError:
+    except FileNotFoundError:
         return False
     try:
         take_lock(descriptor)
     except BlockingIOError:
         return True
     except OSError:
-        return False
+        return False  # This file system has no such locks.
     finally:
         os.close(descriptor)
     return False

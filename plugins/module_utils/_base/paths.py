@@ -18,6 +18,7 @@ import typing as t
 import unicodedata
 import urllib.parse
 
+from .files import make_directory
 from .text import shown
 
 #: The bucket with the locks of runs, and its stream. It has no backups, and nobody misses it after a loss.
@@ -154,7 +155,7 @@ def tells_case(directory: str) -> bool:
     """Say whether the file system of a writable directory distinguishes upper and lower case."""
     name = f".natsops-case-{secrets.token_hex(8)}"
     place = os.path.join(directory, name)
-    os.mkdir(place, 0o700)
+    make_directory(place)
     try:
         return not os.path.lexists(os.path.join(directory, name.upper()))
     finally:

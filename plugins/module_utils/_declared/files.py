@@ -11,6 +11,7 @@ import os
 import typing as t
 
 from .._base.files import Kind, read_text, unreadable
+from .._base.lookup import is_dir
 from .._base.text import listing
 from .._nats.errors import OptionsError
 from .account import TOP, DeclaredAccount, parse_account
@@ -22,7 +23,7 @@ SUFFIXES = (".yml", ".yaml", ".json")
 
 def read_account(path: str) -> DeclaredAccount:
     """The account in a file, or in the files of a directory. Raises OptionsError."""
-    if not os.path.isdir(path):
+    if not is_dir(path):
         return parse_account(_documents(path))
     found: list[tuple[str, t.Any]] = []
     left_out = []
@@ -30,7 +31,7 @@ def read_account(path: str) -> DeclaredAccount:
         file, fits = os.path.join(path, name), name.lower().endswith(SUFFIXES)
         if name.startswith(".") and not fits:
             continue  # of version control, an editor, or a mount of Kubernetes
-        own = _documents(file) if fits and not name.startswith(".") and not os.path.isdir(file) else []
+        own = _documents(file) if fits and not name.startswith(".") and not is_dir(file) else []
         # Other tools keep their settings in JSON.
         if own and (not name.lower().endswith(".json") or any(_declares(one) for _location, one in own)):
             found += own

@@ -13,7 +13,7 @@ import json
 import os
 import typing as t
 
-from .._base.files import DATA, MANIFEST_FILE, read_bytes, read_pieces
+from .._base.files import DATA, MANIFEST_FILE, UnreadableError, read_bytes, read_pieces
 from .._base.shapes import check, one_of, record, too_new
 from .._base.times import SECOND, with_both_names, with_long_names
 from .._nats.model import SILENT_ORIGIN, ConsumerInfo, Json, StreamInfo
@@ -232,7 +232,7 @@ def tails_of(manifest: Manifest) -> list[str]:
 
 
 def load_manifest(directory: str, known: Manifest | None = None) -> Manifest | None:
-    """The manifest in a directory; `None` if it has none. Raises InvalidBackupError.
+    """The manifest in a directory; `None` if it has none. Raises InvalidBackupError and UnreadableError.
 
     `known`: what an earlier call returned. If the file still has the same bytes, they are not parsed again.
     """
@@ -241,6 +241,8 @@ def load_manifest(directory: str, known: Manifest | None = None) -> Manifest | N
         content = read_bytes(path, MANIFEST_FILE)
     except FileNotFoundError:
         return None
+    except UnreadableError:
+        raise
     except OSError as exc:
         raise InvalidBackupError(f"{path} cannot be read: {exc.strerror}.", error="manifest_invalid") from None
     if known is not None and vars(known).get(_READ_FROM) == hashlib.sha256(content).digest():

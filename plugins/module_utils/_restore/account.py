@@ -13,6 +13,7 @@ import os
 import typing as t
 
 from .._base.files import bytes_in
+from .._base.lookup import is_dir, names_in
 from .._base.notes import Note
 from .._base.progress import meter
 from .._base.threads import in_thread
@@ -243,7 +244,7 @@ class Found:
 
 def find_members(path: str, options: AccountRestoreOptions) -> Found:
     """The streams to restore, and results for those that are left out. Raises PathError and OptionsError."""
-    if not os.path.isdir(path):
+    if not is_dir(path):
         raise no_account(path)
     if looks_like_backup(path):
         raise PathError(
@@ -255,8 +256,8 @@ def find_members(path: str, options: AccountRestoreOptions) -> Found:
     held = options.held
     known = described.streams if described else {}
     carried = {name: one for name, one in known.items() if one.status == "carried" and name not in held}
-    places = {**{name: os.path.join(path, name) for name in os.listdir(path)}, **held}
-    places = {name: place for name, place in places.items() if not name.startswith(".") and os.path.isdir(place)}
+    places = {**{name: os.path.join(path, name) for name in names_in(path)}, **held}
+    places = {name: place for name, place in places.items() if not name.startswith(".") and is_dir(place)}
     selector = Selector({*places, *known, *options.not_fetched}, options.streams, options.exclude)
     members, results = [], []
     for name, directory in sorted(places.items()):

@@ -6,9 +6,9 @@
 
 from __future__ import annotations
 
-import os
 import typing as t
 
+from .._base.lookup import entries
 from .._base.text import and_more, listing
 from .._nats.model import Json
 from .._repository.errors import PathError, RestoreError
@@ -75,7 +75,7 @@ def selects_messages(selection: Selection) -> bool:
 
 def no_backup_there(path: str, described: SetFile | None) -> PathError:
     """The error if `path` has no backup of a selected stream."""
-    there = sorted(name for name in os.listdir(path) if looks_like_backup(os.path.join(path, name)))
+    there = [entry.name for entry in entries(path) if looks_like_backup(entry.path)]
     if there:
         names = listing(there, 10)
         return PathError(

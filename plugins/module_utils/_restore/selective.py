@@ -12,7 +12,7 @@ import time
 import typing as t
 
 from .._base.directories import lacking_room, temporary_directory
-from .._base.files import DATA, file_size, scratch_file
+from .._base.files import DATA, UnreadableError, file_size, scratch_file
 from .._base.notes import Note
 from .._base.threads import to_its_end
 from .._nats.api import JetStream
@@ -191,6 +191,8 @@ def _rewritten_from(
             f"The backup {backup.path} is damaged: {exc.error} ({exc.place}): {exc.message}. Nothing was restored. Use"
             " another backup."
         ) from exc
+    except UnreadableError:
+        raise
     except OSError as exc:
         raise RestoreError(
             f"stream {backup.stream}: the selected part could not be written: {exc.strerror or exc}. Set temp_path to a"

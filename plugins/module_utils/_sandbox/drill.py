@@ -16,7 +16,7 @@ import time
 import typing as t
 
 from .._base.directories import temporary_directory
-from .._base.files import bytes_in
+from .._base.files import UnreadableError, bytes_in, make_directory
 from .._base.progress import meter
 from .._base.threads import in_thread
 from .._nats.errors import NatsError
@@ -244,7 +244,7 @@ async def whole_backup(backup: Backup, until_ns: int | None, parent: str) -> t.A
     scratch = Scratch(parent or temporary_directory())
     try:
         directory = os.path.join(scratch.path, os.path.basename(backup.path))
-        os.mkdir(directory, 0o700)
+        make_directory(directory)
         await in_thread(lambda stop: merge(Wanted(backup.path, until_ns), directory, stop))
         yield await in_thread(lambda stop: inspect(directory, "quick", stop))
     finally:
@@ -261,6 +261,8 @@ def random_moments(backup: Backup, count: int) -> list[int]:
     try:
         for name in tails_of(backup.manifest):
             found += [one.time_ns for one in read_moments(os.path.join(backup.path, name))]
+    except UnreadableError:
+        raise
     except (FormatError, OSError):
         return []
     earlier = found[:-1]

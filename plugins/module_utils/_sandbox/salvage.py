@@ -15,7 +15,8 @@ import typing as t
 
 from .._backup.account import AccountBackup, AccountOptions
 from .._base.directories import copy_tree, lacking_room, make_directories, remove_path, temporary_directory
-from .._base.files import STORE_FILE, copy_file, read_bytes, replace_file
+from .._base.files import STORE_FILE, copy_file, read_bytes, read_optional, replace_file
+from .._base.lookup import entries, exists, files_below, is_dir, is_regular
 from .._base.notes import Note
 from .._base.paths import account_directory_name
 from .._base.progress import meter
@@ -154,7 +155,7 @@ def _place(path: str, account: str) -> str:
 
 
 def _is_saved(target: str, one: Stored) -> bool:
-    return os.path.lexists(directory_of(target, one.stream))
+    return exists(directory_of(target, one.stream))
 
 
 def _copy(root: str, copy: str, streams: t.Sequence[Stored], stop: t.Callable[[], bool]) -> None:
@@ -280,34 +281,30 @@ class Stored:
 
 
 def _size(path: str) -> int:
-    return sum(
-        os.lstat(os.path.join(directory, name)).st_size for directory, _dirs, names in os.walk(path) for name in names
-    )
+    return sum(found.st_size for found in files_below(path).values())
 
 
 def _replicas(path: str) -> int | None:
     try:
-        content: t.Any = json.loads(read_bytes(os.path.join(path, _META), STORE_FILE))
+        content: t.Any = json.loads(read_optional(os.path.join(path, _META), STORE_FILE))
         return int(content.get("num_replicas") or 1)
-    except (OSError, ValueError, AttributeError):
+    except (ValueError, AttributeError):
         return None
 
 
 def _directories(path: str) -> list[str]:
-    if not os.path.isdir(path):
-        return []
-    return sorted(entry.name for entry in os.scandir(path) if entry.is_dir(follow_symlinks=False))
+    return [entry.name for entry in entries(path) if entry.is_dir(follow_symlinks=False)]
 
 
 def store_root(path: str) -> str:
     """Return the server's `store_dir`, given that directory or `jetstream` below it. Raises PathError."""
-    if not os.path.isdir(path):
+    if not is_dir(path):
         raise PathError(
             f"store_dir {path} is not a directory. Give a copy of the dead server's store directory, or the directory"
             " itself where its disk is mounted here.",
             error="path_not_found",
         )
-    if os.path.isdir(os.path.join(path, "jetstream")):
+    if is_dir(os.path.join(path, "jetstream")):
         return path
     if os.path.basename(path) == "jetstream":
         return os.path.dirname(path)
@@ -327,7 +324,7 @@ def stored_streams(root: str) -> list[Stored]:
             path = os.path.join(directory, stream)
             full = os.path.join(root, path)
             consumers = tuple(_directories(os.path.join(full, "obs")))
-            encrypted, index = (os.path.lexists(os.path.join(full, *directory)) for directory in (_KEY, _INDEX))
+            encrypted, index = (exists(os.path.join(full, *directory)) for directory in (_KEY, _INDEX))
             found.append(Stored(account, stream, path, _size(full), _replicas(full), consumers, encrypted, index))
     return found
 
@@ -372,7 +369,7 @@ def _copy_configurations(root: str, copy: str, streams: t.Sequence[Stored]) -> N
     for one in streams:
         make_directories(os.path.join(copy, one.path))
         for path in (os.path.join(one.path, name) for name in _CONFIGURATION):
-            if os.path.isfile(os.path.join(root, path)):
+            if is_regular(os.path.join(root, path)):
                 copy_file(os.path.join(root, path), os.path.join(copy, path), STORE_FILE)
 
 

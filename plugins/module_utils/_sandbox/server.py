@@ -19,6 +19,7 @@ import stat
 import subprocess
 import typing as t
 
+from .._base import programs
 from .._base.directories import lacking_room, remove_path, temporary_directory
 from .._base.files import (
     LOG_FILE,
@@ -34,6 +35,7 @@ from .._base.files import (
     take_lock,
     write_new,
 )
+from .._base.lookup import exists
 from .._base.waiting import until
 
 GLOBAL_ACCOUNT = "$G"
@@ -42,6 +44,7 @@ _MIB = 1024 * 1024
 #: Bytes that must stay free in addition to `need`.
 _RESERVE = 64 * _MIB
 _LAST_LINES = 8
+_VERSION_TIMEOUT = 20.0
 _END_OF_LOG = 256 * 1024
 _PR_SET_PDEATHSIG = 1
 # Loaded here: between fork and exec of a process with threads nothing may be imported.
@@ -284,23 +287,16 @@ class Child:
                 if os.getppid() != parent:
                     os._exit(1)
 
-        self._process = subprocess.Popen(  # pylint: disable=subprocess-popen-preexec-fn,consider-using-with
+        self._process = programs.start(
             command,
-            stdin=subprocess.DEVNULL,
             stdout=log,
             stderr=subprocess.STDOUT,
             cwd="/",
-            start_new_session=True,
-            preexec_fn=bind,  # noqa: PLW1509 - it only calls prctl, loaded beforehand
+            preexec_fn=bind,  # it only calls prctl, loaded beforehand
         )
         if prctl is None:
-            self._watch = subprocess.Popen(  # pylint: disable=consider-using-with
-                ["/bin/sh", "-c", _WATCH, "sh", str(self.pid)],
-                stdin=subprocess.PIPE,
-                stdout=subprocess.DEVNULL,
-                stderr=subprocess.DEVNULL,
-                start_new_session=True,
-            )
+            watch = ["/bin/sh", "-c", _WATCH, "sh", str(self.pid)]
+            self._watch = programs.start(watch, stdin=subprocess.PIPE, stdout=subprocess.DEVNULL)
 
     @property
     def pid(self) -> int:
@@ -320,9 +316,7 @@ class Child:
             self._watch.communicate()
             self._watch = None
         if self._process.poll() is None:
-            with contextlib.suppress(ProcessLookupError):
-                self._process.kill()
-            self._process.wait()
+            programs.kill(self._process)
 
 
 # ------------------------------------------------------------
@@ -344,9 +338,12 @@ def find_program(binary: str) -> str:
 def program_version(program: str) -> str:
     """Return the version of a nats-server, for example `2.15.2`. Raises ServerError for other programs."""
     try:
-        done = subprocess.run([program, "--version"], capture_output=True, text=True, timeout=20, check=False)
-        said = (done.stdout + done.stderr).strip()
-    except (OSError, subprocess.SubprocessError) as exc:
+        _code, printed = programs.run([program, "--version"], _VERSION_TIMEOUT, _END_OF_LOG, errors=True)
+        said = printed.decode(errors="replace").strip()
+    except TimeoutError:
+        text = f"{program} --version did not end within {_VERSION_TIMEOUT:g} s. Give the path of a nats-server."
+        raise ServerError(text, error="server_binary") from None
+    except OSError as exc:
         said = str(exc)
     found = re.match(r"nats-server: v(\d+\.\d+\.\d+\S*)", said)
     if found is None:
@@ -418,7 +415,7 @@ def _was_debris(path: str) -> bool:
         lock = open_existing_lock(os.path.join(path, _LOCK))
         try:
             take_lock(lock)
-            if not os.path.exists(os.path.join(path, _PID)):
+            if not exists(os.path.join(path, _PID)):
                 return False  # Its owner is about to take the lock.
             _end_child(path)
             _remove(path)

@@ -12,7 +12,8 @@ import functools
 import os
 import typing as t
 
-from .._base.files import SECRET, is_regular, plain_path
+from .._base.files import SECRET, plain_path
+from .._base.lookup import exists, is_regular
 from . import directory
 from .explain import explained
 from .place import Login, MissingObjectError, MissingStoreLibraryError, Place, StoreError, certificate
@@ -62,8 +63,9 @@ class CloudStore(Store):
     def _client(self) -> t.Any:
         """The client of the library. A directory appears with its first file, and is empty until then."""
         if self._opened is None:
-            if self.place.scheme == "file" and not os.path.lexists(self.place.prefix):
-                return clients.MemoryStore()
+            with directory.reading(self.place):
+                if self.place.scheme == "file" and not exists(self.place.prefix):
+                    return clients.MemoryStore()
             try:
                 self._opened = self._open()
             except StoreError:
@@ -81,6 +83,8 @@ class CloudStore(Store):
         except obstore.exceptions.AlreadyExistsError:
             raise
         except (obstore.exceptions.BaseError, OSError) as exc:
+            if self.place.scheme == "file":
+                directory.require_readable(self.place, key)
             raise explained(exc, self.place, key) from None
 
     def put(self, key: str, chunks: t.Iterable[bytes], size: int) -> None:
@@ -219,7 +223,7 @@ def _client(place: Place, login: Login, s3: S3 | None, brief: bool) -> t.Any:
     provider = settings.pop("credential_provider", None)
     config = {**_given(**settings), "checksum_algorithm": "SHA256"}
     config["virtual_hosted_style_request"] = not (login.path_style or settings["endpoint"])
-    with _hidden(*ENDPOINT_VARIABLES, *(_AWS_LOGIN if provider or login.access_key else ())):
+    with _hidden(*ENDPOINT_VARIABLES, *(_AWS_LOGIN if provider or settings["access_key_id"] else ())):
         return clients.S3Store(place.bucket, config=config, credential_provider=provider, **more)
 
 

@@ -16,7 +16,8 @@ import time
 import typing as t
 
 from .._base.directories import remove_path
-from .._base.files import Kind, read_bytes, sync, why, write_chunks
+from .._base.files import ANY, Kind, UnreadableError, make_directory, read_bytes, read_pieces, sync, why, write_chunks
+from .._base.lookup import files_below, is_dir, is_regular
 from .place import Place, StoreError
 
 # How a file is named before it is whole. obstore does not list such names.
@@ -59,11 +60,11 @@ def _appear(part: str, path: str) -> bool:
 
 def _make(path: str) -> None:
     """Create a directory and those above it. Each name is synced, or a restart could lose all that is below."""
-    if os.path.isdir(path):
+    if is_dir(path):
         return
     _make(os.path.dirname(path))
     with contextlib.suppress(FileExistsError):
-        os.mkdir(path, 0o700)
+        make_directory(path)
     _sync_name(path)
 
 
@@ -79,13 +80,30 @@ def _sync_name(path: str) -> None:
 def clear(place: Place, prefix: str, is_own: t.Callable[[str], bool], older: datetime.timedelta) -> None:
     """Remove the parts of files whose writer was killed so long ago."""
     limit = time.time() - older.total_seconds()
-    for folder, _folders, names in os.walk(os.path.join(place.prefix, prefix)):
-        for name in names:
-            part = os.path.join(folder, name)
-            key, is_part = _PART_OF_FILE.subn("", os.path.relpath(part, place.prefix))
-            with contextlib.suppress(FileNotFoundError):  # another run has removed or finished it
-                if is_part and is_own(key) and os.lstat(part).st_mtime < limit:
-                    remove_path(part)
+    with reading(place):
+        found = files_below(os.path.join(place.prefix, prefix))
+    for part, about in found.items():
+        key, is_part = _PART_OF_FILE.subn("", os.path.relpath(part, place.prefix))
+        if is_part and is_own(key) and about.st_mtime < limit:
+            remove_path(part)
+
+
+@contextlib.contextmanager
+def reading(place: Place) -> t.Iterator[None]:
+    """Turn an UnreadableError into a StoreError."""
+    try:
+        yield
+    except UnreadableError as exc:
+        raise StoreError(f"{place}: {exc}", error="store_denied") from None
+
+
+def require_readable(place: Place, key: str) -> None:
+    """Raise StoreError if an object, or a directory below a prefix, cannot be read. obstore names no owner."""
+    path = os.path.join(place.prefix, key).rstrip("/")
+    with reading(place):
+        if is_regular(path):
+            next(read_pieces(path, ANY), b"")
+        files_below(path)
 
 
 def require_lasting(place: Place) -> None:

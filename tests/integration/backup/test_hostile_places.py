@@ -10,9 +10,6 @@ import json
 import os
 import shutil
 import socket
-import subprocess
-import sys
-import tempfile
 import threading
 from collections.abc import Iterator
 from pathlib import Path
@@ -24,8 +21,8 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._repository.loca
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.directory import Staging
 
 from integration.expect import backed_up, copied, fails, make_stream, run_here, tree, untouched, works
+from integration.users import give_to_user, home_of_user, run_as_user
 from servers import Options, Server
-from servers.ansible import collections_path
 
 
 class Scene:
@@ -324,46 +321,23 @@ def test_names_in_the_list_of_a_server(server_version: str, said: str, sets: boo
         assert result["summary"]["unchanged"] == 2
 
 
-# Root may read all, so the process gives up its capabilities. Python and the checkout can be below a directory that it
-# may not enter then. A directory that is open already needs no way through its parents.
-WITHOUT_PRIVILEGES = """
-import ctypes, os, runpy, sys
-sys.path[:] = [f"/proc/self/fd/{{os.open(path, os.O_RDONLY)}}" for path in sys.path if os.path.isdir(path)]
-for name, loaded in list(sys.modules.items()):
-    if hasattr(loaded, "__path__"):
-        loaded.__path__ = [os.path.join(path, *name.split(".")) for path in sys.path]
-assert ctypes.CDLL(None).capset((ctypes.c_uint32 * 2)(0x20080522, 0), (ctypes.c_uint32 * 6)()) == 0
-runpy.run_module("ansible_collections.natsops.jetstream.plugins.modules.{module}", run_name="__main__")
-"""
-
-
 @pytest.mark.parametrize("what", ["directory", "backup.json", "manifest.json", "data", "checked.json"])
 @pytest.mark.parametrize("module", ["jetstream_backup_info", "jetstream_backup_report"])
 def test_what_this_user_may_not_read_is_one_finding(scene: Scene, module: str, what: str) -> None:
     """The backup beside it is looked at all the same."""
-    with tempfile.TemporaryDirectory() as held:
-        root = Path(held)
+    with home_of_user() as root:
         bad = copied(scene.stream, root / "set" / "ORDERS")
         shutil.copytree(bad, root / "set" / "GOOD")
         (root / "page").mkdir()
         place = {"directory": bad, "data": next(bad.glob("stream.*"))}.get(what, bad / what)
         place.touch()
+        give_to_user(root)
         place.chmod(0)
         args = {"path": str(root / "set"), "verify": "quick"}
         if module == "jetstream_backup_report":
             args = {"path": str(root / "set"), "dest": str(root / "page" / "index.html")}
-        done = subprocess.run(
-            [sys.executable, "-c", WITHOUT_PRIVILEGES.format(module=module)],
-            input=json.dumps({"ANSIBLE_MODULE_ARGS": args}),
-            env={**os.environ, "PYTHONPATH": str(collections_path())},
-            capture_output=True,
-            text=True,
-            timeout=60,
-            check=False,
-        )
-        assert done.stdout, done.stderr
-        result = json.loads(done.stdout)
-        assert not result.get("failed"), (result["msg"], done.stdout[-1500:])
+        result = run_as_user(module, args)
+        assert not result.get("failed"), result
         if module == "jetstream_backup_info":
             valid = {Path(one["path"]).name: one["valid"] for one in result["backups"]}
             assert valid == {"GOOD": True, "ORDERS": what == "checked.json"}

@@ -5,12 +5,17 @@
 
 from __future__ import annotations
 
+import shutil
 from pathlib import Path
 from typing import Any
 
 import pytest
 
+from integration import rounds
+from integration.expect import data_of, flip, works
+from integration.faults import tree
 from servers.ansible import run_module
+from servers.fixtures import MakeServer
 
 
 @pytest.mark.parametrize(
@@ -32,3 +37,26 @@ def test_refusals(tmp_path: Path, options: dict[str, Any], word: str, sentence: 
     failed = run_module("jetstream_backup_fetch", {"path": str(tmp_path / "APP"), **filled})
     assert (failed["error"], sentence in failed["msg"]) == (word, True), failed["msg"]
     assert not (tmp_path / "APP").exists()
+
+
+@pytest.mark.parametrize("damage", ["byte", "data", "manifest", "directory"])
+def test_a_damaged_local_copy_is_repaired(make_server: MakeServer, tmp_path: Path, damage: str) -> None:
+    server, account, fetched = make_server(), tmp_path / "repository" / "APP", tmp_path / "fetched" / "APP"
+    rounds.create_streams(server, ["GOOD", "HURT"])
+    name = rounds.backup_account(server, account, sets=True)["set"]
+    works("jetstream_backup_copy", {"path": str(account), "dest": f"file://{tmp_path}/place"})
+    options = {"source": f"file://{tmp_path}/place/APP", "path": str(fetched)}
+    works("jetstream_backup_fetch", options)
+    hurt, kept = fetched / name / "HURT", data_of(fetched / name / "GOOD").stat().st_ino
+    {
+        "byte": lambda: flip(data_of(hurt), 20),
+        "data": lambda: data_of(hurt).unlink(),
+        "manifest": (hurt / "manifest.json").unlink,
+        "directory": lambda: shutil.rmtree(hurt),
+    }[damage]()
+    assert run_module("jetstream_backup_fetch", options, check=True)["changed"]
+    repaired = works("jetstream_backup_fetch", options)
+    assert "the backups of HURT were missing or damaged" in str(repaired["warnings"])
+    assert tree(fetched / name) == tree(account / name)
+    assert data_of(fetched / name / "GOOD").stat().st_ino == kept
+    assert not works("jetstream_backup_fetch", options)["changed"]

@@ -9,12 +9,13 @@ from __future__ import annotations
 import os
 import typing as t
 
+from ..._base.lookup import names_in
 from ..._declared.export import FoundStream, is_declared
 from ..._nats.release_lines import Line
 from ..._repository.checks.backup import Backup, inspect
 from ..._repository.local.directory import looks_like_backup, normal_path
 from ..._repository.local.set_file import load
-from ..._repository.local.sets import choose, holds_sets, sets_of
+from ..._repository.local.sets import choose, holds_sets, listed_sets
 from ..._repository.local.wrong_path import account_path, check_account, no_account
 from ..._repository.selection import Selector
 from ..account_export import chooser
@@ -42,14 +43,14 @@ def backup_account(
     if looks_like_backup(folder):
         raise no_account(folder)
     if holds_sets(folder):
-        folder = choose(sets_of(folder), folder, set_name or "latest").path
+        folder = choose(listed_sets(folder), folder, set_name or "latest").path
     described = load(folder)
     known = described.streams if described else {}
-    selector = Selector({*os.listdir(folder), *known, *declared}, streams, exclude)
+    selector = Selector({*names_in(folder), *known, *declared}, streams, exclude)
     wanted = chooser(selector)
     found: dict[str, FoundStream] = {}
     line = Line.of(_UNKNOWN)
-    for name in sorted(os.listdir(folder)):
+    for name in names_in(folder):
         directory = os.path.join(folder, name)
         if not looks_like_backup(directory) or not wanted(name):
             continue

@@ -11,6 +11,7 @@ import dataclasses
 import os
 import typing as t
 
+from ..._base.lookup import is_dir
 from ..._base.notes import Note
 from ..._base.paths import is_address
 from ..._base.progress import meter
@@ -69,7 +70,7 @@ async def read_backup(context: Context, options: KeyOptions, read: Read) -> Outc
 
 def _stream_backup(path: str) -> str:
     """The directory of one stream's backup; empty if the path is something else."""
-    if os.path.isdir(path) and not looks_like_backup(path):
+    if is_dir(path) and not looks_like_backup(path):
         return ""
     held = held_backup(path)
     return held if looks_like_backup(held) else ""

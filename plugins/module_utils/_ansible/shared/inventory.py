@@ -15,6 +15,7 @@ import typing as t
 
 from ..._base.connection_options import INHERITED
 from ..._base.files import PICTURE, read_text, unreadable
+from ..._base.lookup import is_dir, subdirectories
 from ..._base.paths import account_of
 from ..._base.times import parse_ns
 from ..._cluster.errors import LastPictureError
@@ -208,7 +209,7 @@ def read_backups(context: Context) -> Known:
     warnings: list[str] = []
     for given in context.params.get("backups") or ():
         path = os.path.realpath(normal_path(given))
-        if not os.path.isdir(path):
+        if not is_dir(path):
             raise PathError(f"backups: {path} is not a directory.", error="path_not_found")
         with os_errors(path):
             directories = list(_places(path, "", _DEPTH))
@@ -227,12 +228,11 @@ def _places(path: str, account: str, depth: int) -> t.Iterator[tuple[str, str]]:
         yield path, account
         return
     newest = os.path.join(path, LATEST)
-    if os.path.isdir(newest):
+    if is_dir(newest):
         yield from _places(os.path.realpath(newest), account_of(os.path.basename(path)), depth - 1)
     elif depth:
-        for entry in sorted(os.scandir(path), key=lambda one: one.name):
-            if not entry.name.startswith(".") and entry.is_dir(follow_symlinks=False):
-                yield from _places(entry.path, account, depth - 1)
+        for directory in subdirectories(path):
+            yield from _places(directory, account, depth - 1)
 
 
 def _known(path: str, account: str) -> tuple[KnownBackup | None, str]:
@@ -369,6 +369,5 @@ def _accounts(path: str, depth: int) -> t.Iterator[tuple[str, list[BackupSet]]]:
     if sets:
         yield account_of(os.path.basename(path)), sets
     elif depth:
-        for entry in sorted(os.scandir(path), key=lambda one: one.name):
-            if not entry.name.startswith(".") and entry.is_dir(follow_symlinks=False):
-                yield from _accounts(entry.path, depth - 1)
+        for directory in subdirectories(path):
+            yield from _accounts(directory, depth - 1)

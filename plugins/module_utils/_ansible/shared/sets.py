@@ -6,12 +6,12 @@
 
 from __future__ import annotations
 
-import contextlib
 import datetime
 import os
 import typing as t
 
-from ..._base.files import holds
+from ..._base.files import UnreadableError
+from ..._base.lookup import names_in, subdirectories
 from ..._base.paths import account_of
 from ..._base.times import with_both_names
 from ..._nats.errors import OptionsError
@@ -21,18 +21,36 @@ from ..._repository.errors import InvalidBackupError, PathError
 from ..._repository.local.as_of import as_of
 from ..._repository.local.directory import looks_like_backup
 from ..._repository.local.set_file import Member, load
-from ..._repository.local.sets import LATEST, BackupSet, age, choose, holds_sets, is_set_name, newest, sets_of
+from ..._repository.local.sets import (
+    LATEST,
+    BackupSet,
+    age,
+    choose,
+    holds_sets,
+    is_set_name,
+    listed_sets,
+    newest,
+    sets_of,
+)
 from ..._repository.local.wrong_path import has_sets
 from ..._repository.manifest import Manifest
 
 
-def account_directories(path: str) -> list[str]:
-    """The directories of accounts with sets: `path` itself, or those right below it."""
+def account_directories(path: str, *, skip_unreadable: bool = False) -> list[str]:
+    """The directories of accounts with sets: `path` itself, or those right below it. Raises UnreadableError.
+
+    `skip_unreadable`: the caller reports such directories as invalid backups.
+    """
     if holds_sets(path):
         return [path]
-    below = [entry.path for entry in os.scandir(path) if entry.is_dir(follow_symlinks=False)]
-    # A directory that cannot be read appears as an invalid backup.
-    return sorted(directory for directory in below if holds(directory) is not None and holds_sets(directory))
+    found = []
+    for directory in subdirectories(path):
+        try:
+            found += [directory] if holds_sets(directory) else []
+        except UnreadableError:
+            if not skip_unreadable:
+                raise
+    return found
 
 
 def chosen_sets(accounts: t.Sequence[str], wanted: str | None, before: str | None) -> list[BackupSet]:
@@ -45,10 +63,10 @@ def chosen_sets(accounts: t.Sequence[str], wanted: str | None, before: str | Non
         )
     if len(accounts) > 1 and wanted == LATEST:
         # An account without a finished set does not hide the others. The list of sets shows it.
-        found = [choose(sets, path) for path in accounts for sets in [sets_of(path)] if newest(sets)]
+        found = [choose(sets, path) for path in accounts for sets in [listed_sets(path)] if newest(sets)]
         if found:
             return found
-    return [choose(sets_of(path), path, wanted or LATEST, before or "") for path in accounts]
+    return [choose(listed_sets(path), path, wanted or LATEST, before or "") for path in accounts]
 
 
 def chosen_backups(accounts: t.Sequence[str], wanted: str | None, before: str | None) -> list[str]:
@@ -57,7 +75,7 @@ def chosen_backups(accounts: t.Sequence[str], wanted: str | None, before: str | 
         return sorted(directory for one in chosen_sets(accounts, wanted, before) for directory in below(one.path))
     found: list[str] = []
     for account in accounts:
-        moment = as_of(sets_of(account), account, before)
+        moment = as_of(listed_sets(account), account, before)
         there = below(moment.chosen.path) if moment.chosen else ()
         found += (one for one in there if os.path.basename(one) not in moment.held)
         found += moment.held.values()
@@ -66,35 +84,32 @@ def chosen_backups(accounts: t.Sequence[str], wanted: str | None, before: str | 
 
 def below(path: str, without: t.Container[str] = ()) -> t.Iterator[str]:
     """Directories of streams in the backup of an account, or in a repository of such sets."""
-    for entry in os.scandir(path):
-        if entry.name.startswith(".") or entry.path in without or not entry.is_dir(follow_symlinks=False):
+    for directory in subdirectories(path):
+        if directory in without or (os.path.basename(directory) == LATEST and has_sets(path)):  # the copy of a link
             continue
-        if entry.name == LATEST and has_sets(path):
-            continue  # the copy of a link
-        if looks_like_backup(entry.path):
-            yield entry.path
-        elif holds(entry.path):
-            yield from below(entry.path)
-        else:
-            yield entry.path
+        try:
+            inner = not looks_like_backup(directory) and names_in(directory)
+        except UnreadableError:
+            inner = False  # Its check says so.
+        yield from below(directory) if inner else (directory,)
 
 
 def newest_backups(account: str) -> list[str]:
     """The directory of each stream's newest backup, also of streams that only older sets have."""
     found: dict[str, str] = {}
     for one in reversed(sets_of(account)):
-        with contextlib.suppress(FileNotFoundError):
-            new = set(os.listdir(one.path)).difference(found) if one.whole else ()
-            found.update({name: os.path.join(one.path, name) for name in new if name in one.streams})
+        new = set(names_in(one.path)).difference(found) if one.whole else ()
+        found.update({name: os.path.join(one.path, name) for name in new if name in one.streams})
     return sorted(found.values())
 
 
 def sets_json(path: str, sets: t.Sequence[BackupSet], examined: t.Container[str], *, newest_only: bool) -> list[Json]:
     """The sets of an account, the oldest first. `examined`: paths of sets whose streams are listed in any case."""
-    now, first = datetime.datetime.now(datetime.timezone.utc), newest(sets)
+    now, named = datetime.datetime.now(datetime.timezone.utc), newest([one for one in sets if not one.unreadable])
+    first = None if named and any(one.unreadable and one.name > named.name for one in sets) else named
     found = []
-    for one in ([first] if first else sets[-1:]) if newest_only else sets:
-        found.append(_set_json(account_in(path, first), one, one is first, now))
+    for one in ([named] if named else sets[-1:]) if newest_only else sets:
+        found.append(_set_json(account_in(path, named), one, one is first, now))
         if one.whole and (one.path in examined or not one.unread):
             found[-1]["streams"] = {name: member_json(own, None, now) for name, own in sorted(one.streams.items())}
     return found

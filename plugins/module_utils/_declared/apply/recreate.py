@@ -15,6 +15,7 @@ import typing as t
 from ..._backup.options import BackupOptions
 from ..._backup.preflight import check_memory
 from ..._backup.stream import backup_stream
+from ..._base.lookup import is_dir
 from ..._base.notes import Note
 from ..._base.text import count, listing
 from ..._base.threads import in_thread
@@ -61,13 +62,9 @@ DELETED = "deleted"
 # puts the old stream back if the new one fails. So a run that is killed after the deletion is simply continued.
 
 
-def _exists(path: str) -> bool:
-    return os.path.isdir(path)
-
-
 async def unfinished(js: JetStream, name: str, root: str) -> Backup | None:
     """The backup of a stream that a killed run deleted and did not create again."""
-    if not _exists(root or safety.default_root()):
+    if not is_dir(root or safety.default_root()):
         return None  # most accounts need no further request
     account = str((await js.user_info()).get("account", ""))
     directory, cluster = safety_directory(js, account, name, root)

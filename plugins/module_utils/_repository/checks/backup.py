@@ -6,12 +6,14 @@
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import os
 import re
 import typing as t
 
-from ..._base.files import DATA, file_size, why
+from ..._base.files import DATA, SIDE_FILE, UnreadableError, file_size, read_optional
+from ..._base.lookup import is_regular, status
 from ..._base.notes import Note
 from ..._base.times import ZERO, format_ns, parse_ns
 from ..._nats.model import Json
@@ -21,10 +23,10 @@ from ..._snapshot.data import Data, Moved, ignore
 from ..._snapshot.errors import FormatError
 from ..._snapshot.report import ERROR, PROBLEMS, WARNING, Problem, SnapshotReport
 from ..errors import InvalidBackupError
-from ..local.directory import DATA_V1, DATA_V2, MANIFEST, TAILS
+from ..local.directory import CHECKED, DATA_V1, DATA_V2, DRILLED, MANIFEST, TAILS
 from ..manifest import ConsumerRecord, Manifest, SourceRecord, load_manifest, tails_of
 from . import suspect
-from .files import consistency_problems, find_data, manifest_problems, read_backup_json
+from .files import UNREADABLE, consistency_problems, find_data, manifest_problems, read_backup_json, wrong_file
 from .suspect import SUSPECT
 
 if t.TYPE_CHECKING:
@@ -161,13 +163,14 @@ def problems_json(problems: t.Iterable[Problem]) -> list[Json]:
 
 
 def inspect(path: str, level: str = "quick", stop: t.Callable[[], bool] | None = None, moved: Moved = ignore) -> Backup:
-    """Read the backup in a directory; damage is in `problems`, never raised.
+    """Read the backup in a directory; damage is in `problems`, never raised. Raises UnreadableError.
 
     `level`: `none` compares names and sizes only. `digest` also compares the files with the manifest's digests.
     `quick` reads every byte once. `full` also decodes and counts everything. If `stop` returns true, the check ends
     with an exception.
     """
-    place = _place_of(path)
+    about = status(path, follow=True)
+    place = (about.st_dev, about.st_ino) if about else None
     content, problems = read_backup_json(path)
     manifest: Manifest | None = None
     try:
@@ -182,13 +185,13 @@ def inspect(path: str, level: str = "quick", stop: t.Callable[[], bool] | None =
         try:
             size = file_size(data, DATA)
         except OSError as exc:
-            problems.append(Problem("unreadable", os.path.basename(data), why(exc)))
+            problems.append(wrong_file(data, exc))
             data = ""
     if data and level not in ("none", "digest"):
         try:
             report = check_file(data, level, stop, int((content.get("state") or {}).get("bytes") or 0), moved)
         except OSError as exc:
-            problems.append(Problem("unreadable", os.path.basename(data), why(exc)))
+            problems.append(wrong_file(data, exc))
         else:
             problems += report.problems
     if manifest is not None:
@@ -197,6 +200,27 @@ def inspect(path: str, level: str = "quick", stop: t.Callable[[], bool] | None =
         path, level, manifest=manifest, data=data, size=size, report=report, problems=tuple(problems), place=place
     )
     return concluded(found, content, lambda name: os.path.join(path, name), stop)
+
+
+def survey(path: str, level: str, stop: t.Callable[[], bool] | None = None, moved: Moved = ignore) -> Backup:
+    """As `inspect`, for a list of many backups that changes nothing. What cannot be read is a problem of its backup."""
+    try:
+        found = inspect(path, level, stop, moved)
+    except UnreadableError as exc:
+        found = Backup(path, level, problems=(Problem(UNREADABLE, path, str(exc).rstrip(".")),))
+        with contextlib.suppress(UnreadableError, InvalidBackupError):
+            if known := load_manifest(path):
+                return dataclasses.replace(
+                    found, stream=known.stream, config=known.config, state=known.state, manifest=known
+                )
+        return found
+    for name in (CHECKED, DRILLED):
+        try:
+            read_optional(os.path.join(path, name), SIDE_FILE)
+        except UnreadableError as exc:
+            problem = Problem(UNREADABLE, name, str(exc).rstrip("."), WARNING)
+            found = dataclasses.replace(found, problems=(*found.problems, problem))
+    return found
 
 
 def concluded(
@@ -221,14 +245,6 @@ def concluded(
     stream = str(config.get("name") or (manifest.stream if manifest else ""))
     state = content.get("state") or {}
     return dataclasses.replace(found, stream=stream, config=config, state=state, problems=tuple(problems))
-
-
-def _place_of(path: str) -> tuple[int, int] | None:
-    try:
-        found = os.stat(path)
-    except OSError:
-        return None
-    return found.st_dev, found.st_ino
 
 
 def warnings_of(backup: Backup) -> list[Note]:
@@ -270,10 +286,11 @@ def chain_problems(
             for one in read_moments(data_of(name), after, stop):
                 after, newest, found = one.last_seq, format_ns(one.time_ns), found + 1
         except (FormatError, OSError) as exc:
-            word, reason = (exc.error, exc.message) if isinstance(exc, FormatError) else ("unreadable", why(exc))
+            file = os.path.join(path, name)
+            cause = Problem(exc.error, name, exc.message) if isinstance(exc, FormatError) else wrong_file(file, exc)
             lost = f"{chain['moments'] - found} of {chain['moments']} increments are lost"
-            text = f"{reason}. {lost}. The newest moment that can be restored is {newest}"
-            return [Problem(word, name, text)]
+            text = f"{cause.message}. {lost}. The newest moment that can be restored is {newest}"
+            return [Problem(cause.id, name, text)]
     return []
 
 
@@ -281,10 +298,10 @@ def _older_set(path: str) -> str:
     """The newest earlier set that has another full backup of the stream; empty if there is none."""
     above, stream = os.path.split(path)
     account, own = os.path.split(above)
-    data = [name for name in (DATA_V2, DATA_V1) if os.path.isfile(os.path.join(path, name))]
+    data = [name for name in (DATA_V2, DATA_V1) if is_regular(os.path.join(path, name))]
     for name in sorted(os.listdir(account), reverse=True) if data and _SET.fullmatch(own) else ():
         others = [os.path.join(account, name, stream, one) for one in (DATA_V2, DATA_V1)]
-        there = [one for one in others if os.path.isfile(one)]
-        if name < own and there and not os.path.samefile(there[0], os.path.join(path, data[0])):
+        there = [one for one in others if name < own and _SET.fullmatch(name) and is_regular(one)]
+        if there and not os.path.samefile(there[0], os.path.join(path, data[0])):
             return name
     return ""

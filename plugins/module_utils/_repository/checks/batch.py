@@ -51,11 +51,13 @@ def check_backups(
     write: bool,
     clock: t.Callable[[], float] = time.monotonic,
     stop: t.Callable[[], bool] | None = None,
+    read: t.Callable[..., Backup] = inspect,
 ) -> t.Iterator[CheckResult]:
     """Check the backups in these directories; yields the results in the same order. Each one holds a whole manifest.
 
     `write`: save the results of full checks beside the backups. If `share` has a limit, backups that were never
     checked come first, then those with the oldest check; all others are checked at level `none`.
+    `read`: `inspect` or `survey`.
     """
     begun = clock()
     sizes = {directory: bytes_in(directory) for directory in directories}
@@ -63,7 +65,10 @@ def check_backups(
     def inspected(directory: str, wanted: str) -> Backup:
         name = os.path.basename(directory)
         with meter.stream(name, sizes[directory]):
-            return inspect(directory, wanted, stop, functools.partial(meter.moved, name))
+            return read(directory, wanted, stop, functools.partial(meter.moved, name))
+
+    def glance(directory: str) -> CheckResult:
+        return _with_past(read(directory, "none"))
 
     with concurrent.futures.ThreadPoolExecutor(processors()) as executor:
         if level != "full":
@@ -72,7 +77,7 @@ def check_backups(
             each: t.Callable[..., t.Iterator[Backup]] = map if level == "none" else executor.map
             yield from map(_with_past, each(lambda directory: inspected(directory, level), directories))
             return
-        chosen = sorted(directories, key=lambda directory: _age_key(_glance(directory)))
+        chosen = sorted(directories, key=lambda directory: _age_key(glance(directory)))
         if share.fraction is not None:
             chosen = chosen[: math.ceil(share.fraction * len(chosen))]
         meter.plan([sizes[directory] for directory in chosen])
@@ -86,11 +91,7 @@ def check_backups(
 
         done = dict(zip(chosen, executor.map(full, chosen)))
     for directory in directories:
-        yield done.pop(directory, None) or _glance(directory)
-
-
-def _glance(directory: str) -> CheckResult:
-    return _with_past(inspect(directory, "none"))
+        yield done.pop(directory, None) or glance(directory)
 
 
 def _with_past(backup: Backup) -> CheckResult:

@@ -10,7 +10,8 @@ import dataclasses
 import os
 import typing as t
 
-from ..._base.files import BACKUP_FILE, is_regular, read_bytes, why
+from ..._base.files import BACKUP_FILE, UnreadableError, read_bytes, read_error, why
+from ..._base.lookup import exists, is_regular
 from ..._nats.model import Json
 from ..._snapshot.check.consistency import check_directory_consistency
 from ..._snapshot.report import WARNING, Problem, SnapshotReport
@@ -18,17 +19,27 @@ from .. import formats
 from ..local.directory import BACKUP_JSON, BASE_JSON, DATA_V1, DATA_V2, TAILS
 from ..manifest import Manifest, digest_of
 
+UNREADABLE = "unreadable"
+
+
+def wrong_file(path: str, exc: OSError) -> Problem:
+    """The problem of a file of a wrong type or size. Raises UnreadableError for errors that are no sign of damage."""
+    error = read_error(exc, path)
+    if isinstance(error, UnreadableError):
+        raise error
+    return Problem(UNREADABLE, os.path.basename(path), why(exc))
+
 
 def read_backup_json(path: str) -> tuple[Json, list[Problem]]:
     """The content of backup.json, empty if it cannot be used, and what is wrong with it."""
     base = os.path.join(path, BASE_JSON)
-    file_path = base if os.path.lexists(base) else os.path.join(path, BACKUP_JSON)
+    file_path = base if exists(base) else os.path.join(path, BACKUP_JSON)
     try:
         return parse_backup_json(read_bytes(file_path, BACKUP_FILE))
     except FileNotFoundError:
         return {}, [Problem("backup_json_missing", BACKUP_JSON, "backup.json is missing")]
     except OSError as exc:
-        return {}, [Problem("unreadable", BACKUP_JSON, why(exc))]
+        return {}, [wrong_file(file_path, exc)]
 
 
 def parse_backup_json(raw: bytes) -> tuple[Json, list[Problem]]:
@@ -41,7 +52,7 @@ def parse_backup_json(raw: bytes) -> tuple[Json, list[Problem]]:
 
 def find_data(path: str) -> tuple[str, list[Problem]]:
     """The path of the data file, empty if there is not exactly one, and what is wrong."""
-    found = [name for name in (DATA_V2, DATA_V1) if os.path.lexists(os.path.join(path, name))]
+    found = [name for name in (DATA_V2, DATA_V1) if exists(os.path.join(path, name))]
     if not found:
         return "", [Problem("data_missing", path, f"there is neither {DATA_V2} nor {DATA_V1}")]
     if len(found) > 1:
@@ -84,7 +95,7 @@ def manifest_problems(
             try:
                 sha256 = digest_of(file_path).sha256
             except OSError as exc:
-                yield Problem("unreadable", expected.name, why(exc))
+                yield wrong_file(file_path, exc)
                 continue
         if sha256 != expected.sha256:
             yield Problem("digest_differs", expected.name, "its SHA-256 differs from the manifest")

@@ -6,11 +6,12 @@
 
 from __future__ import annotations
 
-import contextlib
 import os
 import typing as t
 
-from ..._base.files import holds
+from ..._base import lookup
+from ..._base.files import UnreadableError
+from ..._base.lookup import entries, subdirectories
 from ..._base.paths import account_of, wrong_in_name
 from ..._nats.model import Json
 from ..errors import InvalidBackupError
@@ -18,7 +19,7 @@ from ..local.directory import CHECKED, DATA_V1, DATA_V2, DRILLED, TAILS
 from ..local.set_file import Member, SetFile, load
 from ..local.sets import BackupSet, newest, sets_of
 from ..local.vanished import vanished_json
-from .backup import inspect
+from .backup import survey
 from .summary import damaged, describe, describe_set, totals
 from .suspect import DAMAGE
 
@@ -114,24 +115,20 @@ class Overview:
 
     def _look(self, path: str) -> tuple[tuple[int, int] | None, Json]:
         """Device and inode of the data file, and a description; `None` and an empty one if there is no backup."""
-        key, inodes = None, {}
-        with contextlib.suppress(OSError), os.scandir(path) as entries:
-            inodes = {entry.name: entry.inode() for entry in entries}
-        # The last increment is new in each set. The backup before it is shared.
-        for name in filter(inodes.__contains__, (*reversed(TAILS), DATA_V2, DATA_V1)):
-            try:
-                found = os.stat(os.path.join(path, name), follow_symlinks=False)
-            except OSError:
-                continue
-            key = (found.st_dev, found.st_ino)
-            break
-        if key is None:
-            there = os.path.isdir(path) and holds(path) is not False
-            return None, describe(inspect(path, "none")) if there else {}
+        try:
+            inodes = {entry.name: entry.inode() for entry in entries(path)}
+            # The last increment is new in each set. The backup before it is shared.
+            data = (name for name in (*reversed(TAILS), DATA_V2, DATA_V1) if name in inodes)
+            found = next(filter(None, (lookup.status(os.path.join(path, name)) for name in data)), None)
+        except UnreadableError:
+            return None, describe(survey(path, "none"))
+        if found is None:
+            return None, describe(survey(path, "none")) if inodes else {}
+        key = (found.st_dev, found.st_ino)
         # Sets share the notes of checks and drills too, until a later one replaces them.
         noted = (*key, *(inodes[note] for note in (CHECKED, DRILLED) if note in inodes))
         if noted not in self._described:
-            self._described[noted] = describe(inspect(path, "none"))
+            self._described[noted] = describe(survey(path, "none"))
         if key not in self._counted:
             self._counted.add(key)
             self.disk += found.st_size
@@ -173,13 +170,7 @@ def _place(directory: str, name: str) -> str:
 
 
 def _directories(path: str) -> list[str]:
-    if not os.path.isdir(path):
-        return []
-    return [
-        entry.name
-        for entry in os.scandir(path)
-        if not entry.name.startswith(".") and entry.is_dir(follow_symlinks=False)
-    ]
+    return [os.path.basename(one) for one in subdirectories(path)]
 
 
 def _account(directory: str, account: str, sets: list[Json], rows: dict[str, dict[str, Json]], first: str) -> Json:

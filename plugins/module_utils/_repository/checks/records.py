@@ -12,7 +12,8 @@ import json
 import os
 import typing as t
 
-from ..._base.files import SIDE_FILE, read_bytes, replace_file, why
+from ..._base.files import SIDE_FILE, read_optional, replace_file, why
+from ..._base.lookup import is_link, status
 from ..._base.shapes import Shape, stamped, too_new
 from ..._base.times import now
 from ..._nats.model import Json
@@ -22,6 +23,7 @@ from ..errors import NewerVersionError
 from ..local.directory import CHECKED, DRILLED, MANIFEST
 from ..local.sets import is_set_name
 from .backup import Backup
+from .files import UNREADABLE
 from .suspect import DAMAGE
 
 _LEVEL = "full"
@@ -34,32 +36,37 @@ _LEVEL = "full"
 def write_note(backup: Backup, name: str, note: t.Mapping[str, t.Any]) -> str:
     """Write the file `name` beside a backup. Returns why that failed, or an empty text."""
     content = json.dumps(stamped(note)).encode() + b"\n"
-    if newer := _newer(os.path.join(backup.path, name)):
-        return newer.rstrip(".")
     try:
+        if newer := _newer(os.path.join(backup.path, name)):
+            return newer.rstrip(".")
         replace_file(os.path.join(backup.path, name), content, same=backup.place)
     except OSError as exc:
         return why(exc)
     for path, place in _sharing(backup.path):
-        if not _newer(os.path.join(path, name)):
-            with contextlib.suppress(OSError):
+        with contextlib.suppress(OSError):
+            if not _newer(os.path.join(path, name)):
                 replace_file(os.path.join(path, name), content, same=place)
     return ""
 
 
 def read_note(backup: Backup, name: str, form: Shape) -> Json | None:
-    """The note `name` beside a backup; `None` if it is missing, damaged or newer. Then the work is done again."""
+    """The note `name` beside a backup; `None` if it is missing, damaged or newer. Then the work is done again.
+
+    Raises UnreadableError, unless the backup already has that as a problem.
+    """
+    if any(one.id == UNREADABLE and one.place in (name, backup.path) for one in backup.problems):
+        return None
     path = os.path.join(backup.path, name)
     try:
-        return formats.read_note(read_bytes(path, SIDE_FILE), form, path)
-    except (OSError, ValueError, NewerVersionError):
+        return formats.read_note(read_optional(path, SIDE_FILE), form, path)
+    except (ValueError, NewerVersionError):
         return None
 
 
 def _newer(path: str) -> str:
     try:
-        return too_new(formats.document(read_bytes(path, SIDE_FILE)), path)
-    except (OSError, ValueError):
+        return too_new(formats.document(read_optional(path, SIDE_FILE)), path)
+    except ValueError:
         return ""
 
 
@@ -76,7 +83,7 @@ def _sharing(path: str) -> t.Iterator[tuple[str, tuple[int, int]]]:
             return
         for name in os.listdir(account):
             other = os.path.join(account, name, stream)
-            if not is_set_name(name) or name == os.path.basename(own_set) or os.path.islink(os.path.dirname(other)):
+            if not is_set_name(name) or name == os.path.basename(own_set) or is_link(os.path.dirname(other)):
                 continue
             with contextlib.suppress(OSError):
                 place = os.lstat(other)
@@ -103,11 +110,8 @@ def identity(backup: Backup) -> str:
     """Identifies the files of a backup: the manifest's digest, or size and time of the data file without a manifest."""
     if backup.manifest is not None:
         return backup.manifest.digest
-    try:
-        status = os.stat(backup.data, follow_symlinks=False)
-    except OSError:
-        return ""
-    return f"{status.st_size}-{status.st_mtime_ns}"
+    found = status(backup.data)
+    return f"{found.st_size}-{found.st_mtime_ns}" if found else ""
 
 
 def last_check(backup: Backup) -> FullCheck | None:

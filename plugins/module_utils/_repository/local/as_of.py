@@ -16,6 +16,7 @@ import datetime
 import os
 import typing as t
 
+from ..._base.files import UnreadableError
 from ..._base.locks import hold
 from ..._base.times import parse_ns
 from ..._nats.model import Json
@@ -87,6 +88,8 @@ def ends_at(path: str, manifest: Manifest) -> datetime.datetime:
         return ended
     try:
         newest = last_moment(os.path.join(path, tails_of(manifest)[-1]), manifest.chain["last_at"])
+    except UnreadableError:
+        raise
     except (FormatError, OSError, IndexError):
         return ended  # a check names the damage, and earlier moments may be intact
     return datetime.datetime.fromtimestamp(newest.time_ns / 1e9, datetime.timezone.utc)

@@ -10,6 +10,7 @@ import dataclasses
 import os
 import typing as t
 
+from ..._base.files import UnreadableError
 from ..._base.times import format_ns
 from ..._nats.model import Json
 from ..._snapshot.errors import FormatError
@@ -78,6 +79,8 @@ def without_later_damage(backup: Backup, until_ns: int | None, stop: Stop | None
         return backup
     try:
         snapshot = open_backup(backup, backup.data, until_ns, stop)
+    except UnreadableError:
+        raise
     except (FormatError, OSError):
         return backup
     # The last file has its own checksums up to the moment. The files before it are needed completely.

@@ -12,7 +12,8 @@ import os
 import time
 import typing as t
 
-from ..._base.files import holds
+from ..._base.files import UnreadableError
+from ..._base.lookup import is_dir, is_empty
 from ..._base.notes import Note
 from ..._base.text import listing
 from ..._snapshot.report import WARNING, Problem
@@ -31,7 +32,7 @@ def move_latest_aside(path: str, *, check: bool) -> list[Note]:
     Copying a repository with links followed creates such a directory. It is kept, because it may hold other data.
     """
     directory = os.path.join(path, LATEST)
-    if os.path.islink(directory) or not os.path.isdir(directory):
+    if not is_dir(directory, follow=False):
         return []
     aside = f".{LATEST}-copied-{time.strftime('%Y%m%dT%H%M%SZ', time.gmtime())}"
     if not check:
@@ -50,23 +51,25 @@ def lost_streams(one: BackupSet) -> list[str]:
     """The streams that the set's file lists, but whose directories are missing."""
     members = one.streams
     if isinstance(members, Unread):
-        with contextlib.suppress(OSError):
+        with contextlib.suppress(FileNotFoundError):
             # Most file systems count the directories below a directory as its links.
             if os.stat(one.path).st_nlink == members.backups + 2 or len(os.listdir(one.path)) == members.backups:
                 return []
     return sorted(
         name
         for name, member in members.items()
-        if member.status in ("current", "carried") and not os.path.isdir(os.path.join(one.path, name))
+        if member.status in ("current", "carried") and not is_dir(os.path.join(one.path, name))
     )
 
 
 def loss_warnings(sets: t.Iterable[BackupSet]) -> list[Note]:
-    """A warning for each set with missing backups."""
+    """A warning for each set that is unreadable, or has missing backups."""
     warnings = []
     for one in sets:
         lost = lost_streams(one)
-        if one.gone:
+        if one.unreadable:
+            warnings.append(Note("repository_damaged", f"{one.unreadable} Until then, this set is not used."))
+        elif one.gone:
             warnings.append(
                 Note(
                     "repository_damaged",
@@ -94,7 +97,7 @@ def left_empty(directory: str, described: SetFile | None) -> bool:
     member = described.streams.get(os.path.basename(directory)) if described else None
     if member is not None and member.status in ("current", "carried"):
         return False
-    return holds(directory) is False
+    return is_empty(directory)
 
 
 def with_empty_warning(backup: Backup) -> Backup:
@@ -103,6 +106,6 @@ def with_empty_warning(backup: Backup) -> Backup:
         # The set's file lists all streams, so it is not read for each of them.
         if backup.data or not left_empty(backup.path, load(os.path.dirname(backup.path))):
             return backup
-    except (InvalidBackupError, OSError):
+    except (InvalidBackupError, UnreadableError):  # it keeps its errors
         return backup
     return dataclasses.replace(backup, problems=(Problem("empty_directory", backup.path, REASON, WARNING),))

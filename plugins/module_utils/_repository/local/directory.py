@@ -17,7 +17,9 @@ import typing as t
 
 from ..._base import directories
 from ..._base.directories import make_directories
-from ..._base.files import FileError, is_temporary, open_directory, why
+from ..._base.files import FileError, UnreadableError, is_temporary, make_directory, open_directory, why
+from ..._base.lookup import exists, is_dir, is_link, names_in, nearest_existing, status
+from ..._base.owners import who_denies
 from ..._base.paths import is_address, wrong_in_name
 from ..._base.text import shown
 from ..._snapshot.increments.join import MOST_FILES
@@ -49,12 +51,12 @@ def _hidden(path: str, suffix: str) -> str:
 
 def looks_like_backup(path: str) -> bool:
     """Whether a directory has any file of a stream's backup."""
-    return any(os.path.lexists(os.path.join(path, name)) for name in (BACKUP_JSON, DATA_V1, DATA_V2, MANIFEST))
+    return any(exists(os.path.join(path, name)) for name in (BACKUP_JSON, DATA_V1, DATA_V2, MANIFEST))
 
 
 def has_increments(path: str) -> bool:
     """Whether the backup of a stream in this directory has increments."""
-    return os.path.lexists(os.path.join(path, BASE_JSON))
+    return exists(os.path.join(path, BASE_JSON))
 
 
 def normal_path(path: str) -> str:
@@ -71,30 +73,36 @@ def normal_path(path: str) -> str:
 
 def check_directory_path(path: str) -> None:
     """Refuse a path that is a symbolic link, a file, or cannot be written to. Raises PathError."""
-    if os.path.islink(path):
+    try:
+        folder = nearest_existing(path)
+    except UnreadableError as exc:
+        raise _not_writable(path, why(exc)) from exc
+    if is_link(path):
         raise PathError(
             f"path {path} is a symbolic link to {os.readlink(path)}. Give the real directory.",
             error="path_symlink",
         )
-    if os.path.exists(path) and not os.path.isdir(path):
+    if folder == os.path.abspath(path) and not is_dir(path):
         raise PathError(f"path {path} is a file. Give a directory, or remove the file.", error="path_not_directory")
     if len(os.fsencode(os.path.basename(path))) > _LONGEST:
         raise PathError(f"path {path}: its last part is longer than {_LONGEST} bytes. Give a shorter one.")
-    folder = os.path.abspath(path if os.path.isdir(path) else os.path.dirname(path))
-    while not os.path.exists(folder):
-        folder = os.path.dirname(folder)
-    if not os.path.isdir(folder):
+    if not is_dir(folder):
         raise PathError(
             f"path {path} cannot be created: {folder} is a file. Choose another path.", error="path_not_directory"
         )
     parent = os.path.dirname(path)
-    for directory in [folder, parent] if os.path.isdir(parent) else [folder]:
-        if not os.access(directory, os.W_OK | os.X_OK) or os.statvfs(directory).f_flag & os.ST_RDONLY:
-            raise PathError(
-                f"path {path} is not writable: user {os.geteuid()} cannot write to {directory}. Change its permissions,"
-                " or choose another path.",
-                error="path_not_writable",
-            )
+    for directory in [folder, parent] if is_dir(parent) else [folder]:
+        if os.statvfs(directory).f_flag & os.ST_RDONLY:
+            raise _not_writable(path, f"{directory} is on a read-only file system")
+        if not os.access(directory, os.W_OK | os.X_OK):
+            raise _not_writable(path, f"cannot write to {directory}: {who_denies(directory)}")
+
+
+def _not_writable(path: str, reason: str) -> PathError:
+    return PathError(
+        f"path {path} is not writable: {reason}. Change its permissions, or choose another path.",
+        error="path_not_writable",
+    )
 
 
 @contextlib.contextmanager
@@ -108,6 +116,8 @@ def os_errors(path: str) -> t.Iterator[None]:
 
 def path_error(path: str, exc: OSError) -> PathError:
     """The PathError for a system error."""
+    if isinstance(exc, UnreadableError):
+        return PathError(str(exc), error=exc.error)
     text = why(exc)
     if exc.errno in (errno.ENOSPC, errno.EDQUOT, errno.EFBIG):
         return PathError(
@@ -129,11 +139,14 @@ class Staging:
     runs left. On exit, it removes `stage` and the lock. The parent directory stays open meanwhile, so all changes
     happen there even if somebody moves or replaces the path.
 
-    `brief`: as in `LockFile`.
+    If root runs this, the lock and `stage` belong to the owner of `path`, or of its parent if it does not exist yet.
+
+    `brief`: as in `LockFile`. `private`: `stage` belongs to this user in any case.
     """
 
-    def __init__(self, path: str, *, brief: bool = False) -> None:
+    def __init__(self, path: str, *, brief: bool = False, private: bool = False) -> None:
         self.path = path
+        self._private = private
         self._brief = brief
         self._name = os.path.basename(path)
         self._lock_name = os.path.basename(_hidden(path, "lock"))
@@ -146,12 +159,15 @@ class Staging:
             make_directories(os.path.dirname(self.path))
             self._parent = open_directory(os.path.dirname(self.path))
             try:
-                self._lock = LockFile(self.path, self._lock_name, self._parent, brief=self._brief)
+                like = status(self._name, within=self._parent)
+                self._lock = LockFile(self.path, self._lock_name, self._parent, brief=self._brief, like=like)
                 self._lock.take()
                 self._clear_debris()
-                self.stage = os.path.join(
-                    os.path.dirname(self.path), directories.make_hidden(self._prefix(), self._parent)
+                # What is like the root directory belongs to root.
+                stage = directories.make_hidden(
+                    self._prefix(), self._parent, os.stat(os.sep) if self._private else like
                 )
+                self.stage = os.path.join(os.path.dirname(self.path), stage)
             except BaseException:
                 self._release()
                 raise
@@ -181,13 +197,18 @@ class Staging:
         for name in os.listdir(self._parent):
             set_file = f"{self._name}.json"
             if name == old or name.startswith(self._prefix()) or is_temporary(name, set_file):
-                directories.remove_tree(name, self._parent)
+                try:
+                    directories.remove_tree(name, self._parent)
+                except FileError as exc:
+                    # A killed run of root can leave files in its stage. They do no harm, and root removes them.
+                    if exc.errno != errno.EACCES or name == old:
+                        raise
 
     def make(self, name: str) -> str:
         """Create an empty directory in `stage`, mode 0700."""
         directory = os.path.join(self.stage, name)
         with os_errors(self.path):
-            os.mkdir(directory, 0o700)
+            make_directory(directory)
         return directory
 
     def publish(self, made: str, final: str) -> None:
@@ -236,7 +257,7 @@ class Staging:
 def interrupted_below(path: str) -> dict[str, list[str]]:
     """The backups right below `path` that a killed run did not finish, with the hidden entries of each."""
     found: dict[str, list[str]] = {}
-    for entry in sorted(os.listdir(path)):
+    for entry in names_in(path):
         name, tag, _rest = entry.rpartition(f".{_TAG}-")
         if tag and name.startswith(".") and not wrong_in_name(name[1:], ours=True):
             found.setdefault(name[1:], []).append(entry)

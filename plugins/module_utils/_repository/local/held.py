@@ -145,6 +145,10 @@ class Record:
 
     @staticmethod
     def _unreadable(path: str, exc: Exception) -> InvalidBackupError:
+        if isinstance(exc, (PermissionError, files.UnreadableError)):
+            return InvalidBackupError(
+                f"{path} records which streams are held, and {files.unreadable(exc)}", error="held_unreadable"
+            )
         return InvalidBackupError(
             f"{path} records which streams are held, and cannot be read: {exc}. Repair the file. Or check that every"
             " stream of the backup exists and has its subjects, then remove the file.",

@@ -26,9 +26,13 @@ class LockFile:
     """A lock for work on `path`. `name`: of the file in the directory `parent`, a descriptor.
 
     `brief`: this run takes the lock again and again, each time for moments. Others wait for it up to a minute.
+    `like`: the directory whose owner gets the file if root creates it.
     """
 
-    def __init__(self, path: str, name: str, parent: int, *, brief: bool = False) -> None:
+    def __init__(
+        self, path: str, name: str, parent: int, *, brief: bool = False, like: os.stat_result | None = None
+    ) -> None:
+        self._like = like
         self._path = path
         self._name = name
         self._parent = parent
@@ -39,7 +43,7 @@ class LockFile:
         """Take the lock. Raises LockedError if another run has it."""
         begun = time.monotonic()
         while True:
-            lock = open_lock(self._name, within=self._parent)
+            lock = open_lock(self._name, within=self._parent, like=self._like)
             try:
                 take_lock(lock)
             except OSError:

@@ -13,7 +13,7 @@ import time
 import typing as t
 
 from ..._base.directories import remove_path
-from ..._base.files import create_file, write_new
+from ..._base.files import create_file, make_directory, write_new
 from ..._nats.model import Json
 from ..._snapshot.data import Moved, ignore
 from ..._snapshot.errors import FormatError
@@ -166,7 +166,7 @@ def merge_in_place(path: str, stop: Stop | None = None) -> Manifest:
     """
     # The name of a stream can be as long as a name can be, so this directory is not beside it.
     target = os.path.join(path, "merged")
-    os.mkdir(target, 0o700)
+    make_directory(target)
     try:
         merged = merge(Wanted(path), target, stop)
         for name in set(os.listdir(path)) - {"merged"}:

@@ -14,7 +14,8 @@ import os
 import typing as t
 
 from ..._base.directories import directory, link_file, remove_tree, require_same, sync_directories
-from ..._base.files import DATA, is_regular, is_temporary, temporary_name, write_new
+from ..._base.files import DATA, copy_file, is_temporary, make_directory, make_link, temporary_name, write_new
+from ..._base.lookup import is_regular, require_readable
 from ..checks.backup import inspect
 from .directory import STREAM_FILES, os_errors
 from .set_file import SetFile, set_path, store
@@ -54,19 +55,20 @@ def _left(entry: str) -> bool:
     return is_temporary(entry, LATEST) or (is_set_name(name) and is_temporary(entry, set_path(name)))
 
 
-def link_stream(source: str, target: str) -> int:
+def link_stream(source: str, target: str, *, copy: bool = False) -> int:
     """Create the directory `target` with hard links to the files of the backup `source`; returns its size in bytes.
 
-    If the file system has no hard links, the files are copied. Files that do not belong to a backup are left out.
+    With `copy`, or without hard links in the file system, they are copied. Other files are left out.
     """
     with os_errors(target):
-        os.mkdir(target, 0o700)
+        require_readable(source)
+        make_directory(target)
         size = 0
         for name in sorted(STREAM_FILES.intersection(os.listdir(source))):
             one, other = os.path.join(source, name), os.path.join(target, name)
             if not is_regular(one):
                 continue
-            link_file(one, other, DATA)
+            (copy_file if copy else link_file)(one, other, DATA)
             size += os.lstat(other).st_size
         return size
 
@@ -106,7 +108,7 @@ def point_latest(path: str, name: str) -> None:
 
 def _point(account: int, name: str) -> None:
     temporary = temporary_name(LATEST)
-    os.symlink(name, temporary, dir_fd=account)
+    make_link(name, temporary, account)
     try:
         os.replace(temporary, LATEST, src_dir_fd=account, dst_dir_fd=account)
     except OSError:

@@ -10,7 +10,7 @@ import contextlib
 import os
 import typing as t
 
-from ..._base.files import DATA, open_descriptor
+from ..._base.files import DATA, UnreadableError, open_descriptor
 from ..._base.threads import in_thread
 from ..._nats.account_limits import replicas_of
 from ..._nats.model import Json
@@ -25,6 +25,8 @@ def open_data(backup: Backup) -> t.Iterator[int]:
     """Open the data file. Raises InvalidBackupError if it was replaced after the check."""
     try:
         descriptor = open_descriptor(backup.data, DATA)
+    except UnreadableError:
+        raise
     except OSError as exc:
         raise _exchanged(backup) from exc
     try:

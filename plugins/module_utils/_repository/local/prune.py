@@ -13,8 +13,9 @@ import json
 import os
 import typing as t
 
-from ..._base.files import SIDE_FILE, read_bytes, replace_file
+from ..._base.files import SIDE_FILE, UnreadableError, read_bytes, replace_file
 from ..._base.locks import is_held
+from ..._base.lookup import exists, is_dir
 from ..._base.progress import meter
 from ..._base.shapes import stamped
 from ..._base.text import listing
@@ -180,7 +181,7 @@ def _before_suspect(whole: t.Sequence[BackupSet], asked: t.Sequence[BackupSet]) 
 def prune(path: str, keep: Keep, *, check: bool, copies: t.Mapping[str, str] | None = None) -> Pruned:
     """Remove the sets of an account that are not to be kept; with `check`, only decide. Raises LockedError."""
     now = datetime.datetime.now(datetime.timezone.utc)
-    if check or not os.path.isdir(path):
+    if check or not is_dir(path):
         return plan_prune(sets_of(path), keep, now, copies)
     with Staging(path):
         clear_unfinished(path)
@@ -221,7 +222,7 @@ def verified(one: BackupSet) -> bool:
 
 def drilled(one: BackupSet) -> bool:
     """Whether a drill restored a backup of a set as it was, and no drill found a damaged one."""
-    noted = (path for path in _backups(one) if os.path.lexists(os.path.join(path, DRILLED)))  # most sets have none
+    noted = (path for path in _backups(one) if exists(os.path.join(path, DRILLED)))  # most sets have none
     drills = [drill for drill in (last_drill(inspect(path, "none")) for path in noted) if drill is not None]
     return any(drill.passed for drill in drills) and not any(drill.damage for drill in drills)
 
@@ -260,15 +261,17 @@ def pin_path(path: str) -> str:
 
 
 def pin_of(one: BackupSet) -> Pin | None:
-    """The pin of a set, `None` without one. A pin that cannot be read holds for ever: somebody wanted the set.
+    """The pin of a set, `None` without one. A damaged pin holds for ever: somebody wanted the set.
 
-    Raises NewerVersionError.
+    Raises NewerVersionError and UnreadableError.
     """
     path = pin_path(one.path)
     try:
         return Pin(**formats.read_note(read_bytes(path, SIDE_FILE), formats.PIN, path))
     except FileNotFoundError:
         return None
+    except UnreadableError:
+        raise
     except (OSError, ValueError):
         return Pin("its pin file cannot be read", "", "")
 

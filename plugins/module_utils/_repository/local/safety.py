@@ -20,7 +20,9 @@ import typing as t
 
 from ..._base import files, paths
 from ..._base.directories import lacking_room, make_directories
-from ..._base.files import SIDE_FILE, read_bytes
+from ..._base.files import SIDE_FILE, UnreadableError, read_optional
+from ..._base.homes import require_private, usable_home
+from ..._base.lookup import entries, exists, is_dir, names_in
 from ..._base.shapes import stamped
 from ..._nats.model import Json
 from ..errors import BackupError, LockedError, PathError
@@ -40,8 +42,8 @@ def default_root() -> str:
     """The default directory of safety backups. It survives a restart, and is outside of all repositories."""
     if os.geteuid() == 0:
         return _SYSTEM
-    state = os.environ.get("XDG_STATE_HOME") or os.path.join(os.path.expanduser("~"), ".local", "state")
-    return os.path.join(state, "natsops", "safety")
+    state = os.environ.get("XDG_STATE_HOME")
+    return os.path.join(state, "natsops", "safety") if state else usable_home(".local/state/natsops/safety")
 
 
 def check_root(root: str, backup: str, option: str = "safety_path") -> None:
@@ -50,21 +52,27 @@ def check_root(root: str, backup: str, option: str = "safety_path") -> None:
     real, held = os.path.realpath(root), os.path.realpath(backup)
     above, inside = real, ""
     while not inside:
-        if above == held or looks_like_backup(above) or (os.path.isdir(above) and holds_sets(above)):
+        if above == held or _shows(looks_like_backup, above) or _shows(holds_sets, above):
             inside = above
         elif above == os.path.dirname(above):
             break
         above = os.path.dirname(above)
     beside = os.path.dirname(real)
-    with contextlib.suppress(OSError):
-        if not inside and any(entry.is_dir() and holds_sets(entry.path) for entry in os.scandir(beside)):
-            inside = beside
+    if not inside and _shows(lambda path: any(_shows(holds_sets, entry.path) for entry in entries(path)), beside):
+        inside = beside
     if inside:
         raise PathError(
             f"{option} {root} is inside the repository {inside}, where safety backups would look like ordinary"
             " backups. Give a directory outside of all repositories.",
             error="path_invalid",
         )
+
+
+def _shows(test: t.Callable[[str], bool], path: str) -> bool:
+    """Directories above the root and beside it may belong to anybody. They are no repository of this user then."""
+    with contextlib.suppress(UnreadableError):
+        return test(path)
+    return False
 
 
 def path_part(name: str, otherwise: str) -> str:
@@ -96,6 +104,7 @@ class SafetyDirectory:
         """Create the directory, and remove what killed runs left in it."""
         with os_errors(self.directory):
             make_directories(self.directory)
+            require_private(self.directory)
             for name in interrupted_below(self.directory):
                 # A run that is still at work holds its lock.
                 with contextlib.suppress(LockedError), Staging(os.path.join(self.directory, name)):
@@ -107,18 +116,15 @@ class SafetyDirectory:
         number = 1
         while True:
             path = os.path.join(self.directory, f"{_PREFIX}{moment}{f'-{number}' if number > 1 else ''}")
-            if not os.path.lexists(path) and not os.path.lexists(f"{path}.json"):
+            if not exists(path) and not exists(f"{path}.json"):
                 return path
             number += 1
 
     def paths(self) -> list[str]:
-        """The existing safety backups, the oldest first."""
-        try:
-            found = sorted(os.listdir(self.directory))
-        except OSError:
-            return []
-        whole = [os.path.join(self.directory, name) for name in found if name.startswith(_PREFIX)]
-        return [path for path in whole if not path.endswith(".json") and os.path.isdir(path)]
+        """The existing safety backups, the oldest first. Raises FileError."""
+        require_private(self.directory)
+        whole = [os.path.join(self.directory, name) for name in names_in(self.directory) if name.startswith(_PREFIX)]
+        return [path for path in whole if not path.endswith(".json") and is_dir(path)]
 
     def note(self, path: str, phase: str, created: str, cluster: str, lost: Json) -> None:
         """Write down how far the replacement came. Raises PathError."""
@@ -146,11 +152,11 @@ class SafetyDirectory:
     @staticmethod
     def _read(path: str) -> Note | None:
         try:
-            content = json.loads(read_bytes(f"{path}.json", SIDE_FILE))
+            content = json.loads(read_optional(f"{path}.json", SIDE_FILE))
             require_known(content, f"{path}.json")
             lost = content["lost"] if isinstance(content["lost"], dict) else {}
             return Note(path, str(content["phase"]), str(content["created"]), str(content["cluster"]), lost)
-        except (OSError, ValueError, TypeError, KeyError, RecursionError):
+        except (ValueError, TypeError, KeyError, RecursionError):
             return None
 
 

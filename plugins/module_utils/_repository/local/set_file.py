@@ -12,7 +12,7 @@ import os
 import typing as t
 import zlib
 
-from ..._base.files import SET_FILE, read_bytes, replace_file
+from ..._base.files import SET_FILE, UnreadableError, read_bytes, replace_file
 from ..._base.paths import wrong_in_name
 from ..._base.shapes import both, check, one_of, record, too_new, whole
 from ..._base.text import shown
@@ -103,12 +103,17 @@ def set_path(path: str) -> str:
 
 
 def load(path: str) -> SetFile | None:
-    """Read the file for the directory `path`; `None` if it does not exist. Raises InvalidBackupError."""
+    """Read the file for the directory `path`; `None` if it does not exist.
+
+    Raises InvalidBackupError and UnreadableError.
+    """
     file_path = set_path(path)
     try:
         return parse(read_bytes(file_path, SET_FILE), file_path)
     except FileNotFoundError:
         return None
+    except UnreadableError:
+        raise
     except OSError as exc:
         raise InvalidBackupError(f"{file_path} cannot be read: {exc.strerror}.", error="manifest_invalid") from None
 

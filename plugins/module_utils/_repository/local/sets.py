@@ -21,8 +21,9 @@ import zlib
 
 from ..._base import values
 from ..._base.choices import InputError
-from ..._base.files import SET_FILE, read_bytes
+from ..._base.files import SET_FILE, UnreadableError, read_optional
 from ..._base.locks import hold
+from ..._base.lookup import entries, is_dir, is_link, names_in, require_readable
 from ..._base.text import count, is_or_are
 from .. import formats
 from ..errors import InvalidBackupError, NewerBackupError, PathError
@@ -42,6 +43,7 @@ class BackupSet:
     """One set. `about`: the content of its file; `None` if the file is missing, or damaged (`trouble` says how).
 
     `gone`: the directory is missing, and only the file is left. `newer`: a newer version wrote the file.
+    `unreadable`: why this user cannot read the file or the directory. Then the set may well be finished.
     """
 
     name: str
@@ -50,6 +52,7 @@ class BackupSet:
     trouble: str = ""
     gone: bool = False
     newer: bool = False
+    unreadable: UnreadableError | None = None
 
     @property
     def whole(self) -> bool:
@@ -96,30 +99,50 @@ def set_name(moment: datetime.datetime, taken: t.Collection[str]) -> str:
 
 
 def sets_of(path: str) -> list[BackupSet]:
-    """The sets in an account's directory, the oldest first. A missing directory has no sets."""
-    if not os.path.isdir(path):
-        return []
+    """The sets in an account's directory, the oldest first. A missing directory has no sets.
+
+    Raises UnreadableError if one of them cannot be read.
+    """
+    found = listed_sets(path)
+    refuse_unreadable(found)
+    return found
+
+
+def listed_sets(path: str) -> list[BackupSet]:
+    """As `sets_of`, with the unreadable ones. It is for `choose` and `newest`, which refuse those that matter."""
     found, listed = [], 0
-    there = set(os.listdir(path))
+    there = set(names_in(path))
     names = {name.removesuffix(".json") for name in there}
     for name in sorted(filter(is_set_name, names), reverse=True):
         directory = os.path.join(path, name)
         if name not in there:
             found.append(BackupSet(name, directory, trouble="its directory is gone", gone=True))
             continue
-        if os.path.islink(directory) or not os.path.isdir(directory):
+        if not is_dir(directory, follow=False):
             continue
         try:
+            require_readable(directory)
             found.append(BackupSet(name, directory, load(directory) if listed < READ_WHOLE else load_head(directory)))
             listed += 0 if found[-1].unread else len(found[-1].streams)
         except InvalidBackupError as exc:
             found.append(BackupSet(name, directory, trouble=exc.message, newer=isinstance(exc, NewerBackupError)))
+        except UnreadableError as exc:
+            found.append(BackupSet(name, directory, trouble=str(exc).rstrip("."), unreadable=exc))
     return found[::-1]
 
 
 def newest(sets: t.Sequence[BackupSet]) -> BackupSet | None:
-    """The newest finished set."""
-    return next((one for one in reversed(sets) if one.whole), None)
+    """The newest finished set. Raises UnreadableError if that may be one that cannot be read."""
+    found = next((one for one in reversed(sets) if one.whole or one.unreadable), None)
+    refuse_unreadable([found] if found else ())
+    return found
+
+
+def refuse_unreadable(sets: t.Sequence[BackupSet]) -> None:
+    """Raise the UnreadableError of the newest of these sets that has one."""
+    for one in reversed(sets):
+        if one.unreadable:
+            raise one.unreadable
 
 
 def refuse_newer_set(sets: t.Sequence[BackupSet]) -> None:
@@ -132,7 +155,8 @@ def refuse_newer_set(sets: t.Sequence[BackupSet]) -> None:
 def choose(sets: t.Sequence[BackupSet], path: str, wanted: str = LATEST, before: str = "") -> BackupSet:
     """Find a set: by its name, the newest finished one, or the newest one that was finished by `before`.
 
-    `before`: RFC 3339, or in the form of a set's name. Raises PathError, which names the existing sets.
+    `before`: RFC 3339, or in the form of a set's name. Raises PathError, which names the existing sets, and
+    UnreadableError if a set that cannot be read may be the right one.
 
     An archive that follows the account removes sets whose moments are all in a later one. Then that one is found. It
     does not remove a set that this process has found.
@@ -148,12 +172,12 @@ def held_backup(path: str) -> str:
     If an archive that follows the account has removed the set, the backup in the later one.
     """
     above, name = os.path.split(path)
-    if os.path.islink(above):
+    if is_link(above):
         # Each new set changes the link, and files of two sets do not fit together.
         above = os.path.join(os.path.dirname(above), os.readlink(above))
     account, wanted = os.path.split(above)
-    if is_set_name(wanted) and not os.path.isdir(above) and os.path.isdir(account):
-        return os.path.join(choose(sets_of(account), account, wanted).path, name)
+    if is_set_name(wanted) and not is_dir(above) and is_dir(account):
+        return os.path.join(choose(listed_sets(account), account, wanted).path, name)
     hold(above)
     return path if os.path.dirname(path) == above else os.path.join(above, name)
 
@@ -164,19 +188,24 @@ def _choose(sets: t.Sequence[BackupSet], path: str, wanted: str, before: str) ->
     else:
         refuse_newer_set([one for one in sets if wanted in (LATEST, one.name)])
     whole = [one for one in sets if one.whole]
+    if before:
+        fitting = [one for one in whole if parse_moment(one.finished_at) <= parse_moment(before)]
+    else:
+        fitting = [one for one in whole if wanted in (LATEST, one.name)]
+    # A later set can also show an earlier moment, or stand for a set that is gone.
+    if before or wanted == LATEST or not fitting:
+        refuse_unreadable([one for one in sets if not fitting or one.name > fitting[-1].name])
     there = ", ".join(f"{one.name} (finished {one.finished_at})" for one in whole[-10:]) or "none"
     there = f"... {there}" if len(whole) > 10 else there
     if not whole:
         half = f" {count(len(sets), 'set')} {is_or_are(len(sets))} not finished." if sets else ""
         raise PathError(f"There is no finished set in {path}.{half} Make a backup first.", error="set_not_found")
     if before:
-        moment = parse_moment(before)
-        chosen = [one for one in whole if parse_moment(one.finished_at) <= moment]
-        if not chosen:
+        if not fitting:
             raise PathError(
                 f"No set in {path} was finished before {before}. Choose one of these: {there}.", error="set_not_found"
             )
-        return chosen[-1]
+        return fitting[-1]
     if wanted == LATEST:
         return whole[-1]
     for one in sets:
@@ -206,12 +235,12 @@ def parse_moment(text: str) -> datetime.datetime:
 
 def holds_sets(path: str) -> bool:
     """Whether a directory has sets of an account. Opens no file, since there can be hundreds."""
-    if os.path.islink(os.path.join(path, LATEST)):
+    if is_link(os.path.join(path, LATEST)):
         return True
-    there = set(os.listdir(path)) if os.path.isdir(path) else set()
+    there = set(names_in(path))
     directories = {name: os.path.join(path, name) for name in {one.removesuffix(".json") for one in there}}
     return any(
-        is_set_name(name) and (name not in there or (os.path.isdir(directory) and not os.path.islink(directory)))
+        is_set_name(name) and (name not in there or is_dir(directory, follow=False))
         for name, directory in directories.items()
     )
 
@@ -219,10 +248,13 @@ def holds_sets(path: str) -> bool:
 def check_repository(path: str) -> None:
     """Refuse the directory of a backup without sets. Raises PathError."""
     check_directory_path(path)
-    if not os.path.isdir(path):
-        return
-    for entry in os.scandir(path):
-        if entry.is_dir(follow_symlinks=False) and not is_set_name(entry.name) and looks_like_backup(entry.path):
+    for entry in entries(path):
+        if (
+            entry.is_dir(follow_symlinks=False)
+            and entry.name[0] != "."
+            and not is_set_name(entry.name)
+            and looks_like_backup(entry.path)
+        ):
             raise PathError(
                 f"path {path} is a backup without sets: it has the backup of the stream {entry.name}. Give the"
                 " account's sets their own directory.",
@@ -272,8 +304,8 @@ def _members(path: str, _checksum: int) -> t.Mapping[str, Member]:
 
 def load_head(path: str) -> SetFile | None:
     """As `load`. If the file is as this collection wrote it, its streams are `Unread`."""
-    with contextlib.suppress(OSError, ValueError, InvalidBackupError):
-        head, found, streams = read_bytes(set_path(path), SET_FILE).partition(STREAMS)
+    with contextlib.suppress(ValueError, InvalidBackupError):
+        head, found, streams = read_optional(set_path(path), SET_FILE).partition(STREAMS)
         short = head + found + b"{}}"
         body, checksum = formats.document(short) if found else {}, zlib.crc32(streams)
         if body.get("streams_crc32") == checksum and "backups" in body:

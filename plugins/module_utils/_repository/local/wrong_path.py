@@ -6,14 +6,19 @@
 
 from __future__ import annotations
 
+import contextlib
 import os
+import re
 import typing as t
 
+from ..._base.files import UnreadableError
+from ..._base.lookup import exists, is_dir, is_link, is_regular, names_in, subdirectories
 from ..._base.paths import account_of
 from ..errors import PathError
 from .directory import looks_like_backup
-from .sets import LATEST, is_set_name, newest, sets_of
+from .sets import LATEST, is_set_name, listed_sets, newest
 
+T = t.TypeVar("T")
 STREAM = "the backup of one stream"
 STREAMS = "the backup of an account"
 SETS = "the directory of an account's sets"
@@ -24,64 +29,74 @@ OTHER = ""
 _DEPTH = 3
 _MOST = 200
 _NAMED = 4
+_ACCOUNT_ID = re.compile(r"A[A-Z2-7]{55}")
 
 
 def kind(path: str, depth: int = _DEPTH) -> str:
-    """What a directory is, by its content: one of the words above."""
+    """What a directory is, by its content: one of the words above.
+
+    Raises UnreadableError if it shows nothing, and a part of it cannot be read.
+    """
     if looks_like_backup(path):
         return STREAM
     if has_sets(path):
         return SETS
-    if is_set_name(os.path.basename(path)) and os.path.isfile(f"{path}.json"):
+    if is_set_name(os.path.basename(path)) and is_regular(f"{path}.json"):
         return STREAMS
     if not depth:
         return OTHER
-    found = {kind(child, depth - 1) for child in _children(path)}
+    found, unreadable = set(), None
+    for child in _children(path):
+        try:
+            found.add(kind(child, depth - 1))
+        except UnreadableError as exc:
+            unreadable = exc
     for inner, outer in ((STREAM, STREAMS), (SETS, REPOSITORY), (STREAMS, REPOSITORY), (REPOSITORY, ABOVE)):
         if inner in found:
             return outer
+    if unreadable:
+        raise unreadable
     return OTHER
 
 
 def has_sets(path: str) -> bool:
     """Whether a directory has sets of an account. Opens no set."""
-    try:
-        names = os.listdir(path)
-    except OSError:
-        return False
-    return os.path.islink(os.path.join(path, LATEST)) or any(
-        is_set_name(name.removesuffix(".json")) and os.path.exists(os.path.join(path, name)) for name in names
+    names = names_in(path)
+    return is_link(os.path.join(path, LATEST)) or any(
+        is_set_name(name.removesuffix(".json")) and exists(os.path.join(path, name)) for name in names
     )
 
 
 def _children(path: str) -> list[str]:
-    try:
-        with os.scandir(path) as entries:
-            found = [one.path for one in entries if not one.name.startswith(".") and one.is_dir(follow_symlinks=False)]
-    except OSError:
-        return []
-    return sorted(found)[:_MOST]
+    return subdirectories(path)[:_MOST]
+
+
+def _hint(inspect: t.Callable[[str], T], path: str) -> T | None:
+    """For the search for a better path. Directories that the user did not name may belong to anybody."""
+    with contextlib.suppress(UnreadableError):
+        return inspect(path)
+    return None
 
 
 def candidates(path: str, wanted: t.Collection[str]) -> list[str]:
     """Directories of a wanted kind: the nearest below `path`, else the nearest above it or beside it."""
     level = [path]
     for _step in range(_DEPTH):
-        level = [child for one in level for child in _children(one)][:_MOST]
-        found = [one for one in level if kind(one) in wanted]
+        level = [child for one in level for child in _hint(_children, one) or ()][:_MOST]
+        found = [one for one in level if _hint(kind, one) in wanted]
         if found:
             return found
-    above, mistyped = path, not os.path.isdir(path) and os.path.basename(path) != LATEST
+    above, mistyped = path, not is_dir(path) and os.path.basename(path) != LATEST
     for step in range(_DEPTH):
         above = os.path.dirname(above)
         if os.path.dirname(above) == above:
             break
-        if os.path.isdir(above):
+        if is_dir(above):
             # Directories beside a higher one belong to something else.
-            beside = [one for one in _children(above) if kind(one) in wanted] if not step else []
+            beside = [one for one in _hint(_children, above) or () if _hint(kind, one) in wanted] if not step else []
             if beside and mistyped:
                 return beside
-            if kind(above) in wanted:
+            if _hint(kind, above) in wanted:
                 return [above]
             if beside:
                 return beside
@@ -90,11 +105,11 @@ def candidates(path: str, wanted: t.Collection[str]) -> list[str]:
 
 def wrong_path_error(path: str, wanted: t.Sequence[str], what: str, *, then: str = "") -> PathError:
     """The error for a path of another kind than `wanted`, which `what` names. `then`: what else to set with it."""
-    there = os.path.isdir(path)
+    there = is_dir(path)
     found = kind(path) if there else OTHER
     if not there:
         text = f"path {path} is not a directory"
-        if os.path.basename(path) == LATEST and os.path.isdir(os.path.dirname(path)):
+        if os.path.basename(path) == LATEST and is_dir(os.path.dirname(path)):
             text = f"path {path} does not lead to a set"
     elif found:
         text = f"path {path} is {found}, not {what}"
@@ -113,7 +128,7 @@ def wrong_path_error(path: str, wanted: t.Sequence[str], what: str, *, then: str
 
 def no_sets(path: str) -> PathError:
     """The error for a path in which no set can be chosen."""
-    if os.path.isdir(path) and kind(path) == REPOSITORY:
+    if is_dir(path) and kind(path) == REPOSITORY:
         text = "Leave out set and before. For the runbooks, back up with the playbook backup, or with sets: true."
         return PathError(f"path {path} has only backups without sets. {text}", error="path_not_backup")
     return wrong_path_error(path, (SETS, REPOSITORY), "a repository, or the directory of an account's sets")
@@ -131,13 +146,19 @@ def account_path(path: str) -> str:
     In operator mode, an account has a name and an id, and its directory can be named after either. Directories with
     other names are ignored: a person chose them, for example for a second copy.
     """
-    if os.path.lexists(path):
+    if exists(path):
         return path
     account = account_of(os.path.basename(path))
     found = []
-    for directory in _children(os.path.dirname(path)):
-        first = newest(sets_of(directory)) if has_sets(directory) else None
-        if first and first.about and all(map(first.about.of, (account, account_of(os.path.basename(directory))))):
+    for directory in _hint(_children, os.path.dirname(path)) or ():
+        names = (account, account_of(os.path.basename(directory)))
+        try:
+            first = newest(listed_sets(directory))
+        except UnreadableError:
+            if any(map(_ACCOUNT_ID.fullmatch, names)):
+                raise
+            continue  # Of two names for one account, one is its id.
+        if first and first.about and all(map(first.about.of, names)):
             found.append(directory)
     return found[0] if len(found) == 1 else path
 
@@ -146,7 +167,7 @@ def check_account(path: str, *, sets: bool) -> None:
     """Refuse a directory above accounts; with `sets`, also one without sets. Raises PathError."""
     if sets and not has_sets(path):
         raise wrong_path_error(path, (SETS,), "the directory of an account's sets")
-    if not os.path.isdir(path) or kind(path) in (REPOSITORY, ABOVE):
+    if not is_dir(path) or kind(path) in (REPOSITORY, ABOVE):
         raise no_account(path)
 
 
@@ -166,7 +187,7 @@ def check_backup_path(path: str, *, sets: bool) -> None:
                 error="path_not_backup",
             )
         return
-    found = kind(path) if os.path.isdir(path) else OTHER
+    found = kind(path) if is_dir(path) else OTHER
     if found in (REPOSITORY, ABOVE):
         right = candidates(path, (SETS, STREAMS))
         raise PathError(

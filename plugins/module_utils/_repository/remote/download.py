@@ -9,21 +9,24 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import dataclasses
-import glob
 import os
 import typing as t
 
-from ..._base.directories import directory, lacking_room, make_directories, remove_tree, sync_directories
-from ..._base.files import bytes_in, write_chunks
+from ..._base.directories import directory, lacking_room, make_directories, remove_path, remove_tree, sync_directories
+from ..._base.files import bytes_in, make_directory, write_chunks
+from ..._base.lookup import entries, is_dir, names_in
+from ..._base.notes import Note
 from ..._base.progress import meter
+from ..._base.text import listing
 from ..._base.threads import in_thread
 from ..._store.place import StoreError
 from ..._store.store import Store
+from ..checks.backup import inspect
 from ..errors import BackupError, LockedError, PathError
 from ..local.directory import MANIFEST, Staging, interrupted_below, os_errors
 from ..local.new_set import clear_unfinished, link_stream, point_latest, publish_set, remove_set
 from ..local.set_file import SetFile, parse, set_path
-from ..local.sets import BackupSet, is_set_name, newest, sets_of
+from ..local.sets import BackupSet, is_set_name, listed_sets, newest, refuse_newer_set, refuse_unreadable
 from ..local.stream_directory import directory_of
 from ..manifest import FileDigest
 from ..selection import Selector
@@ -99,9 +102,9 @@ def fetch_set(
     sets = tuple(source.about.name for source, _index in parts)
     done = [_fetch(source, index, path, parallel, check=check) for source, index in parts]
     size = sum(_size(index.streams) for _source, index in parts)
-    missing, changed = sum(one for one, _new in done), any(new for _one, new in done)
-    idle = selector.warnings("backup")
-    return Fetched(sets[0], os.path.join(path, sets[0]), found, size, missing, changed, sets, idle)
+    missing, changed = sum(one.missing for one in done), any(one.changed for one in done)
+    warnings = (*selector.warnings("backup"), *(note for one in done for note in one.warnings))
+    return Fetched(sets[0], os.path.join(path, sets[0]), found, size, missing, changed, sets, warnings)
 
 
 def parts_of(
@@ -136,15 +139,28 @@ def only_streams(about: SetFile, here: t.Container[str]) -> SetFile:
     return dataclasses.replace(about, streams=members, complete=False) if len(members) < len(about.streams) else about
 
 
-def _fetch(source: Source, index: layout.Index, path: str, parallel: int, *, check: bool) -> tuple[int, bool]:
-    """Fetch the streams of `index`. Returns the bytes that were missing, and whether the set changed."""
+class _Done(t.NamedTuple):
+    """`missing`: the bytes that had to be fetched."""
+
+    missing: int
+    changed: bool
+    warnings: tuple[Note, ...]
+
+
+def _fetch(source: Source, index: layout.Index, path: str, parallel: int, *, check: bool) -> _Done:
+    """Fetch the streams of `index` that are missing here, or damaged."""
     store, account, about = source.store, source.account, source.about
     source.sizes = layout.stored_data(store, account)
     final = os.path.join(path, about.name)
-    arriving, local = parse(index.set_file.encode(), set_path(final)), sets_of(path)
+    arriving, local = parse(index.set_file.encode(), set_path(final)), listed_sets(path)
     _require_account(path, newest(local), arriving)
-    there = {one.name: one.about for one in local}.get(about.name)
-    here = {name for name, member in there.streams.items() if member.digest} if there else set()
+    same = [one for one in local if one.name == about.name]
+    refuse_unreadable(same)
+    refuse_newer_set(same)
+    there = same[0].about if same else None
+    listed = {name for name, member in there.streams.items() if member.digest} if there else set()
+    damaged = sorted(name for name in listed & index.streams.keys() if not _is_intact(directory_of(final, name)))
+    here = listed.intersection(names_in(final)).difference(damaged)
     lacking = {name: files for name, files in index.streams.items() if name not in here}
     arrived, freed = _left_over(path, about.name)
     missing = _size({name: files for name, files in lacking.items() if name not in arrived})
@@ -162,11 +178,23 @@ def _fetch(source: Source, index: layout.Index, path: str, parallel: int, *, che
                 make_directories(path)
             clear_unfinished(path)
             stage = _stage(path, about.name)
+            for name in lacking.keys() & names_in(stage):
+                # An earlier run has left it, perhaps as links to files that are damaged now.
+                if not _is_intact(directory_of(stage, name)):
+                    remove_path(directory_of(stage, name))
             for name in here - set(os.listdir(stage)):
                 link_stream(os.path.join(final, name), directory_of(stage, name))
             _fetch_streams(source, stage, lacking, parallel)
             _publish(path, stage, about.name, arriving)
-    return missing, changed
+    done = "would be fetched again" if check else "were fetched again"
+    text = f"In {final}, the backups of {listing(damaged, 5)} were missing or damaged, and {done}."
+    return _Done(missing, changed, (Note("repository_damaged", text),) if damaged else ())
+
+
+def _is_intact(place: str) -> bool:
+    """Whether the backup of a stream has a manifest, and all files with the digests in it."""
+    backup = inspect(place, "digest")
+    return backup.valid and backup.manifest is not None
 
 
 def _interrupted(path: str) -> bool:
@@ -194,14 +222,13 @@ def _left_over(path: str, name: str) -> tuple[set[str], int]:
     """What earlier runs left: the streams of this set that have arrived, and the bytes that `_stage` removes."""
     arrived: set[str] = set()
     freed = 0
-    for stage in glob.glob(os.path.join(glob.escape(path), f".*{_ARRIVING}")):
+    for stage in (one.path for one in entries(path) if one.name.startswith(".") and one.name.endswith(_ARRIVING)):
         its_set = os.path.basename(stage)[1:].removesuffix(_ARRIVING)
-        with contextlib.suppress(OSError):  # another run has just finished it
-            for entry in os.listdir(stage):
-                if its_set == name and not _is_half(entry):
-                    arrived.add(entry)
-                elif not os.path.isdir(os.path.join(path, its_set, entry)):  # else its files are only links
-                    freed += bytes_in(os.path.join(stage, entry))
+        for entry in names_in(stage):
+            if its_set == name and not _is_half(entry):
+                arrived.add(entry)
+            elif not is_dir(os.path.join(path, its_set, entry)):  # else its files are only links
+                freed += bytes_in(os.path.join(stage, entry))
     return arrived, freed
 
 
@@ -213,7 +240,7 @@ def _stage(path: str, name: str) -> str:
             if entry.endswith(_ARRIVING) and entry != own:
                 remove_tree(entry, account)
         with contextlib.suppress(FileExistsError):
-            os.mkdir(own, 0o700, dir_fd=account)
+            make_directory(own, within=account)
         with directory(own, follow=False, within=account) as stage:
             for entry in filter(_is_half, os.listdir(stage)):
                 remove_tree(entry, stage)
@@ -228,14 +255,14 @@ def _is_half(entry: str) -> bool:
 def _publish(path: str, stage: str, name: str, about: SetFile) -> None:
     """Make a set of the streams that are here."""
     about = only_streams(about, set(os.listdir(stage)))
-    if os.path.isdir(os.path.join(path, name)):
+    if is_dir(os.path.join(path, name)):
         remove_set(path, name)
     publish_set(path, stage, name, about)
     _point_to_newest(path, name)
 
 
 def _point_to_newest(path: str, name: str) -> None:
-    first = newest(sets_of(path))
+    first = newest(listed_sets(path))
     point_latest(path, first.name if first else name)
 
 
@@ -251,7 +278,7 @@ def _fetch_streams(source: Source, stage: str, streams: t.Mapping[str, t.Sequenc
         place = directory_of(stage, name)
         half = os.path.join(stage, f".{name}")
         with os_errors(place), meter.stream(name, sum(file.size for file in files)):
-            os.mkdir(half, 0o700)
+            make_directory(half)
             for file in files:
                 write_chunks(os.path.join(half, file.name), counted(source.chunks(file), name), sync=True)
             sync_directories([half])

@@ -8,14 +8,14 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
-import glob
 import hashlib
 import json
 import os
 import typing as t
 
 from ..._base import shapes as s
-from ..._base.files import SIDE_FILE, read_bytes, replace_file
+from ..._base.files import SIDE_FILE, read_optional, replace_file
+from ..._base.lookup import entries
 from ..._base.shapes import stamped
 from .. import formats
 from ..local.sets import is_set_name
@@ -48,8 +48,8 @@ def _note(path: str, place: str) -> str:
 
 def _read(note: str) -> LastCopy:
     try:
-        body = formats.read_note(read_bytes(note, SIDE_FILE), _NOTE, note)
-    except (OSError, ValueError):
+        body = formats.read_note(read_optional(note, SIDE_FILE), _NOTE, note)
+    except ValueError:
         return LastCopy()
     newest = body["newest"] if is_set_name(body["newest"]) else ""
     pinned, needed, sending, lost = (tuple(body.get(name) or ()) for name in _LISTS)
@@ -68,7 +68,7 @@ def newest_copy(path: str, place: str) -> str:
 
 def notes_of(path: str) -> list[LastCopy]:
     """What an account's directory remembers of each place with copies of it."""
-    notes = map(_read, sorted(glob.glob(os.path.join(glob.escape(path), ".copied-*"))))
+    notes = (_read(entry.path) for entry in entries(path) if entry.name.startswith(".copied-"))
     return [one for one in notes if one.newest]
 
 

@@ -16,7 +16,7 @@ import typing as t
 from concurrent.futures import ThreadPoolExecutor
 
 from ..._base.directories import make_directories, temporary_directory
-from ..._base.files import write_new
+from ..._base.files import make_directory, write_new
 from ..._store.place import StoreError
 from ..errors import BackupError
 from ..local.directory import Staging, interrupted_below, os_errors
@@ -38,7 +38,7 @@ def scratch_account(parent: str, account: str) -> t.Iterator[str]:
     It has data that is not encrypted. So each run also removes what killed ones have left.
     """
     parent = parent or temporary_directory()
-    with Staging(os.path.join(parent, f"{_NAME}{secrets.token_hex(6)}")) as staging:
+    with Staging(os.path.join(parent, f"{_NAME}{secrets.token_hex(6)}"), private=True) as staging:
         for name in interrupted_below(parent):
             # A run that is at work holds its lock, and that of another user is not ours to remove.
             with contextlib.suppress(BackupError):
@@ -57,7 +57,7 @@ def write_outline(source: Source, path: str, about: SetFile, files: t.Mapping[st
 
     def write(name: str) -> None:
         place = directory_of(final, name)
-        os.mkdir(place, 0o700)
+        make_directory(place)
         for file in files[name]:
             try:
                 write_new(os.path.join(place, file.name), source.read(file))

@@ -12,7 +12,7 @@ import hashlib
 import os
 import typing as t
 
-from ..._base.files import DATA, MANIFEST_FILE, SET_FILE, file_size, open_file, read_bytes, why
+from ..._base.files import DATA, MANIFEST_FILE, SET_FILE, UnreadableError, file_size, open_file, read_bytes, why
 from ..._base.progress import meter
 from ..._store.age import encrypted, recipients_of
 from ..._store.store import MIB, Store
@@ -61,6 +61,8 @@ def _readable(path: str) -> t.Iterator[None]:
     """Raise InvalidBackupError if a file cannot be read. So it keeps only its own set from being copied."""
     try:
         yield
+    except UnreadableError as exc:
+        raise InvalidBackupError(f"{exc} This set is not copied.", error=exc.error) from None
     except OSError as exc:
         raise InvalidBackupError(
             f"{path} cannot be read: {why(exc)}. This set is not copied. Run a backup again, and verify the"

@@ -10,6 +10,7 @@ import contextlib
 import dataclasses
 import typing as t
 
+from ..._base.files import UnreadableError
 from ..._repository.checks.backup import Backup
 from ..._repository.errors import InvalidBackupError, RestoreError
 from ..._repository.local.chain import chained, open_backup, selection_in
@@ -78,6 +79,8 @@ def reading(backup: Backup) -> t.Iterator[None]:
             f"stream {backup.stream} is not merged: the backup {backup.path}, or the safety backup, is damaged:"
             f" {exc.error} ({exc.place}): {exc.message}. The stream is untouched. Check the backup with verify: full."
         ) from exc
+    except UnreadableError:
+        raise
     except OSError as exc:
         raise RestoreError(
             f"stream {backup.stream} is not merged: {exc.strerror or exc}. The stream is untouched. Check that the"

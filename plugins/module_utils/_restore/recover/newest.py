@@ -11,11 +11,12 @@ import dataclasses
 import os
 import typing as t
 
+from ..._base.lookup import is_dir, names_in
 from ..._repository.errors import InvalidBackupError
 from ..._repository.local import set_file as setfile
 from ..._repository.local.directory import looks_like_backup
+from ..._repository.local.sets import listed_sets
 from ..._repository.local.sets import newest as newest_set
-from ..._repository.local.sets import sets_of
 from ..._repository.local.vanished import unconfirmed
 from ..._repository.local.wrong_path import ABOVE, REPOSITORY, SETS, STREAM, STREAMS, kind, wrong_path_error
 from ..._repository.manifest import Manifest, load_manifest
@@ -45,11 +46,11 @@ class Newest:
 
 def newest(path: str, streams: t.Sequence[str]) -> Newest:
     """The newest set if `path` has sets, else `path`. Raises PathError."""
-    if not os.path.isdir(path) or kind(path) in (STREAM, REPOSITORY, ABOVE):
+    if not is_dir(path) or kind(path) in (STREAM, REPOSITORY, ABOVE):
         raise wrong_path_error(path, (STREAMS, SETS), "the backup of an account")
-    whole = newest_set(sets_of(path))
+    whole = newest_set(listed_sets(path))
     directory, lost = whole.path if whole else path, unconfirmed(whole)
-    selector = Selector({*os.listdir(directory), *lost}, streams)
+    selector = Selector({*names_in(directory), *lost}, streams)
     older = {name: os.path.join(path, one.set) for name, one in lost.items() if name in selector}
     return Newest(directory, selector, older)
 
@@ -62,7 +63,7 @@ def manifests(path: str, streams: tuple[str, ...] = ("*",)) -> tuple[dict[str, M
     described = setfile.load(path)
     found: dict[str, Manifest] = {}
     without: list[str] = []
-    for name in sorted(os.listdir(path)):
+    for name in names_in(path):
         directory = os.path.join(path, name)
         if name.startswith(".") or not looks_like_backup(directory) or not selected(name, streams, ()):
             continue

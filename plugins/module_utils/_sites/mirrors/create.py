@@ -12,6 +12,7 @@ import os
 import typing as t
 
 from ..._base.locks import hold
+from ..._base.lookup import is_dir
 from ..._base.progress import meter
 from ..._base.threads import in_thread
 from ..._base.times import parse_ns
@@ -24,7 +25,7 @@ from ..._nats.session import Session
 from ..._repository.checks.backup import Backup, inspect
 from ..._repository.errors import BackupError, LockedError, PathError
 from ..._repository.local.directory import looks_like_backup
-from ..._repository.local.sets import choose, holds_sets, sets_of
+from ..._repository.local.sets import choose, holds_sets, listed_sets
 from ..._repository.selection import Selector
 from ..._restore.live.marker import RestoreLock, marker_of, require_other_run_ended
 from ..._restore.model import RestoreOptions
@@ -278,8 +279,8 @@ class Seeds:
 
     def __init__(self, path: str, *, parallel: int) -> None:
         if holds_sets(path):
-            path = choose(sets_of(path), path).path
-        elif not os.path.isdir(path):
+            path = choose(listed_sets(path), path).path
+        elif not is_dir(path):
             raise PathError(f"seed {path} is not a directory. Give that of a backup.", error="path_not_found")
         else:
             hold(path)

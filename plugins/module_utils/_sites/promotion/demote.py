@@ -17,7 +17,7 @@ import typing as t
 
 from ..._base import files
 from ..._base import shapes as s
-from ..._base.files import SIDE_FILE, read_bytes
+from ..._base.files import SIDE_FILE, read_optional
 from ..._base.shapes import stamped
 from ..._base.text import count
 from ..._nats.account_limits import wants_max_bytes
@@ -327,8 +327,8 @@ def noted_saved(directory: SafetyDirectory, promotion: Promotion) -> Saved | Non
     """What a run has saved after this promotion; `None` without such a note, or without its backup."""
     file = os.path.join(directory.directory, _NAME)
     try:
-        content = read_note(read_bytes(file, SIDE_FILE), _SHAPE, file)
-    except (OSError, ValueError):
+        content = read_note(read_optional(file, SIDE_FILE), _SHAPE, file)
+    except ValueError:
         return None
     path = os.path.join(directory.directory, content["backup"])
     if content["promoted"] != promotion.at or path not in directory.paths():
