@@ -15,7 +15,7 @@ requirements:
   - obstore >= 0.11, for C(s3://), C(gs://), C(az://) and C(file://)
   - nats-py >= 2.8, for C(nats-object://)
   - pyrage >= 1.2, for encryption
-  - boto3 >= 1.35, for profiles, locks, archives and earlier versions of objects in C(s3://)
+  - boto3 >= 1.35, for profiles without static keys, locks, archives and earlier versions of objects in C(s3://)
 options:
   store:
     description:
@@ -54,7 +54,7 @@ options:
       profile:
         description:
           - Profile in the configuration files of the AWS command line. It can have keys, a role, a single sign-on, or a
-            C(credential_process).
+            C(credential_process). All but keys need boto3. Nothing may ask for input, so a role must not have C(mfa_serial).
         type: str
       servers:
         description: Addresses of the NATS servers with the object store.

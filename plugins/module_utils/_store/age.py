@@ -16,11 +16,12 @@ import queue
 import re
 import shlex
 import shutil
-import signal
 import subprocess
 import threading
+import time
 import typing as t
 
+from .._base import programs
 from .._base.files import SECRET, decoded, read_text, unreadable
 from .._base.pem import blocks
 from .place import MissingStoreLibraryError, StoreError
@@ -34,7 +35,6 @@ _PROGRAM = "the program age 1.3 or newer, which is not installed here"
 #: A key is much smaller. So much fits into a pipe that nobody reads yet.
 MOST_KEY = 60_000
 _SECONDS = 60.0
-_READ = 1 << 20
 try:
     import pyrage
 except ImportError:
@@ -278,36 +278,15 @@ class AgeError(Exception):
 
 def key_from(command: str) -> str:
     """What a command prints. Raises StoreError after a minute, or if it prints too much."""
-    late = threading.Event()
-
-    def end() -> None:
-        late.set()
-        _kill(process)
-
     try:
-        process: t.Any = subprocess.Popen(
-            shlex.split(command),
-            stdin=subprocess.DEVNULL,
-            stdout=subprocess.PIPE,
-            stderr=subprocess.DEVNULL,
-            start_new_session=True,
-        )
+        code, content = programs.run(shlex.split(command), _SECONDS, MOST_KEY)
+    except TimeoutError:
+        raise _refused(f"did not end within {_SECONDS:.0f} s. It gets no input, so it must not ask for any") from None
     except (OSError, ValueError, IndexError) as exc:
         reason = exc.strerror if isinstance(exc, OSError) else exc
         raise _refused(f"cannot be started ({reason}). Give a program and its arguments") from None
-    timer = threading.Timer(_SECONDS, end)
-    timer.start()
-    try:
-        with process.stdout as output:
-            content = output.read(MOST_KEY + 1)
-        if len(content) > MOST_KEY:
-            raise _refused(f"printed more than {MOST_KEY} bytes. It must print the key only")
-        code = process.wait()
-    finally:
-        timer.cancel()
-        _kill(process)
-    if late.is_set():
-        raise _refused(f"did not end within {_SECONDS:.0f} s. It gets no input, so it must not ask for any")
+    if len(content) > MOST_KEY:
+        raise _refused(f"printed more than {MOST_KEY} bytes. It must print the key only")
     if code:
         raise _refused(f"failed with exit code {code}. Run it on this host, as the same user, to see the reason")
     return decoded(content, "identity_command", strict=False)
@@ -315,13 +294,6 @@ def key_from(command: str) -> str:
 
 def _refused(text: str) -> StoreError:
     return StoreError(f"identity_command {text}.", error="invalid_options")
-
-
-def _kill(process: subprocess.Popen[bytes]) -> None:
-    """End a program together with what it has started."""
-    with contextlib.suppress(ProcessLookupError, PermissionError):
-        os.killpg(process.pid, signal.SIGKILL)
-    process.wait()
 
 
 def has_age() -> bool:
@@ -332,46 +304,63 @@ def has_age() -> bool:
 def through_age(
     arguments: t.Sequence[str], chunks: t.Iterable[bytes], secrets: t.Sequence[str] = ()
 ) -> t.Iterator[bytes]:
-    """What `age` makes of the chunks. It reads each of the `secrets` from a pipe. Raises AgeError."""
+    """What `age` makes of the chunks. It reads each of the `secrets` from a pipe.
+
+    Raises AgeError, and StoreError if it makes no progress for a minute.
+    """
     pipes = [_filled(secret) for secret in secrets]
     try:
-        process: t.Any = subprocess.Popen(
+        process: t.Any = programs.start(
             ["age", *arguments, *(word for pipe in pipes for word in ("-i", f"/dev/fd/{pipe}"))],
             stdin=subprocess.PIPE,
-            stdout=subprocess.PIPE,
             stderr=subprocess.PIPE,
             pass_fds=pipes,
-            start_new_session=True,  # so that it cannot ask for a passphrase
         )
     finally:
         for pipe in pipes:
             os.close(pipe)
     failed: list[BaseException] = []
+    # Since when age keeps this process waiting. A slow source of the chunks is not its fault.
+    moved, awaits_source = time.monotonic(), True
 
     def feed() -> None:
+        nonlocal moved, awaits_source
         try:
             with process.stdin as into:
                 for chunk in chunks:
+                    moved, awaits_source = time.monotonic(), False
                     into.write(chunk)
+                    into.flush()
+                    awaits_source = True
         except BrokenPipeError:
             pass  # It has ended, and its exit code says why.
         except BaseException as exc:  # it is raised in the thread that reads
             failed.append(exc)
+        moved, awaits_source = time.monotonic(), False
+
+    def overdue() -> bool:
+        return not awaits_source and time.monotonic() > moved + _SECONDS
 
     feeder = threading.Thread(target=feed, daemon=True)
     feeder.start()
-    with process.stdout as output, process.stderr as errors:
+    with process.stdout, process.stderr:
         try:
-            while part := output.read(_READ):
+            for part in programs.output(process, process.stdout, overdue):
                 yield part
-            feeder.join()
-            if failed:
-                raise failed[0]
-            said = errors.read(_READ).decode("utf-8", "replace")
-            if process.wait():
-                raise AgeError(said.partition("\n")[0].removeprefix("age: error: ")[:300])
+                moved = time.monotonic()
+        except TimeoutError:
+            raise _invalid(
+                f"age made no progress for {_SECONDS:.0f} s. Its plugin gets no input, so it must not wait for a PIN or"
+                " a touch"
+            ) from None
         finally:
-            _kill(process)
+            programs.kill(process)
+        feeder.join()
+        if failed:
+            raise failed[0]
+        if process.returncode:
+            said = next(programs.output(process, process.stderr, overdue), b"").decode("utf-8", "replace")
+            raise AgeError(said.partition("\n")[0].removeprefix("age: error: ")[:300])
 
 
 def _filled(text: str) -> int:

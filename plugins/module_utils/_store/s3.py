@@ -4,8 +4,8 @@
 
 """Logs in at S3. What the options say wins over the environment.
 
-Keys in the options need only obstore. Every other login is the work of boto3, so it is the same as that of the AWS
-command line: profiles, roles, single sign-on, and programs that print keys.
+Static keys need only obstore, in the options or in a profile. If boto3 is installed, it finds every login but keys in
+the options, as the AWS CLI does: profiles, roles, single sign-on, and programs that print keys.
 """
 
 from __future__ import annotations
@@ -19,8 +19,10 @@ import os
 import ssl
 import typing as t
 
+from .._base.programs import run
 from .explain import explained, explained_code, no_login
 from .place import Login, MissingStoreLibraryError, Place, StoreError, certificate
+from .profiles import damaged_file, needs_boto3, no_profile, read_profile, static_keys
 
 #: Requests at once.
 PARALLEL = 16
@@ -28,6 +30,8 @@ PARALLEL = 16
 ENDPOINT_VARIABLES = ("AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL", "AWS_ENDPOINT")
 # obstore asks for new keys five minutes before this time ends, and boto3 hands out none with less than ten.
 _KEYS_LAST = datetime.timedelta(minutes=10)
+# For a credential_process.
+_SECONDS, _MOST_PRINTED = 60.0, 1 << 20
 # Objects of these classes cannot be read until somebody has asked for them, and waited for hours.
 _ARCHIVES = ("GLACIER", "DEEP_ARCHIVE")
 
@@ -44,12 +48,19 @@ class S3:
             )
         self._place = place
         self._login = login
+        #: The session of botocore, once `_session` exists.
+        self._core: t.Any = None
         self._profile = login.profile or ("" if login.access_key else os.environ.get("AWS_PROFILE", ""))
 
     @property
     def needs_session(self) -> bool:
         """Whether boto3 finds the login. Without boto3, obstore finds variables and the roles of cloud machines."""
-        return bool(self._profile) or (not self._login.access_key and self._can_ask)
+        return bool(self._profile or not self._login.access_key) and self._can_ask
+
+    @property
+    def _has_variables(self) -> bool:
+        """Whether keys in variables count. They win over AWS_PROFILE, but not over the option."""
+        return not self._login.profile and bool(os.environ.get("AWS_ACCESS_KEY_ID"))
 
     @property
     def _can_ask(self) -> bool:
@@ -71,36 +82,57 @@ class S3:
         if self.needs_session and not login.access_key:
             return {**found, "credential_provider": self._provider()}
         keys = {"access_key_id": login.access_key, "secret_access_key": login.secret_key}
-        return {**found, **keys, "session_token": login.session_token}
+        found = {**found, **keys, "session_token": login.session_token}
+        return self._with_profile(found) if self._profile and not self.needs_session else found
+
+    def _with_profile(self, found: dict[str, t.Any]) -> dict[str, t.Any]:
+        """Add what the profile says, without boto3. As with it, options and variables win."""
+        login, name = self._login, self._profile
+        has_keys = login.access_key or self._has_variables
+        settings = read_profile(name)
+        if settings is None:
+            if has_keys and not login.profile:
+                return found
+            raise no_profile(name)
+        if not found["endpoint"] and not _ignores_endpoints():
+            if "services" in settings:
+                raise needs_boto3(name, "services")
+            found["endpoint"] = settings.get("endpoint_url", "")
+        regions = (login.region, *map(os.environ.get, ("AWS_REGION", "AWS_DEFAULT_REGION")), settings.get("region"))
+        found["region"] = next(filter(None, regions), "")
+        if has_keys:
+            return found
+        keys = static_keys(name, settings)
+        return {**found, **keys, "session_token": login.session_token or keys["session_token"]}
 
     @functools.cached_property
     def _session(self) -> t.Any:
         try:
             import boto3  # noqa: PLC0415  it loads slowly, and many runs do not need it
-            from botocore import exceptions, session  # noqa: PLC0415
+            from botocore import credentials, exceptions, session  # noqa: PLC0415
         except ImportError:
             raise MissingStoreLibraryError("boto3") from None
         login = self._login
+        if self._profile:
+            read_profile(self._profile)  # boto3 takes a file that it cannot read for an empty one
+        # Also the profile that a role comes from can have a program, so there is no single instance to change.
+        credentials.ProcessProvider = functools.partial(credentials.ProcessProvider, popen=_CredentialProcess)
         # With keys in the options, a profile that only the environment names does not count.
         ignored = {"profile": (None, None, None, None)} if login.access_key and not login.profile else None
+        self._core = session.Session(ignored)
         try:
             return boto3.Session(
                 aws_access_key_id=login.access_key or None,
                 aws_secret_access_key=login.secret_key or None,
                 aws_session_token=(login.access_key and login.session_token) or None,
                 region_name=login.region or os.environ.get("AWS_REGION") or None,
-                botocore_session=session.Session(ignored),
+                botocore_session=self._core,
                 profile_name=login.profile or None,
             )
         except exceptions.ProfileNotFound:
-            raise StoreError(
-                f"There is no profile {self._profile!r} in the files of the AWS command line. Correct profile, or set"
-                " access_key and secret_key.",
-                error="invalid_options",
-            ) from None
+            raise no_profile(self._profile) from None
         except exceptions.ConfigParseError as exc:
-            text = f"{exc.kwargs['path']} cannot be read as a file of profiles."
-            raise StoreError(text, error="invalid_options") from None
+            raise damaged_file(exc.kwargs["path"]) from None
 
     def _provider(self) -> t.Any:
         from obstore.auth.boto3 import Boto3CredentialProvider  # noqa: PLC0415  it loads boto3
@@ -110,9 +142,17 @@ class S3:
     def _log_in(self) -> None:
         """Get the keys now. Later, the reason of a failure would be lost in an error of obstore."""
         session = self._session
+        if not (self._login.access_key or self._has_variables):
+            _refuse_mfa(session.profile_name, self._core.full_config["profiles"])
         try:
             found = session.get_credentials()
             keys = found and found.get_frozen_credentials()
+        except TimeoutError:
+            raise StoreError(
+                f"{self._place}: the credential_process of the profile {session.profile_name} did not end within"
+                f" {_SECONDS:.0f} s. It gets no input, so it must not ask for any.",
+                error="store_denied",
+            ) from None
         except Exception as exc:  # a program that prints keys can cause any kind
             # Its text can have what that program printed.
             answer = getattr(exc, "response", None) or {}
@@ -188,8 +228,37 @@ class S3:
             more = {"ContinuationToken": page["NextContinuationToken"]}
 
 
+class _CredentialProcess:
+    """In place of `subprocess.Popen` in botocore, which would wait for ever and let the program use the terminal."""
+
+    def __init__(self, command: t.Sequence[str], **_pipes: int) -> None:
+        self.returncode, self._printed = run(command, _SECONDS, _MOST_PRINTED)
+
+    def communicate(self) -> tuple[bytes, bytes]:
+        return self._printed, b""
+
+
+def _refuse_mfa(name: str, profiles: t.Mapping[str, t.Mapping[str, str]]) -> None:
+    """botocore would ask for the code on the terminal."""
+    seen = set()
+    while name and name not in seen:
+        seen.add(name)
+        settings = profiles.get(name, {})
+        if "role_arn" in settings and "mfa_serial" in settings:
+            raise StoreError(
+                f"The profile {name!r} has mfa_serial, and a module cannot ask for a code. Get temporary keys with aws"
+                " configure export-credentials, and set access_key, secret_key and session_token.",
+                error="store_denied",
+            )
+        name = settings.get("source_profile", "")
+
+
+def _ignores_endpoints() -> bool:
+    return os.environ.get("AWS_IGNORE_CONFIGURED_ENDPOINT_URLS", "").lower() == "true"
+
+
 def _endpoint_variable() -> str:
-    if os.environ.get("AWS_IGNORE_CONFIGURED_ENDPOINT_URLS", "").lower() == "true":
+    if _ignores_endpoints():
         return ""
     return next(filter(None, map(os.environ.get, ENDPOINT_VARIABLES)), "")
 

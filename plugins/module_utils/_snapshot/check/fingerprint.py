@@ -12,8 +12,9 @@ import os
 import subprocess
 import sys
 from collections.abc import Iterable, Iterator
-from typing import IO, Callable, NamedTuple, cast
+from typing import Callable, NamedTuple
 
+from ..._base import programs
 from ..codec.crc32c import extend, masked
 from ..codec.s2 import Frame, Path, decode_frame, frames_of
 from ..data import allowance
@@ -29,6 +30,8 @@ Fields = tuple[int, int, bytes, bytes, bytes]
 _END = write_entry(b"", 0, 0, b"", b"")
 # So many bytes are still in the processor's cache when their checksum is computed.
 _PIECE = 128 * 1024
+# Seconds without any output of the process.
+_PART_TIMEOUT = 600.0
 
 
 class Part(NamedTuple):
@@ -74,17 +77,12 @@ class Fingerprint:
     def __init__(self, path: str, *, process: bool, known: int = 0) -> None:
         self._path = path
         self._known = known
-        self._process: subprocess.Popen[str] | None = None
+        self._process: subprocess.Popen[bytes] | None = None
         if process:
             code = f"from {__name__} import serve; serve()"
             search = os.pathsep.join(entry for entry in sys.path if entry)
-            self._process = subprocess.Popen(
-                [sys.executable, "-c", code, str(known), path],
-                stdin=subprocess.DEVNULL,
-                stdout=subprocess.PIPE,
-                stderr=subprocess.DEVNULL,
-                env={**os.environ, "PYTHONPATH": search},
-                text=True,
+            self._process = programs.start(
+                [sys.executable, "-c", code, str(known), path], env={**os.environ, "PYTHONPATH": search}
             )
 
     def parts(self, stop: Callable[[], bool] | None = None) -> Iterator[Part]:
@@ -92,7 +90,7 @@ class Fingerprint:
         if self._process is None:
             yield from parts(fields(open_snapshot(self._path, known=self._known), stop))
             return
-        for line in cast(IO[str], self._process.stdout):
+        for line in programs.lines(self._process, _PART_TIMEOUT):
             answer = json.loads(line)
             if "error" in answer:
                 raise FormatError(**answer)
@@ -104,7 +102,8 @@ class Fingerprint:
     def close(self) -> None:
         """End the process, if there is one."""
         if self._process is not None:
-            self._process.kill()
+            if self._process.returncode is None:
+                programs.kill(self._process)
             self._process.communicate()
             self._process = None
 
@@ -119,6 +118,7 @@ def serve() -> None:
     try:
         for part in parts(fields(open_snapshot(sys.argv[-1], known=int(sys.argv[-2])), lambda: os.getppid() != asking)):
             sys.stdout.write(json.dumps(part._asdict()) + "\n")
+            sys.stdout.flush()
     except FormatError as exc:
         last = {"error": exc.error, "message": exc.message, "place": exc.place}
     sys.stdout.write(json.dumps(last) + "\n")

@@ -19,6 +19,7 @@ from collections.abc import Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
 from typing import Any
 
+from ..._base import programs
 from ..._base.threads import processors
 from ..data import Data, pieces_of
 from . import segment
@@ -27,7 +28,8 @@ from .engine import Engine
 #: For more decoded bytes, starting processes saves time.
 WORTH_A_PROCESS = 12 * 1024 * 1024
 _START = f"from {segment.__name__} import serve; serve()"
-_PATIENCE = 5
+# A task takes seconds.
+_TASK_TIMEOUT = 600.0
 # The C library would give the memory of each block back to the system, and ask for it again for the next one.
 _KEEP_MEMORY = {"MALLOC_MMAP_THRESHOLD_": str(16 << 20), "MALLOC_TRIM_THRESHOLD_": str(32 << 20)}
 # After each piece, a thread waits for the interpreter's lock.
@@ -59,11 +61,9 @@ class Worker:
 
     def __init__(self) -> None:
         path = os.pathsep.join(entry for entry in sys.path if entry)
-        self._process = subprocess.Popen(
+        self._process = programs.start(
             [sys.executable, "-c", _START],
             stdin=subprocess.PIPE,
-            stdout=subprocess.PIPE,
-            stderr=subprocess.DEVNULL,
             env={**_KEEP_MEMORY, **os.environ, "PYTHONPATH": path},
             text=True,
         )
@@ -74,9 +74,10 @@ class Worker:
             stdin, stdout = self._process.stdin, self._process.stdout
             if stdin is None or stdout is None:
                 return None
-            stdin.write(json.dumps(task) + "\n")
-            stdin.flush()
-            answer = stdout.readline()
+            with programs.killed_after(self._process, _TASK_TIMEOUT):
+                stdin.write(json.dumps(task) + "\n")
+                stdin.flush()
+                answer = stdout.readline()
             result: dict[str, Any] | None = json.loads(answer) if answer else None
             return result
         except (OSError, ValueError):
@@ -84,8 +85,8 @@ class Worker:
 
     def close(self) -> None:
         """End the process."""
-        self._process.kill()
-        self._process.wait(_PATIENCE)
+        if self._process.returncode is None:
+            programs.kill(self._process)
         for stream in (self._process.stdin, self._process.stdout):
             if stream is not None:
                 try:
@@ -124,7 +125,7 @@ class Pool:
         finally:
             self._idle.put(worker)
         if result is None:
-            # The process was killed, perhaps because memory was short. Run its task here.
+            # The process was killed, at its timeout or because memory was short. Run its task here.
             return segment.run_task(task, engine)
         if "failed" in result:
             raise OSError(result["failed"], result["message"])
