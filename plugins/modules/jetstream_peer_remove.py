@@ -63,6 +63,14 @@ options:
         held. These streams and consumers come back empty under the same names.
     type: bool
     default: false
+  accept_loss_of:
+    description:
+      - The losses to accept, instead of all that O(accept_data_loss) accepts. The module refuses any other loss.
+      - Each entry is an account, C(ACCOUNT > STREAM) or C(ACCOUNT > STREAM > CONSUMER), and includes what is in it.
+        Take them from C(name) in RV(lost) and from RV(unknown) of a run in check mode.
+    type: list
+    elements: str
+    version_added: 1.2.0
   require_spare:
     description: Whether to refuse if no server is left for the replicas. By default the module only warns.
     type: bool
@@ -155,6 +163,12 @@ lost:
   returned: when it was planned
   type: list
   elements: dict
+unknown:
+  description: Accounts for which no source shows what only this server held.
+  returned: when the plan was not refused
+  type: list
+  elements: str
+  version_added: 1.2.0
 degraded:
   description:
     - Streams and consumers that stay degraded, because no server can take their replicas, or because other servers
@@ -176,7 +190,9 @@ whole:
   returned: when it was waited for
   type: int
 members:
-  description: The members of the meta group, or the replicas of the stream, after the change.
+  description:
+    - The members of the meta group, or the replicas of the stream, after the change.
+    - Check mode cannot know which server gets the new replica of a stream.
   returned: when it was planned
   type: list
   elements: str

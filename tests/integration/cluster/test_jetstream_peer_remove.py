@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import json
 import signal
+import threading
 from pathlib import Path
 from typing import Any
 
@@ -266,5 +267,51 @@ def test_a_server_is_removed_from_one_stream(make_cluster: Any, apps: list[kit.A
     assert result["lost"]
     wait_for(lambda: victim not in kit.server_of(cluster, "A"), 10, "the copy to be gone")
     assert outside in kit.server_of(cluster, "A")
+    assert result["members"] == kit.server_of(cluster, "A")
     assert len(kit.members(cluster)) == 4
     assert app.lost("A") == []
+
+
+def test_a_replica_that_dies_after_the_plan_stops_the_removal_from_a_stream(make_cluster, apps):
+    cluster = make_cluster(size=5)
+    app = kit.client(apps, cluster)
+    app.stream("A", 3)
+    kit.until_placed(cluster, "A", 3)
+    app.fill("A", 5)
+    victim, dies, stays = kit.server_of(cluster, "A")
+    kit.not_leader(cluster, dies)
+    cluster.settle("A")
+    entry, sampled = cluster.node(stays), threading.Event()
+
+    def rule(message):
+        """The plan needs one sample of a healthy cluster. The replica dies before the next one."""
+        if message.line.startswith("$SYS.REQ.SERVER.PING.") and cluster.node(dies).running:
+            if sampled.is_set():
+                cluster.node(dies).kill()
+            elif b'"streams"' in message.content:
+                sampled.set()
+        return True
+
+    wanted = {"peer": victim, "stream": "A", "allow_online": True, "accounts": kit.accounts(cluster, "APP")}
+    with Gate(lambda: entry.port, rule) as gate:
+        result = kit.run("peer_remove", cluster, servers=[gate.url], wait_timeout=30, **wanted)
+    assert (result.get("error"), result["changed"]) == ("quorum_after", False), result
+    assert "The cluster has changed since the first look" in result["msg"]
+    app.fill("A", 5)
+    assert victim in kit.server_of(cluster, "A")
+
+
+def test_only_the_named_losses_are_accepted(make_cluster, apps):
+    cluster = make_cluster(size=3, tags=kit.tags(3))
+    app = kit.client(apps, cluster)
+    for name in ("PLANNED", "LATER"):
+        app.stream(name, 1, on="n3")
+        app.consumer(name, "reader")
+    kit.not_leader(cluster, "n3")
+    wanted = {"peer": "n3", "allow_online": True, "accept_loss_of": ["APP > PLANNED"]}
+    result = kit.run("peer_remove", cluster, **wanted)
+    kit.refused(result, "data_loss")
+    assert "would lose APP > LATER, APP > LATER > reader. That loss was not accepted" in result["msg"]
+    assert "n3" in kit.members(cluster)
+    for accepted in (["APP"], ["APP > LATER", "APP > PLANNED"]):
+        assert kit.run("peer_remove", cluster, check=True, **{**wanted, "accept_loss_of": accepted})["changed"] is True

@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import dataclasses
 import typing as t
 
 from ..._base.text import count, is_or_are, streams_or_consumers
@@ -116,6 +117,26 @@ def plan_removal(
     )
 
 
+def only_accepted(plan: Plan, unknown: t.Iterable[str], accepted: t.Collection[str]) -> Plan:
+    """The plan, with refusals for the losses beyond `accepted`. An account or a stream stands for all that is in it.
+
+    `unknown`: the accounts for which no source shows what the server had.
+    """
+    others = [
+        one.label
+        for one in plan.lost
+        if not one.ephemeral and {one.account, f"{one.account} > {one.stream}", one.label}.isdisjoint(accepted)
+    ]
+    blind = [one for one in unknown if one not in accepted]
+    refusals, again = list(plan.refusals), "That loss was not accepted. Review a new plan first."
+    if others:
+        refusals.append(Refusal("data_loss", f"The removal would lose {some_of(others)}. {again}"))
+    if blind:
+        why = f"It is not known which streams of the accounts {', '.join(blind)} only {plan.target.label} had. {again}"
+        refusals.append(Refusal("unknown_holdings", why))
+    return dataclasses.replace(plan, refusals=tuple(refusals)) if plan.needed else plan
+
+
 def _unseen_cluster(picture: Picture, target: Server, fenced: bool) -> list[str]:
     """A warning if the server may be alone in its cluster: without routes, a frozen server looks like a dead one."""
     live = [server for server in picture.servers if server.alive]
@@ -156,7 +177,7 @@ def plan_stream_removal(
 ) -> Plan:
     """Remove `target` from the peers of one stream and its consumers. Consumers with one copy there start again.
 
-    `inventory`: everything that only `target` has, also of other streams.
+    `inventory`: everything that only `target` has, also of other streams. Its `unknown` is about this stream.
     """
     group, gone = stream.group, frozenset([target.peer])
     arithmetic = (
@@ -178,7 +199,7 @@ def plan_stream_removal(
     held = tuple(one for one in inventory.held if (one.account, one.stream) == (stream.account, stream.name))
     if verdict == LOSES_DATA and not any(not one.consumer for one in held):
         held = (Held(stream.account, stream.name, source="servers", last_seq=stream.last_seq), *held)
-    refusals.extend(data_refusals(picture, target, Inventory(held, ()), accept_data_loss))
+    refusals.extend(data_refusals(picture, target, Inventory(held, inventory.unknown), accept_data_loss))
     if group.has_quorum and verdict == LOSES_QUORUM:
         refusals.append(Refusal("quorum_after", f"{stream.label} would lose its majority."))
     healed = group.wanted < 2 or replacements(picture, stream, gone)[0]

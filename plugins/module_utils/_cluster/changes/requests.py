@@ -25,6 +25,7 @@ ANSWER = 6.0
 # A change that was accepted shows on every live server well within this.
 READ_BACK = 20.0
 NOT_MEMBER, CHANGE_IN_FLIGHT, NOTHING_LEADS = 10044, 10202, 10008
+CHANGED = "The cluster has changed since the first look."
 
 
 def is_gone(picture: Picture, peer: str) -> bool:
@@ -35,16 +36,20 @@ def is_gone(picture: Picture, peer: str) -> bool:
     return all(peer not in view.members for view in meta.views if view.peer in meta.voters - {peer})
 
 
+def continued(picture: Picture, now: Picture) -> Picture:
+    """`now` as one more sample of `picture`: only a server that is silent in both counts as absent."""
+    absent = picture.absent & now.absent
+    return dataclasses.replace(now, absent=absent, looks=picture.looks + 1, watched=picture.watched, trusted=True)
+
+
 async def check_again(watch: Watch, picture: Picture, target: Server, allow_online: bool, fenced: bool = False) -> None:
     """A last look before the request. Refuse if the votes, the leader or the target have changed."""
-    now = await watch.glance()
-    absent = picture.absent & now.absent
-    now = dataclasses.replace(now, absent=absent, looks=picture.looks + 1, watched=picture.watched, trusted=True)
+    now = continued(picture, await watch.glance())
     refusals = quorum_refusals(now)
     if now.meta is None or target.peer in now.meta.members:
         # Otherwise another run has just removed it. The leader will say so, and this run succeeds.
         refusals += alive_refusals(now, target, allow_online, fenced)
-    Plan(target, True, tuple(refusals), arithmetic="The cluster has changed since the first look.").check()
+    Plan(target, True, tuple(refusals), arithmetic=CHANGED).check()
 
 
 @dataclasses.dataclass(frozen=True)
@@ -177,9 +182,11 @@ def routeless(picture: Picture) -> list[str]:
 
 
 __all__: t.Final = [
+    "CHANGED",
     "Answered",
     "Sent",
     "check_again",
+    "continued",
     "evacuate_server",
     "is_gone",
     "remove_server",
