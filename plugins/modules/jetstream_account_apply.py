@@ -32,6 +32,13 @@ options:
       - Name of the account, and how many streams and consumers are deleted, for example V(APP 3). Without it, the module
         fails, and returns the plan and the right text (RV(confirm)).
     type: str
+  plan_ids:
+    description:
+      - RV(plan_ids) of an earlier run in check mode. The module changes nothing and fails (V(changed_meanwhile)) if it
+        would now take a step, or lose messages in a way, that this plan did not have.
+    type: list
+    elements: str
+    version_added: 1.2.0
   allow_data_loss:
     description:
       - Whether messages may go that do not fit the declaration, for example because of a smaller limit. That includes
@@ -175,6 +182,12 @@ confirm:
   description: The value of O(prune_confirm) that allows all deletions of this plan. Empty if it deletes nothing.
   returned: success, failure of single steps, and without the right O(prune_confirm)
   type: str
+plan_ids:
+  description: The value of O(plan_ids) that allows this plan, and no more.
+  returned: success, failure of single steps, and without the right O(prune_confirm)
+  type: list
+  elements: str
+  version_added: 1.2.0
 refusals:
   description: All reasons why the plan is impossible.
   returned: when the plan is impossible

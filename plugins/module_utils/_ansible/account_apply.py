@@ -6,6 +6,8 @@
 
 from __future__ import annotations
 
+import hashlib
+import json
 import typing as t
 
 from .._base.fold import fold
@@ -30,6 +32,7 @@ ACCOUNT_APPLY = ArgumentSpec(
         **CHOSEN,
         "prune": {"type": "bool", "default": False},
         "prune_confirm": {"type": "str"},
+        "plan_ids": {"type": "list", "elements": "str"},
         **{name: DESIRED[name] for name in ("allow_data_loss", "recreate", "backup_path", "force", "wait_timeout")},
         **PROGRESS,
     },
@@ -58,7 +61,9 @@ async def account_apply(context: Context) -> Outcome:
             "summary": _summary(plan),
             "not_declared": list(plan.extra),
             "confirm": _confirmation(plan, account),
+            "plan_ids": [one for step in shown for one in _ids(step)],
         }
+        _need_planned(shown, params["plan_ids"])
         _need_confirmation(plan, params["prune_confirm"], {account, session.account}, values, declared.warnings)
         done = [] if context.check_mode else await carry_out(session, plan)
     for entry, one in zip(shown, done):
@@ -98,6 +103,32 @@ def _confirmation(plan: AccountPlan, account: str) -> str:
     """What the user has to write to have everything deleted that nobody declared. Empty if that is nothing."""
     number = len(_deletions(plan))
     return f"{account} {number}" if number else ""
+
+
+def _ids(step: Json) -> list[str]:
+    """An id for a step, and one for each kind of loss that it has. The numbers of a busy stream do not count."""
+    # YAML can have dates, and keys that cannot be sorted.
+    change = json.loads(json.dumps([step["object"], step["action"], step["declared"]], default=str))
+    kinds = ["", *(loss["field"] for loss in step["lost"])]
+    return [hashlib.sha256(json.dumps([*change, kind], sort_keys=True).encode()).hexdigest()[:16] for kind in kinds]
+
+
+def _need_planned(shown: t.Sequence[Json], allowed: t.Sequence[str] | None) -> None:
+    """Refuse steps and losses that an earlier plan did not have. Raises ApplyError."""
+    if allowed is None:
+        return
+    known = set(allowed)
+    others = [
+        f"{step['action']} {step['object']}{', with a loss of messages' if step['lost'] else ''}"
+        for step in shown
+        if not known.issuperset(_ids(step))
+    ]
+    if others:
+        raise ApplyError(
+            f"Nothing was changed. The account or its declaration has changed since the plan, which did not have:"
+            f" {listing(others, 5)}. Review a new plan first.",
+            error="changed_meanwhile",
+        )
 
 
 def _need_possible(plan: AccountPlan) -> None:
