@@ -139,6 +139,7 @@ findings:
           V(consumer_missing_replicas), V(consumer_moving), V(consumer_no_leader), V(consumer_only_on_dead_server),
           V(consumer_position_lost), V(consumer_quorum_at_edge), V(consumer_quorum_lost), V(consumer_replica_absent),
           V(consumer_replica_behind), V(consumer_single_copy).
+        - About an account in O(accounts), V(account_not_checked).
         - About servers and the cluster, V(api_requests_pending), V(clock_skew), V(dead_server_holdings_unknown),
           V(duplicate_server_name), V(jetstream_disabled), V(line_with_data_loss_bugs), V(many_ha_assets),
           V(mixed_lines), V(only_one_account_seen), V(server_unhealthy), V(store_nearly_full), V(store_reserved),

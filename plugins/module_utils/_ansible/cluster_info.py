@@ -17,7 +17,7 @@ from ansible.module_utils.parsing.convert_bool import boolean
 from .._base.text import count, listing
 from .._cluster.findings import copies, sourcing, strays
 from .._cluster.findings.finding import CRITICAL, WARNING, Finding
-from .._cluster.findings.health import Held, by_item, find, on_silent_servers, without_server
+from .._cluster.findings.health import Held, by_item, find, on_silent_servers, unasked_accounts, without_server
 from .._cluster.findings.losses import Accepted, Earlier, find_losses
 from .._cluster.picture.inventory import newest, without_jetstream
 from .._cluster.picture.model import Picture, of_live
@@ -85,14 +85,15 @@ async def info(context: Context) -> Outcome:
         of_origins = await sourcing.findings(watch, picture, params["sample_interval"])
         known = newest_known(context, place)
         held = await _held_by(context, picture, known, without_jetstream(picture))
-        nowhere, unlisted = await streams_without_copy(context, watch, picture)
+        nowhere, unlisted, silent = await streams_without_copy(context, watch, picture)
     losses_found, warnings = await asyncio.to_thread(_lost, context, picture, held, known, place)
     gone = _gone(context, picture)
     losses_found = [*without_server([key for key in nowhere if key not in gone], losses_found)]
     # The remedy of a difference would replace a stray copy.
     differences = [one for one in differences if all(one.stream.label != other.stream.label for other in astray)]
     of_copies = (*strays.findings(picture, astray), *copies.findings(picture, differences))
-    found = find(picture, (*of_copies, *of_origins, *losses_found, *on_silent_servers(picture, held)))
+    of_accounts = (*on_silent_servers(picture, held), *unasked_accounts(picture, held, silent))
+    found = find(picture, (*of_copies, *of_origins, *losses_found, *of_accounts))
     values = {
         "schema": SCHEMA,
         "scope": "cluster",

@@ -21,7 +21,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._render.report i
 
 from . import site_status
 from .report import Draft, Json, ResultEntry, result_entry, sentence_of, texts
-from .shared import cluster, comparison, given_up, pods, routes, strays
+from .shared import cluster, comparison, given_up, loss, pods, routes, strays, verdict
 from .shared.facts import BaseDecision, ClusterFacts
 from .shared.modules import BACKUP_INFO, BACKUP_REPORT, CLUSTER_INFO, Ask, checked, has_failed, ran
 from .shared.repository import account_named, newest_backups, store_options, time_span
@@ -91,7 +91,8 @@ class Facts(ClusterFacts, total=False):
     overview: Overview
     losses: Losses
     given_up: list[str]
-    troubles: list[str]
+    #: What could not be read.
+    unchecked: list[Finding]
     saved_in: str
     #: The path of the last picture, and whether there is one.
     picture: str
@@ -123,20 +124,22 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
     if _holds_nothing(ask, own, facts["backups"]):
         facts["empty"] = own["repository"]
     facts.update({"picture": comparison.picture_path(own), "saved_in": strays.place(own["repository"])})
-    options = comparison.known_before(ask, own, facts["picture"])
+    options, facts["unchecked"] = comparison.known_before(ask, own, facts["picture"])
     if facts["backups"].get("backups"):
         options.update(comparison.backups_in(own))
     options.update(sample_interval=own["sample_interval"], accounts=own["accounts"])
-    facts["cluster"], facts["troubles"] = _cluster(ask, options)
+    facts["cluster"], left_out = _cluster(ask, options)
+    facts["unchecked"] += left_out
     if has_failed(ran(facts.get("overview"))):
-        facts["troubles"].append(f"The older sets were not looked at: {sentence_of(facts['overview'])}")
+        why = f"The older sets were not looked at: {sentence_of(facts['overview'])}"
+        facts["unchecked"].append(verdict.not_checked("the older backup sets", why))
     facts.update({"accounts": [one["name"] for one in own["accounts"]], "in_store": bool(store_options(own))})
     facts.update({"pictured": bool(options["last_picture"]), "given_up": options["given_up"]})
     if own.get("kubernetes"):
         try:
             facts["kubernetes"] = StatefulSet(ask, own).look()
         except InputError as exc:
-            facts["troubles"].append(f"The pods were not looked at. {exc}")
+            facts["unchecked"].append(verdict.not_checked("the pods", f"The pods were not looked at. {exc}"))
             facts["kubernetes"] = pods.unreadable(own["kubernetes"])
     losses: list[SimulatedLoss] = []
     for one in own["simulate_loss"]:
@@ -160,19 +163,24 @@ def _holds_nothing(ask: Ask, own: Variables, backups: Backups) -> bool:
     return not has_failed(found) and not found["backups"]
 
 
-def _cluster(ask: Ask, options: Json) -> tuple[Picture, list[str]]:
-    """The cluster, and a warning for each option that had to be taken out of `options`. Raises InputError.
+def _cluster(ask: Ask, options: Json) -> tuple[Picture, list[Finding]]:
+    """The cluster, and a finding for each option that had to be taken out of `options`. Raises InputError.
 
     On the worst day the last picture is damaged, or the accounts do not answer. The servers still answer.
     """
-    warnings: list[str] = []
+    left_out: list[Finding] = []
     while True:
         found = ask(CLUSTER_INFO, options)
         name = "last_picture" if found.get("error") == "invalid_picture" else "accounts"
         if not (has_failed(found) and options[name]):
-            return checked(found), warnings
+            return checked(found), left_out
+        why = f"{_WITHOUT[name]}: {sentence_of(found)}"
+        if name == "accounts":
+            names, remedy = [one["name"] for one in options[name]], "Correct assess_accounts."
+            left_out.append(_finding("account_not_checked", "critical", names, why, remedy))
+        else:
+            left_out.append(verdict.not_checked(comparison.SAVED_STATE, why))
         options[name] = None
-        warnings.append(f"{_WITHOUT[name]}: {sentence_of(found)}")
 
 
 def decide(facts: Facts) -> Decision:
@@ -180,6 +188,7 @@ def decide(facts: Facts) -> Decision:
     picture = ran(facts.get("cluster"))
     found: list[Finding] = [*(picture.get("findings") or ()), *_backup_findings(facts, picture), *_loss_findings(facts)]
     found = [*_held_pod_findings(facts), *pods.with_pod_remedies(found, facts), *_site_findings(facts)]
+    found += facts.get("unchecked") or ()
     found.sort(key=lambda one: _ORDER.get(one["severity"], 3))
     if any(one["id"] == _QUORUM_LOST for one in found):
         # No other remedy works before, and a new server could help to elect a second, empty cluster.
@@ -362,7 +371,8 @@ def conclude(facts: Facts) -> Draft:
         return {**report, "failure": facts["failure"]}
     found = decision["findings"]
     report["results"] = [_result(one) for one in found if one["severity"] != "info"]
-    report["warnings"] = [*texts(cluster.get("warnings")), *(facts.get("troubles") or ()), routes.warning(cluster)]
+    troubles = [one["detail"] for one in facts.get("unchecked") or ()]
+    report["warnings"] = [*texts(cluster.get("warnings")), *troubles, routes.warning(cluster)]
     if decision["why_not_kept"] and facts.get("reports"):
         earlier = (
             f" {facts['reports']}/latest-picture.json keeps the last healthy one." if facts.get("pictured") else ""
@@ -383,9 +393,13 @@ def conclude(facts: Facts) -> Draft:
         )
     else:
         first = found[0]
-        objects = f" ({listing(first['objects'], 3)})" if first["objects"] else ""
         numbers = " and ".join(count(number, _NOUNS[word]) for word, number in counts.items() if number)
-        report["sentence"] = f"{numbers}. Worst: {first['id'].replace('_', ' ')}{objects}. {first['detail']}"
+        report["sentence"] = f"{numbers}. Worst: {verdict.named(first['id'], first['objects'])}. {first['detail']}"
+        # A simulated loss has not happened.
+        rest = [one for one in found[1:] if one["id"] != "loss_simulated"]
+        if first["id"] != "no_backups" and (why := loss.unreadable(ran(facts.get("backups")))):
+            rest = [*(one for one in rest if one["id"] != "no_backups"), verdict.not_checked("the backups", why)]
+        verdict.close(report, rest)
     wanted = facts.get("fail_on") or "none"
     if wanted != "none" and decision["status"] != "ok" and _ORDER[decision["status"]] <= _ORDER[wanted]:
         report.update({"failure": report["sentence"], "acted": True})

@@ -24,7 +24,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import 
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.selection import Selector
 
 from .report import Draft, Json, ResultEntry, Step, result_entry, sentence_of, texts
-from .shared import comparison, strays
+from .shared import comparison, loss, strays, verdict
 from .shared.facts import BaseDecision, BaseFacts
 from .shared.modules import BACKUP_INFO, CLUSTER_INFO, Ask, has_failed, loop_item, ran
 from .shared.repository import account_names, full_backups, listed_name, sets_for_names
@@ -162,7 +162,7 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
     if own["system"]:
         # An account hears only the leader of a stream. The system account hears each copy.
         seen = ask(CLUSTER_INFO, {"streams": False, "sample_interval": comparison.BRIEF}, own["system"])
-        kept = {key: seen[key] for key in ("scope", "stray_copies", "failed", "msg") if key in seen}
+        kept = {key: seen[key] for key in ("scope", "stray_copies", "failed", "error", "msg") if key in seen}
         facts["cluster"] = t.cast("Picture", kept)
         facts.update(
             {"streams": own["streams"], "exclude": own["exclude"], "saved_in": strays.place(own["repository"])}
@@ -349,22 +349,33 @@ def _newest_sets(ask: Ask, own: Variables, accounts: t.Sequence[str]) -> Backups
     return {**found, "sets": sets}
 
 
-def _not_compared(facts: Facts) -> list[str]:
-    """A warning if the login of the system account did not show the copies. That must not stop a backup."""
+def _not_compared(facts: Facts) -> str:
+    """Why the login of the system account did not show the copies; empty if it did. That must not stop a backup."""
     seen = ran(facts.get("cluster"))
     if not seen or seen.get("scope") == "cluster":
-        return []
-    why = sentence_of(seen) if has_failed(seen) else "backup_system is not a login of the system account."
-    return [f"The copies of the streams were not compared with their leaders: {why}"]
+        return ""
+    return sentence_of(seen) if has_failed(seen) else "backup_system is not a login of the system account."
 
 
 def conclude(facts: Facts) -> Draft:
     """The report."""
+    report = _draft(facts)
+    unchecked = []
+    if why := _not_compared(facts):
+        report["warnings"].insert(0, f"The copies of the streams were not compared with their leaders: {why}")
+        unchecked.append(verdict.because("whether the replicas agree with their leaders", why))
+    reasons = filter(None, map(loss.unreadable, (facts.get("seen") or {}).get("results") or ()))
+    unchecked += [verdict.because("the newest backup sets", one) for one in reasons]
+    behind = _places_behind(facts.get("copies") or (), facts.get("old_copies") or ()) if report.get("failure") else ""
+    return verdict.close(report, broken=[behind], unchecked=unchecked)
+
+
+def _draft(facts: Facts) -> Draft:
     check = bool(facts.get("check_mode"))
     report: Draft = {"verb": "backup", "plan": facts.get("decision", {}).get("plan") or []}
     results: list[ResultEntry] = []
     streams: list[Json] = []
-    warnings = _not_compared(facts)
+    warnings: list[str] = []
     evidence: list[str] = []
     bad: list[str] = []
     gone: dict[str, str] = {}

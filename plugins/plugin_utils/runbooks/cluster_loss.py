@@ -19,9 +19,9 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import 
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.selection import Selector
 
 from .report import Draft, Json, Loss, sentence_of
-from .shared import cluster, comparison, restoring
+from .shared import cluster, comparison, files, restoring
 from .shared.facts import RestoreRun, Source
-from .shared.modules import CLUSTER_INFO, SLURP, Ask, has_failed, ran
+from .shared.modules import CLUSTER_INFO, Ask, has_failed, ran
 from .shared.repository import time_span
 from .shared.restoring import RestoreDecision, RestoreFacts, RestoreVariables, SourceBackup
 from .shared.results import Backup, Picture, Server
@@ -45,7 +45,7 @@ def look(ask: Ask, own: Variables, facts: Facts) -> RestoreDecision:
     restoring.add_stored(ask, own, facts)
     facts.update({"accounts": [one["name"] for one in own["accounts"]], "confirm": own["confirm"]})
     picture = comparison.picture_path(own)
-    read = ask(SLURP, {"src": picture})
+    read = files.read(ask, picture)
     try:
         facts["picture"] = json.loads(decoded(base64.b64decode(read.get("content") or "e30="), picture))
     except (OSError, ValueError) as exc:
@@ -75,10 +75,9 @@ def decide(facts: Facts) -> RestoreDecision:
     sources = restoring.chosen_sources(facts, backups)
     options = facts.get("options") or {}
     check_target(picture, backups, options)
-    used = {info["path"].rpartition("/")[2] for info in facts["infos"]["results"]}
-    left_out = sorted(account_of(one) for one in facts.get("stored") or () if one not in used)
     warnings = [
-        f"There are backups of {one}, but cluster_loss_accounts does not name it. It stays empty." for one in left_out
+        f"There are backups of {one}, but cluster_loss_accounts does not name it. It stays empty."
+        for one in _left_out(facts)
     ]
     decision: RestoreDecision = {
         "target": name,
@@ -101,6 +100,12 @@ def decide(facts: Facts) -> RestoreDecision:
     warnings += [f"{one} cannot be restored: {reason}" for one, reason in failures]
     confirmed = cluster.check_confirmation("cluster_loss_confirm", facts.get("confirm"), name)
     return {**decision, "plan": plan, "confirmed": confirmed}
+
+
+def _left_out(facts: Facts) -> list[str]:
+    """The accounts that have backups, and that the run does not restore."""
+    used = {info["path"].rpartition("/")[2] for info in facts["infos"]["results"]}
+    return sorted(account_of(one) for one in facts.get("stored") or () if one not in used)
 
 
 def target_name(picture: Picture) -> str:
@@ -229,8 +234,8 @@ def conclude(facts: Facts) -> Draft:
             f"{len(failures)} of {text.count(len(report['results']), 'stream')} not restored. The others are"
             f" done. Correct this, and run again: {failures[0][0]}: {failures[0][1]}"
         )
-        return report
-    number, merges = len(rows), restoring.describe_merges(shown)
+        return restoring.close(report, runs)
+    number, merges = sum(row["status"] != "skipped" for row in rows), restoring.describe_merges(shown)
     count = text.count(number, "stream")
     if not plan and shown:
         lacking = restoring.lacking(shown)
@@ -262,6 +267,8 @@ def conclude(facts: Facts) -> Draft:
             f" compared with the backups. Messages of the last {time_span(rpo)} may not be in the backups.{merges}"
         )
         report["outcome"] = "done" if report["changed"] else "nothing_to_do"
+    report["sentence"] += restoring.describe_skipped(rows)
+    restoring.close(report, shown, [f"account {one} is not in cluster_loss_accounts" for one in _left_out(facts)])
     return comparison.add_to_report(facts, report, again)
 
 

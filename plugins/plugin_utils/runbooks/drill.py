@@ -17,6 +17,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import 
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.selection import Selector
 
 from .report import Draft, Json, Step
+from .shared import verdict
 from .shared.facts import BaseDecision, BaseFacts
 from .shared.modules import BACKUP_INFO, Ask, checked, ran
 from .shared.repository import store_options
@@ -30,6 +31,7 @@ if t.TYPE_CHECKING:
 
 _OBJECTIVES: dict[t.Literal["rto", "rpo"], str] = {"rto": "recovery time", "rpo": "recovery point"}
 _WORST = ("different", "failed", "invalid")
+_NOT_CURRENT = ("carried", "failed")
 _SAID = {
     "different": "came back with differences",
     "failed": "could not be restored",
@@ -59,6 +61,8 @@ class Variables(BaseVariables, total=False):
 
 class Decision(BaseDecision, total=False):
     backups: int
+    #: The chosen streams that have no current backup in their set, so that no drill shows their present state.
+    lacking: list[str]
 
 
 class Facts(BaseFacts, total=False):
@@ -126,7 +130,14 @@ def decide(facts: Facts) -> Decision:
         "reason": "",
         "effect": f"{effect}, in a private server",
     }
-    return {"plan": [step], "confirmed": True, "backups": len(chosen)}
+    used = {one["path"].rpartition("/")[0] for one in backups}
+    lacking = [
+        f"{one['account']} > {name}"
+        for one in facts["info"].get("sets") or ()
+        for name, member in (one.get("streams") or {}).items()
+        if one["path"] in used and member["status"] in _NOT_CURRENT and name in selector
+    ]
+    return {"plan": [step], "confirmed": True, "backups": len(chosen), "lacking": lacking}
 
 
 def label(one: DrilledStream, repository: str) -> str:
@@ -144,9 +155,11 @@ def conclude(facts: Facts) -> Draft:
     report: Draft = {"verb": "drill", "plan": decision.get("plan") or [], "changed": False}
     if facts.get("failure"):
         return {**report, "failure": facts["failure"], "acted": bool(done)}
+    broken = [verdict.named("backup_failed", lacking)] if (lacking := decision.get("lacking")) else []
     if not done:
         count = text.count(int(decision.get("backups") or 0), "backup")
-        return {**report, "outcome": "planned", "sentence": f"{count} would be drilled. No server was started."}
+        report.update({"outcome": "planned", "sentence": f"{count} would be drilled. No server was started."})
+        return verdict.close(report, broken=broken)
     repository = str(done["path"])
     rows = sorted(done["streams"], key=lambda one: _WORST.index(one["status"]) if one["status"] in _WORST else 9)
     report["results"] = [
@@ -175,6 +188,8 @@ def conclude(facts: Facts) -> Draft:
     ]
     report["warnings"] = [_note(label(one, repository), text) for one in rows for text in one["notes"]]
     report["details"] = {"drill": with_both_names({key: done[key] for key in _KEPT})}
+    others = decision["backups"] - len({one["path"] for one in rows}) if facts.get("sample") else 0
+    unchecked = [f"{text.count(others, 'backup')} outside of the sample"] if others > 0 else []
     missed = _missed(facts, summary)
     bad = [one for one in rows if not one["identical"]]
     if bad or missed:
@@ -182,13 +197,13 @@ def conclude(facts: Facts) -> Draft:
         counted = f"{len(bad)} of {text.count(len(rows), 'backup')} did not come back identical. " if bad else ""
         failure = counted + " ".join([*first, *missed]) + text.and_more(len(bad) - 3)
         report.update({"failure": failure, "acted": True, "next": _next(bad, repository)})
-        return report
+        return verdict.close(report, broken=broken, unchecked=unchecked)
     report["outcome"] = "done"
     report["sentence"] = (
         f"{text.count(len(rows), 'backup')} came back identical: {messages}, recovery time"
         f" {text.duration(summary['rto'])}, recovery point {_age(summary['rpo'])}."
     )
-    return report
+    return verdict.close(report, broken=broken, unchecked=unchecked)
 
 
 def _note(name: str, text: str) -> str:

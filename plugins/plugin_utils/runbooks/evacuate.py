@@ -359,7 +359,7 @@ def conclude(facts: Facts) -> Draft:
     if facts.get("failure"):
         report.update({"failure": facts["failure"], "acted": bool(facts.get("acted"))})
         report["next"] = cluster.next_after_failure(facts, "evacuate", {"evacuate_server": server})
-        return report
+        return comparison.add_to_report(facts, report, {})
     servers = decision["servers"]
     confirm = commands.run("evacuate", {"evacuate_server": server, "evacuate_confirm": server})
     votes = cluster.arithmetic(ran(facts.get("after")) or facts["cluster"])

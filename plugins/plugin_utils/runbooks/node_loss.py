@@ -61,6 +61,8 @@ class Decision(BaseDecision, total=False):
     #: What only the server has, and of that the streams to hold, by account.
     held: list[Holding]
     streams: dict[str, list[str]]
+    #: The losses that the plan shows. The run accepts no others.
+    accepted: list[str]
     #: Whether the run waits for the server, and whether it stays a member.
     wait: bool
     stays: bool
@@ -119,7 +121,8 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
         facts["previews"] = each_account(ask, own, ACCOUNT_RECOVER, loss.recovery_options(own), check=True)
     if removal.get("lost"):
         facts["backups"] = ask(BACKUP_INFO, {"path": own["repository"], "newest_only": True})
-    facts["earlier"] = loss.has_report(ask, own, "node_loss", f'.*"server": "{re.escape(str(server))}"')
+    if needed is False:
+        facts["earlier"] = loss.has_report(ask, own, "node_loss", f'.*"server": "{re.escape(str(server))}"')
     return decide(facts)
 
 
@@ -159,6 +162,7 @@ def decide(facts: Facts) -> Decision:
         "warnings": [],
         "plan": [],
         "held": removal.get("lost") or [],
+        "accepted": loss.accepted(removal.get("lost") or ()),
         "wait": False,
     }
     if has_failed(removal):
@@ -190,6 +194,7 @@ def _not_removable(removal: Removal, picture: Picture, server: str) -> str:
 def _no_member(decision: Decision, facts: Facts, picture: Picture) -> Decision:
     """Somebody removed it already, or the name is misspelt."""
     server = decision["server"]
+    loss.need_previews(facts)
     previews = loss.recoveries(facts, "previews")
     open_ones = loss.unrestored(facts)
     moves = _moves(facts)
@@ -209,6 +214,7 @@ def _moves(facts: Facts) -> list[RecoveredConsumer]:
 
 def _plan_recovery(decision: Decision, facts: Facts, emptied: str) -> bool:
     """Plan the restore of what has come back empty, if there is any. `emptied`: the reason for the plan."""
+    loss.need_previews(facts)
     plan = loss.restore_steps(facts, emptied) + [
         {
             "step": "consumer",
@@ -269,6 +275,7 @@ def _plan_removal(decision: Decision, facts: Facts, picture: Picture, removal: R
 def _plan_without_disk(decision: Decision, facts: Facts, fence: list[Step], steps: list[Step]) -> None:
     """Plan to hold and restore what only the server had, around the `steps` that give its disk up."""
     server = decision["server"]
+    loss.need_previews(facts)
     unknown = _unknown_accounts(facts)
     if unknown:
         raise InputError(
@@ -317,6 +324,8 @@ def _fate(stream: Holding, facts: Facts) -> str:
     if older:
         return f"comes back empty. Set {older['set']} has it: {commands.restore_from({older['path']: ''})[0]}"
     backup = newest_backups(facts).get(key) or loss.by_stream(loss.recoveries(facts, "previews_held")).get(key)
+    if backup is None and (why := loss.why_unplanned(facts)):
+        return f"it is not known whether it has a backup: {why}"
     if backup is None:
         return "NO BACKUP: comes back empty" + (f"; the last picture saw sequence {last}" if last else "")
     missing = loss.after_backup(stream, backup)
@@ -469,6 +478,7 @@ def decide_for_pod(facts: Facts) -> Decision:
         pods.need_down(seen, [server])
         decision.update({"action": "replace", "wipe": True, "release": [one for one in held if one != server]})
         fence: Step = {"step": "fence", "object": server, "reason": "it must not start before its streams are held"}
+        decision["accepted"] = loss.accepted(decision["held"])
         _plan_without_disk(decision, facts, [fence], pods.new_disk_steps(seen, server))
     elif server not in held:
         return _choose_for_pod(decision, facts)
@@ -514,6 +524,7 @@ def act(runner: Runner) -> None:
     server = decision["server"]
     runner.release(decision.get("release") or ())
     if decision["wipe"]:
+        _need_planned_losses(runner)
         runner.stop(server, dead=True)
         hold_streams(runner, decision["streams"])
         runner.wipe(server)
@@ -526,6 +537,19 @@ def act(runner: Runner) -> None:
         return ""
 
     runner.step("catch_up", server, prove)
+
+
+def _need_planned_losses(runner: Runner) -> None:
+    """Raise InputError if the claim may hold the last copy of more than the plan shows: another pod died since."""
+    server = runner.decision["server"]
+    options = {"accounts": runner.own["accounts"], "given_up": runner.own["given_up"], "sample_interval": 0}
+    now = checked(runner.ask(CLUSTER_INFO, options))
+    held = [one for one in now.get("only_on_dead") or () if server in one["servers"] and not one.get("consumer")]
+    if others := [one["name"] for one in held if one["name"] not in runner.decision["accepted"]]:
+        raise InputError(
+            f"The claim of {server} was not deleted: it may have the last copy of {listing(others)}. That loss was not"
+            " accepted. Review a new plan first."
+        )
 
 
 def look_again(ask: Ask, own: Variables, facts: Facts) -> None:
@@ -616,24 +640,18 @@ def conclude(facts: Facts) -> Draft:
         )
     else:
         report.update({"outcome": "done", **_done(facts, server, action, report)})
-        if stopped := _stopped_meanwhile(facts):
-            report.update({"outcome": "failed", "sentence": " ".join([f"{report['sentence']} But", *stopped])})
-            report["next"] = [*report.get("next", []), commands.run("assess", {})]
-    return comparison.add_to_report(facts, report, again)
-
-
-def _stopped_meanwhile(facts: Facts) -> list[str]:
-    """Sentences about streams that had a quorum before the run, and have none now: another server has died."""
-    before, after = (ran(one).get("streams") or () for one in (facts.get("cluster"), facts.get("after")))
-    worked = {(one["account"], one["stream"]) for one in before if one.get("has_quorum")}
-    return cluster.stopped_streams({"streams": [one for one in after if (one["account"], one["stream"]) in worked]})
+        # These were about the time of the plan.
+        outdated = cluster.stopped_streams(ran(facts.get("cluster")))
+        report["warnings"] = [one for one in report["warnings"] if one not in outdated]
+    told = [] if action == "none" else ["stream_missing_replicas"]
+    return comparison.add_to_report(facts, report, again, about=[server], told=told)
 
 
 def _nothing(facts: Facts, server: str) -> str:
     picture = ran(facts.get("cluster"))
     if facts["decision"].get("stays"):
         return f"{server} runs, and no stream that has a backup is empty."
-    if comparison.missing(facts):
+    if comparison.missing(facts) or comparison.is_down(facts):
         return f"{server}: this runbook has nothing left to do. {cluster.arithmetic(picture)}"
     if server in cluster.members(picture):
         held = "other servers have everything that it holds"
@@ -662,7 +680,7 @@ def _done(facts: Facts, server: str, action: str, report: Draft) -> Draft:
     health = f"{listing(short)} not whole." if short else "every stream is whole."
     if after.get("scope") == "account":
         health = "the copies were not counted: that needs the system account."
-    if comparison.missing(facts):
+    if comparison.missing(facts) or (comparison.is_down(facts) and not short):
         health = "not every stream is whole."
     if action == "evacuate":
         if not cluster.server_of(after, server).get("alive"):

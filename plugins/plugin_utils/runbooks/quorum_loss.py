@@ -13,7 +13,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.text impor
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 
 from .report import Draft, Json, ResultEntry, Step, result_entry, sentence_of
-from .shared import cluster, comparison, given_up, loss, pods, routes
+from .shared import cluster, comparison, given_up, loss, pods, routes, verdict
 from .shared.facts import BaseDecision, draft_of
 from .shared.loss import LossFacts
 from .shared.modules import (
@@ -48,6 +48,7 @@ _RESTORE: Step = {
     "object": "what only they held",
     "reason": "streams on empty disks come back empty",
 }
+_RESTORE_REMOVED: Step = {**_RESTORE, "reason": "it comes back empty"}
 # Seconds. Servers write a snapshot of the meta group once a minute.
 _SNAPSHOT, _ELECTION, _STREAMS = 120, 18, 90
 
@@ -78,6 +79,8 @@ class Decision(BaseDecision, total=False):
     #: Whether the meta group has a leader.
     led: bool
     save: list[StreamName]
+    #: With a leader: the losses that the plan shows. The run accepts no others. Without one, nobody can list them.
+    accepted: list[str]
     #: The steps for a person.
     manual: list[str]
     #: On Kubernetes. `rescue` has the options of the rescue, if one is needed.
@@ -93,6 +96,8 @@ class Facts(LossFacts, total=False):
     start: list[str]
     rescue_options: Json
     rescue: Rescue
+    #: With a leader: the cluster state with what only the dead servers hold.
+    holdings: Picture
     #: What the tasks of the role registered.
     saved: Saves
     rescued: Rescue
@@ -126,6 +131,10 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
     }
     if meta.get("has_quorum") and meta.get("leader"):
         facts["previews"] = each_account(ask, own, ACCOUNT_RECOVER, loss.recovery_options(own), check=True)
+        if not all(one["alive"] for one in meta["members"]):
+            # With the sources of the removal, so that both find the same losses.
+            sources = {"accounts": own["accounts"], "last_picture": own["last_picture"] or None}
+            facts["holdings"] = checked(ask(CLUSTER_INFO, {"sample_interval": 0, "streams": False, **sources}))
     else:
         facts["rescue"] = ask(META_RESCUE, facts["rescue_options"], check=True)
     return decide(facts)
@@ -150,6 +159,7 @@ def decide(facts: Facts) -> Decision:
         "plan": [],
         "manual": [],
         "save": [],
+        "accepted": [],
         "survivors": cluster.voters(picture),
         "led": bool(picture["meta"]["has_quorum"] and picture["meta"]["leader"]),
         "wipe": False,
@@ -237,7 +247,8 @@ def _saves(picture: Picture) -> list[StreamName]:
 
 def _plan_rescue(decision: Decision, facts: Facts, _picture: Picture) -> None:
     decision["action"] = "rescue"
-    decision["plan"] += [_rescue_step(facts), *_removals(decision["dead"])]
+    effect = "what has no backup is lost; without a leader, nobody can list all of it"
+    decision["plan"] += [_rescue_step(facts), *_removals(decision["dead"]), {**_RESTORE_REMOVED, "effect": effect}]
 
 
 def _rescue_step(facts: Facts) -> Step:
@@ -272,10 +283,17 @@ def _plan_new_pods(decision: Decision, facts: Facts, *, rescue: bool) -> None:
 
 
 def _removals(dead: t.Iterable[str]) -> list[Step]:
-    found: list[Step] = [
-        {"step": "remove", "object": one, "reason": "its replicas move to other servers"} for one in dead
-    ]
-    return [*found, {"step": "restore", "object": "what only they held", "reason": "it comes back empty"}]
+    return [{"step": "remove", "object": one, "reason": "its replicas move to other servers"} for one in dead]
+
+
+def _plan_removals(decision: Decision, picture: Picture, dead: list[str]) -> None:
+    """With a leader, the accounts say what only the dead servers hold."""
+    held = picture.get("only_on_dead") or []
+    unknown = cluster.finding(picture, "dead_server_holdings_unknown").get("objects") or []
+    effect = ", ".join(one["name"] for one in held if not one["ephemeral"])
+    decision.update({"action": "remove", "dead": dead, "accepted": loss.accepted(held, unknown)})
+    decision["plan"] = [*_removals(dead), {**_RESTORE_REMOVED, "effect": effect}]
+    decision["warnings"] += loss.warn_of_unknown(unknown, ", ".join(dead))
 
 
 def _plan_restart(decision: Decision, facts: Facts, picture: Picture) -> None:
@@ -323,24 +341,24 @@ def _with_leader(decision: Decision, facts: Facts, dead: list[str], members: lis
     alive = [one for one in dead if one in members and one not in silent]
     meta = picture["meta"]
     lowered = meta.get("rescue") or meta["needed"] * 2 <= meta["size"]
-    open_ones = loss.unrestored(facts)
     held = pods.held_servers(facts)
     if facts.get("kubernetes") and (held or (left and lowered)):
         decision["dead"] = left
         _plan_new_pods(decision, facts, rescue=False)
     elif left and lowered:
-        decision.update({"action": "remove", "dead": left})
-        decision["plan"] = _removals(left)
+        _plan_removals(decision, ran(facts.get("holdings")), left)
     elif left:
         raise InputError(
             f"Nothing was touched: the quorum is not lost. {cluster.arithmetic(picture)} For each dead server, one"
             f" after the other: {commands.run('node_loss', {'node_loss_server': left[0]})}"
         )
-    elif open_ones:
-        decision["action"] = "restore"
+    else:
+        loss.need_previews(facts)
         decision["plan"] = loss.restore_steps(facts, "it is empty since its server was lost")
-    elif alive and len(alive) == len(dead):
-        decision["warnings"].append(f"{', '.join(alive)} is back.")
+        if decision["plan"]:
+            decision["action"] = "restore"
+        elif alive and len(alive) == len(dead):
+            decision["warnings"].append(f"{', '.join(alive)} is back.")
     return decision
 
 
@@ -485,11 +503,8 @@ def conclude(facts: Facts) -> Draft:
         report.update({"failure": facts["failure"], "acted": bool(facts.get("acted"))})
         report["next"] = cluster.next_after_failure(facts, "quorum_loss", again)
     elif action == "none":
-        after = ran(facts.get("after"))
-        broken = "".join(
-            [*(f" {one}" for one in cluster.stopped_streams(after)), _describe_leaderless(_leaderless(after))]
-        )
-        nothing = "" if broken or _lacks_messages(facts) else ", and nothing is left to do"
+        broken = _describe_leaderless(_leaderless(comparison.last_seen(facts)))
+        nothing = "" if comparison.is_down(facts) or _lacks_messages(facts) else ", and nothing is left to do"
         report.update(
             {
                 "outcome": "nothing_to_do",
@@ -532,11 +547,20 @@ def conclude(facts: Facts) -> Draft:
         report.update({"outcome": "done", "sentence": _done(facts, report)})
     if report.get("outcome") in ("done", "nothing_to_do") and (why := _left_out(facts)):
         report.update({"failure": why, "acted": True, "next": [commands.run("assess", {})]})
-    comparison.add_to_report(facts, report, again)
-    if report.get("outcome") in ("done", "nothing_to_do") and (_stopped(facts) or _leaderless(ran(facts.get("after")))):
-        report.update({"outcome": "failed", "next": [*report.get("next", []), commands.run("quorum_loss", again)]})
+    told = ["stream_no_leader", "stream_sourcing_stalled", *([] if action == "none" else ["stream_missing_replicas"])]
+    comparison.add_to_report(facts, report, again, about=dead, told=told)
     _report_sourcing(ran(facts.get("sourcing")), report)
+    _report_saves(report)
     return report
+
+
+def _report_saves(report: Draft) -> None:
+    """A run whose safety backup failed is not done, whatever else it did."""
+    failed = [one for one in report["results"] if (one["step"], one["status"]) == ("save", "failed")]
+    if failed:
+        names = listing(one["object"] for one in failed)
+        verdict.close(report, broken=[verdict.because(f"no safety backup of {names}", failed[0]["detail"])])
+        report["outcome"] = "failed"
 
 
 def _lacks_messages(facts: Facts) -> bool:
@@ -567,12 +591,6 @@ def _left_out(facts: Facts) -> str:
         f"There is a leader, but the survivors had more of {listing(short)} than the cluster has now. Do not"
         " restart them, and copy their stores. Then run the command under next."
     )
-
-
-def _stopped(facts: Facts) -> list[str]:
-    """Streams that still have no quorum."""
-    streams = ran(facts.get("after")).get("streams") or ()
-    return [f"{one['account']} > {one['stream']}" for one in streams if not one["has_quorum"]]
 
 
 def _leaderless(picture: Picture) -> list[str]:
@@ -618,14 +636,13 @@ def _results(facts: Facts) -> list[ResultEntry]:
 
 
 def _done(facts: Facts, report: Draft) -> str:
-    after = ran(facts.get("after"))
-    stopped, waiting = _stopped(facts), _leaderless(after)
+    after = comparison.last_seen(facts)
+    stopped = [f"{one['account']} > {one['stream']}" for one in after.get("streams") or () if not one["has_quorum"]]
+    waiting = _leaderless(after)
     led: Picture = {**after, "streams": [one for one in after.get("streams") or () if one["leader"]]}
     short = cluster.short_of_copies(led)
     text = f"There is a leader again. {cluster.arithmetic(after)}" if after.get("meta") else "There is a leader again."
-    if stopped and facts.get("decision", {}).get("action") != "start":
-        text += " " + (" ".join(cluster.stopped_streams(after)) or f"But {listing(stopped)} have no quorum.")
-    elif stopped:
+    if stopped and facts.get("decision", {}).get("action") == "start":
         text += (
             f" But {listing(stopped)} have no quorum: servers with empty disks may have elected one of"
             " themselves. Do not touch the survivors' disks; stop the others, empty their disks, start them all"
@@ -634,7 +651,7 @@ def _done(facts: Facts, report: Draft) -> str:
     elif short:
         names = listing(short)
         text += f" These streams work, but have too few copies: {names}. Add servers: they take the copies."
-    elif after.get("streams") and not waiting and not _lacks_messages(facts):
+    elif after.get("streams") and not comparison.is_down(facts) and not _lacks_messages(facts):
         text += " Every stream is whole."
     text += _describe_leaderless(waiting)
     return text + loss.describe(report.get("lost") or [])

@@ -20,9 +20,9 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.shapes imp
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.sources_at_risk import warn_of_sources
 
 from .report import Draft, sentence_of
-from .shared import cluster, maintenance, pods
+from .shared import cluster, files, maintenance, pods
 from .shared.maintenance import MaintenanceDecision, MaintenanceFacts, MaintenanceVariables
-from .shared.modules import PEER_EVACUATE, SLURP, WRITE, Ask, checked, has_failed
+from .shared.modules import PEER_EVACUATE, WRITE, Ask, checked, has_failed
 from .shared.results import Evacuation, Slurp
 from .shared.runbook import Runbook
 from .shared.steps import StepRunner
@@ -62,7 +62,7 @@ def look(ask: Ask, own: MaintenanceVariables, facts: Facts) -> Decision:
     """Gather the facts, and decide."""
     maintenance.look(ask, own, facts, WIPE)
     facts["note_path"] = _note_path(own)
-    facts["note"] = read_note(ask(SLURP, {"src": facts["note_path"]}))
+    facts["note"] = read_note(files.read(ask, facts["note_path"]))
     facts["servers"], todo = chosen(facts)
     need_commands(own, todo, "stop", "wipe", "start")
     if not cluster.dead_members(facts["cluster"]):
@@ -77,7 +77,7 @@ def _note_path(own: MaintenanceVariables) -> str:
 
 
 def read_note(slurped: Slurp) -> Note:
-    """Without a readable note, disks are only replaced once more. Raises InputError for a newer version."""
+    """Without a valid note, disks are only replaced once more. Raises InputError for a newer version."""
     try:
         note = json.loads(base64.b64decode(slurped["content"]))
         if newer := too_new(note, slurped.get("source", _NOTE)):
@@ -223,8 +223,7 @@ def _disk(runner: Runner, server: str) -> str:
 
 
 def _write_note(runner: Runner, finished: dict[str, str], stopped: str) -> None:
-    files = {_note_path(runner.own): note_text(finished, stopped)}
-    checked(runner.ask(WRITE, {"files": files}))
+    checked(runner.ask(WRITE, {"files": {_note_path(runner.own): note_text(finished, stopped)}}))
 
 
 def conclude(facts: Facts) -> Draft:

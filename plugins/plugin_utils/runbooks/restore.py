@@ -182,7 +182,7 @@ def conclude(facts: Facts) -> Draft:
             f"{len(failures)} of {count(len(report['results']), 'stream')} not restored; the others are done."
             f" {failures[0][0]}: {failures[0][1]}"
         )
-        return report
+        return restoring.close(report, runs)
     if not plan:
         report.update({"outcome": "nothing_to_do", "changed": False, "sentence": _nothing_to_restore(facts, rows)})
     elif not decision.get("confirmed"):
@@ -209,20 +209,20 @@ def conclude(facts: Facts) -> Draft:
         rest = f"; {same} others were intact or left out" if same > 0 else ""
         report["sentence"] = f"{count(len(plan), 'stream')} restored and compared ({count(messages, 'message')}){rest}."
         report["sentence"] += restoring.describe_merges(runs)
-    return report
+    if plan:
+        report["sentence"] += restoring.describe_lacking(restoring.lacking(shown)) + restoring.describe_skipped(rows)
+    return restoring.close(report, shown)
 
 
 def _nothing_to_restore(facts: Facts, rows: t.Sequence[Row]) -> str:
     """The sentence of a run without a plan. It claims nothing about streams that the run did not compare."""
-    skipped = [f"{row['account']} > {row['stream']}" for row in rows if row["status"] == "skipped"]
+    skipped = [row for row in rows if row["status"] == "skipped"]
     lacking = restoring.lacking(facts.get("runs") or facts.get("previews") or [])
     same = len(rows) - len(skipped) - len(lacking)
     text = f"Nothing to restore: {count(same, 'stream')} {is_or_are(same)} as in the backup."
     if facts.get("on_conflict") == "merge":
         text = restoring.nothing_to_merge(same + len(lacking))
-    text += restoring.describe_lacking(lacking)
-    if skipped:
-        text += f" Skipped: {listing(skipped, 4)}."
+    text += restoring.describe_lacking(lacking) + restoring.describe_skipped(rows)
     if {"restore_account", "restore_streams", "restore_exclude"} & restoring.chosen_variables(facts, "restore").keys():
         text += " This run looked only at the chosen streams."
     return text

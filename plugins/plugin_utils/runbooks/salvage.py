@@ -18,7 +18,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.text impor
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 
 from .report import Draft, Json, ResultEntry, Step, result_entry
-from .shared import cluster, comparison, given_up, loss
+from .shared import cluster, comparison, given_up, loss, verdict
 from .shared.facts import BaseDecision, draft_of
 from .shared.loss import LossFacts
 from .shared.modules import (
@@ -55,6 +55,8 @@ class Variables(ClusterVariables, total=False):
 class Decision(BaseDecision, total=False):
     server: str
     held: list[Holding]
+    #: The losses that the plan shows. The run accepts no others.
+    accepted: list[str]
     saved: list[SalvagedStream]
 
 
@@ -101,7 +103,7 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
             return {"path": f"{place}/{account_directory_name(name)}", "placement": own["placement"] or None}
 
         facts["previews"] = each_account(ask, own, ACCOUNT_RECOVER, saved, check=True)
-    facts["earlier"] = loss.has_report(ask, own, "salvage", '.*"outcome": "(done|failed)"')
+        facts["earlier"] = loss.has_report(ask, own, "salvage", '.*"outcome": "(done|failed)"')
     return decide(facts)
 
 
@@ -124,6 +126,7 @@ def decide(facts: Facts) -> Decision:
         "warnings": [],
         "plan": [],
         "held": removal.get("lost") or [],
+        "accepted": loss.accepted(removal.get("lost") or (), removal.get("unknown") or ()),
         "saved": disk.get("streams") or [],
     }
     _check(facts, picture, removal, server)
@@ -136,6 +139,7 @@ def decide(facts: Facts) -> Decision:
             f"The disk has streams of {listing(unknown)}, but salvage_accounts has no entry of that name. Add"
             " it, or name the account of the directory in salvage_account_names."
         )
+    loss.need_previews(facts)
     if removal.get("needed"):
         decision["action"] = "remove"
         decision["warnings"].append(_danger(server))
@@ -167,6 +171,7 @@ def decide(facts: Facts) -> Decision:
     decision["plan"] = [*fence, *save, *remove, *back]
     gone = [one for one in decision["held"] if not one.get("consumer") and (one["account"], one["stream"]) not in names]
     decision["warnings"] += [f"{one['name']} is not on the disk: it is lost, or in a backup." for one in gone]
+    decision["warnings"] += loss.warn_of_unknown(removal.get("unknown") or (), server)
     return decision
 
 
@@ -237,7 +242,10 @@ def conclude(facts: Facts) -> Draft:
         )
     else:
         report.update(_done(facts, server, decision, recovered))
-    return comparison.add_to_report(facts, report, again)
+    seen = loss.by_stream(recovered or loss.recoveries(facts, "previews"))
+    if behind := listing(" > ".join(key) for key, one in seen.items() if one["status"] == "behind"):
+        verdict.close(report, broken=[f"the saved messages of {behind} are not restored, because it has newer ones"])
+    return comparison.add_to_report(facts, report, again, about=[server])
 
 
 def _results(facts: Facts, server: str) -> list[ResultEntry]:

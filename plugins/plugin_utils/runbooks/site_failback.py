@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import glob
 import typing as t
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
@@ -36,6 +37,7 @@ class Variables(SiteVariables, total=False):
 
 
 class Decision(BaseDecision, total=False):
+    rejoin: list[str]
     streams: list[str]
 
 
@@ -62,7 +64,8 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
 def decide(facts: Facts) -> Decision:
     """The plan. Raises InputError if a stream cannot go back, or if `confirm` is another name.
 
-    `streams`: the streams of the other site that go back.
+    `rejoin` and `streams` are the options `streams` of the rejoin and of the switch back. The user's patterns could
+    match more by then.
     """
     preview = ran(facts.get("preview"))
     here, there = facts["here"], str(facts["there"])
@@ -80,6 +83,7 @@ def decide(facts: Facts) -> Decision:
             decision["plan"].append(
                 {"step": "rejoin", "object": sites.label(facts, one["stream"]), "reason": reason, "effect": effect}
             )
+    decision["rejoin"] = [glob.escape(one["stream"]) for one in preview["streams"]]
     listed = diverged(facts, preview)
     decision["evidence"] = [f"Only on {there}: {name}: {text}" for name, text in listed[:_LISTED]]
     reason = f"only on {there}"
@@ -87,7 +91,7 @@ def decide(facts: Facts) -> Decision:
         {"step": "save", "object": name, "reason": reason, "effect": text} for name, text in listed[:_SHOWN]
     ]
     if facts["switch"]:
-        decision["streams"] = [one["successor"] for one in preview["streams"]]
+        decision["streams"] = [glob.escape(one["successor"]) for one in preview["streams"]]
         effect = f"{there} takes its messages again"
         decision["plan"] += [
             {"step": "switch", "object": sites.label(facts, one["stream"]), "effect": effect}
@@ -138,7 +142,7 @@ def conclude(facts: Facts) -> Draft:
     if facts.get("failure") or failed:
         report.update({"failure": facts.get("failure") or failed[0], "acted": bool(rejoined)})
         report["next"] = [commands.run("site_failback", again)] if rejoined else []
-        return report
+        return sites.close(report, facts, switched)
     if not decision["plan"]:
         text = f"{here} has taken over no stream of {there}, so nothing is to do."
         if any(one.get("reason") for one in preview.get("streams") or ()):
@@ -158,7 +162,7 @@ def conclude(facts: Facts) -> Draft:
         # A pasted command has the variables of this run, which switched nothing.
         switch = commands.run("site_failback", {**again, "site_failback_switch": "true"})
         report["next"] = [f"# To switch back: {switch}"]
-    return report
+    return sites.close(report, facts, switched)
 
 
 def _saved(facts: Facts, rejoined: Rejoin) -> list[tuple[str, str, str]]:

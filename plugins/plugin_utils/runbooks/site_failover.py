@@ -12,10 +12,9 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import 
 
 from .report import Draft, texts
 from .shared import cluster, sites
-from .shared.facts import BaseDecision
 from .shared.modules import SITE_FAILOVER, Ask, ran
 from .shared.runbook import Runbook
-from .shared.sites import SiteVariables, TakeoverFacts
+from .shared.sites import SiteVariables, TakeoverDecision, TakeoverFacts
 
 if t.TYPE_CHECKING:
     from typing_extensions import ReadOnly
@@ -30,7 +29,7 @@ class Variables(SiteVariables, total=False):
     wait: float
 
 
-class Decision(BaseDecision, total=False):
+class Decision(TakeoverDecision, total=False):
     there: str
     answers: bool
 
@@ -55,7 +54,7 @@ def decide(facts: Facts) -> Decision:
     other = facts["preview"].get("other_site") or {}
     there = str(other.get("name") or "")
     decision: Decision = {"there": there, "answers": bool(other.get("answers")), "action": "none", "evidence": []}
-    decision["plan"] = sites.promotions(facts, streams)
+    decision.update({"plan": sites.promotions(facts, streams), "streams": sites.planned_streams(streams)})
     if not decision["plan"] and facts["preview"].get("changed"):
         effect = f"its old streams take no messages; {facts['here']} has them"
         decision["plan"] = [{"step": "fence", "object": there, "reason": "it has returned", "effect": effect}]
@@ -76,7 +75,7 @@ def conclude(facts: Facts) -> Draft:
     """The report."""
     decision = facts.get("decision", {})
     preview = ran(facts.get("preview"))
-    done = ran(facts.get("done"))
+    done = sites.with_refused(facts)
     there = decision.get("there") or ""
     facts = {**facts, "there": there}
     again = {"site_failover_confirm": there}
@@ -90,7 +89,7 @@ def conclude(facts: Facts) -> Draft:
     if facts.get("failure"):
         report.update({"failure": facts["failure"], "acted": bool(done)})
     if done or facts.get("failure"):
-        return report
+        return sites.close(report, facts, done)
     report["warnings"] = [*(decision.get("warnings") or ()), *texts(preview.get("warnings"))]
     if not decision["plan"]:
         report.update({"outcome": "nothing_to_do", "sentence": str(preview["msg"])})
@@ -101,7 +100,7 @@ def conclude(facts: Facts) -> Draft:
         report["next"] = [commands.run("site_failover", again)]
     else:
         report.update({"outcome": "planned", "changed": True, "sentence": str(preview["msg"])})
-    return report
+    return sites.close(report, facts, preview)
 
 
 RUNBOOK = Runbook(look, conclude, stats={"there": ""})

@@ -11,7 +11,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices im
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 
 from .report import Draft, ResultEntry, Step, result_entry, sentence_of, texts
-from .shared import sites
+from .shared import sites, verdict
 from .shared.facts import BaseDecision
 from .shared.modules import SITE_MIRROR, Ask, has_failed, ran
 from .shared.results import NewMirror, SiteMirror
@@ -85,7 +85,8 @@ def conclude(facts: Facts) -> Draft:
         )
     else:
         report.update({"outcome": "nothing_to_do", "sentence": f"{number} {where} mirrored already."})
-    return report
+    bare = [sites.label(facts, one["stream"]) for one in seen.get("refused") or ()]
+    return verdict.close(report, broken=[verdict.named("stream_not_mirrored", bare)] if bare else [])
 
 
 def _result(facts: Facts, one: NewMirror) -> ResultEntry:

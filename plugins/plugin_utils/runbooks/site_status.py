@@ -12,10 +12,10 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.text impor
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.commands import run
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.selection import Selector
 
-from .report import Draft, result_entry, sentence_of, texts
-from .shared import sites
+from .report import Draft, result_entry, texts
+from .shared import sites, verdict
 from .shared.facts import BaseDecision, BaseFacts
-from .shared.modules import SITE_INFO, Ask, checked, has_failed, ran
+from .shared.modules import SITE_INFO, Ask, checked, ran
 from .shared.results import Finding, Mirror, SiteInfo
 from .shared.runbook import Runbook
 from .shared.sites import SiteFacts, SiteVariables
@@ -120,7 +120,8 @@ def findings(lag: Lag) -> list[Finding]:
         elif mirrored.intersection(one["objects"]):
             found.append(one)
     bare = [one["mirror"] for one in rows if one["state"] == "promoted"]
-    if bare:
+    unseen = sites.why_unseen(lag.get("back"))
+    if bare and not unseen:
         why = lag["forth"]["origin_silence"] or "The other site answers, and has no mirrors of them."
         found.append(
             {
@@ -132,6 +133,8 @@ def findings(lag: Lag) -> list[Finding]:
             }
         )
     named: list[Finding] = [{**one, "objects": [sites.label(lag, name) for name in one["objects"]]} for one in found]
+    if unseen:
+        named.append(verdict.not_checked(f"the mirrors on {lag['there']}", unseen))
     return sorted(named, key=lambda one: _ORDER.get(one["severity"], 3))
 
 
@@ -199,8 +202,8 @@ def conclude(facts: Facts) -> Draft:
         for one in found
         if (one["id"], one["severity"]) == ("mirror_holds_origin", "info")
     ]
-    if other and has_failed(other) and other.get("error") != "stream_not_found":
-        report["warnings"].append(f"The mirrors on the other site could not be examined: {sentence_of(other)}")
+    if unseen := sites.why_unseen(other):
+        report["warnings"].append(f"The mirrors on the other site could not be examined: {unseen}")
     report["streams"] = rows
     report["details"] = {"findings": found, "site": lag["here"]}
     report["next"] = next_for(grave)
@@ -209,8 +212,8 @@ def conclude(facts: Facts) -> Draft:
         first = grave[0]
         numbers = [(sum(one["severity"] == word for one in grave), word) for word in ("critical", "warning")]
         counts = " and ".join(f"{number} {word}" for number, word in numbers if number)
-        objects = listing(first["objects"], 3)
-        report["sentence"] += f" {counts}. Worst: {first['id'].replace('_', ' ')} ({objects}). {first['detail']}"
+        report["sentence"] += f" {counts}. Worst: {verdict.named(first['id'], first['objects'])}. {first['detail']}"
+        verdict.close(report, grave[1:])
     report["outcome"] = "done" if grave else "nothing_to_do"
     missed = _missed(facts, rows, _unmirrored(found, ["stream_not_mirrored"]))
     wanted = facts.get("fail_on") or "none"

@@ -10,10 +10,9 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import 
 
 from .report import Draft, texts
 from .shared import cluster, sites
-from .shared.facts import BaseDecision
 from .shared.modules import SITE_SWITCH, Ask, ran
 from .shared.runbook import Runbook
-from .shared.sites import SiteVariables, TakeoverFacts
+from .shared.sites import SiteVariables, TakeoverDecision, TakeoverFacts
 
 
 class Variables(SiteVariables, total=False):
@@ -21,7 +20,7 @@ class Variables(SiteVariables, total=False):
     safety_path: str
 
 
-def look(ask: Ask, own: Variables, facts: TakeoverFacts) -> BaseDecision:
+def look(ask: Ask, own: Variables, facts: TakeoverFacts) -> TakeoverDecision:
     """Gather the facts, and decide."""
     sites.need_origin(own)
     sites.name_sites(ask, own, facts)
@@ -31,13 +30,17 @@ def look(ask: Ask, own: Variables, facts: TakeoverFacts) -> BaseDecision:
     return decide(facts)
 
 
-def decide(facts: TakeoverFacts) -> BaseDecision:
+def decide(facts: TakeoverFacts) -> TakeoverDecision:
     """The plan. Raises InputError if nothing can be switched, or if `confirm` is another name."""
-    plan = sites.promotions(facts, sites.previewed_streams(facts))
-    for one in list(plan):
-        plan.append({"step": "demote", "object": one["object"], "effect": f"{facts['there']} mirrors it"})
+    streams = sites.previewed_streams(facts)
+    plan = sites.promotions(facts, streams)
+    # A run that was killed after a promotion leaves only the demotion to do.
+    for one in (each for each in streams if each["action"] == "promoted" or each.get("demoted")):
+        name = sites.label(facts, one["stream"])
+        plan.append({"step": "demote", "object": name, "effect": f"{facts['there']} mirrors it"})
     return {
         "plan": plan,
+        "streams": sites.planned_streams(streams),
         "action": "switch" if plan else "none",
         "confirmed": cluster.check_confirmation("site_switch_confirm", facts.get("confirm"), str(facts["there"])),
     }
@@ -47,7 +50,7 @@ def conclude(facts: TakeoverFacts) -> Draft:
     """The report."""
     decision = facts.get("decision", {})
     preview = ran(facts.get("preview"))
-    done = ran(facts.get("done"))
+    done = sites.with_refused(facts)
     here, there = facts.get("here"), facts.get("there")
     again = {"site_switch_confirm": there}
     report: Draft = {"verb": "site_switch", "plan": decision.get("plan") or [], "changed": False}
@@ -60,7 +63,7 @@ def conclude(facts: TakeoverFacts) -> Draft:
     if facts.get("failure"):
         report.update({"failure": facts["failure"], "acted": bool(done)})
     if done or facts.get("failure"):
-        return report
+        return sites.close(report, facts, done)
     report["warnings"] = texts(preview.get("warnings"))
     if not decision["plan"]:
         report.update({"outcome": "nothing_to_do", "sentence": f"{here} has the streams already. {preview['msg']}"})
@@ -74,7 +77,7 @@ def conclude(facts: TakeoverFacts) -> Draft:
         )
     else:
         report.update({"outcome": "planned", "changed": True, "sentence": str(preview["msg"])})
-    return report
+    return sites.close(report, facts, preview)
 
 
 RUNBOOK = Runbook(look, conclude, stats={"there": ""})

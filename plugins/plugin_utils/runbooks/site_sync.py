@@ -12,7 +12,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.text impor
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 
 from .report import Draft, Step, result_entry, sentence_of, texts
-from .shared import sites
+from .shared import sites, verdict
 from .shared.facts import BaseDecision
 from .shared.modules import SITE_SYNC, Ask, checked, has_failed, ran
 from .shared.results import SiteSync, SyncedStream
@@ -42,18 +42,22 @@ def look(ask: Ask, own: SiteVariables, facts: Facts) -> Decision:
     sites.name_sites(ask, own, facts)
     options = {**own["options"], **sites.shared_options(own)}
     facts["forth"] = checked(ask(SITE_SYNC, options, own["site"], check=True))
-    promoted = [one["mirror"] for one in facts["forth"]["streams"] if one["action"] == "skipped"]
-    if promoted and own["origin"]:
+    if _promoted(facts["forth"]) and own["origin"]:
         options = {**own["options"], "origin": own["site"]}
         facts["back"] = ask(SITE_SYNC, options, own["origin"], check=True)
     return decide(facts)
+
+
+def _promoted(run: SiteSync) -> set[str]:
+    """The former mirrors. Other streams are skipped because their origins are gone or were created again."""
+    return {one["mirror"] for one in run["streams"] if one.get("cause") == "not_a_mirror"}
 
 
 def decide(facts: Facts) -> Decision:
     """The plan. `mirrors`: whether the standby site has mirrors."""
     forth, back = ran(facts.get("forth")), ran(facts.get("back"))
     own = [one for one in forth["streams"] if one["action"] == "written"]
-    promoted = {one["mirror"] for one in forth["streams"] if one["action"] == "skipped"}
+    promoted = _promoted(forth)
     theirs = [one for one in back.get("streams") or () if one["action"] == "written" and one["stream"] in promoted]
     plan = [_step(facts, one, facts["here"]) for one in own] + [_step(facts, one, facts["there"]) for one in theirs]
     left = sorted(promoted - {one["stream"] for one in theirs})
@@ -83,7 +87,7 @@ def conclude(facts: Facts) -> Draft:
         for one in streams
     ]
     left = decision.get("left") or []
-    if left:
+    if left and not sites.why_unseen(facts.get("back")):
         report["warnings"] = [_without(facts, left)]
     report["warnings"] = [*report.get("warnings", []), *(text for run in runs for text in _warnings(run))]
     if not runs:
@@ -100,14 +104,28 @@ def conclude(facts: Facts) -> Draft:
         number = count(len(report["plan"]), "stream")
         report.update({"outcome": "planned" if report["plan"] else "nothing_to_do"})
         report["sentence"] = f"The positions of {number} would be carried. Nothing was written."
-        return report
+        return _close(facts, report)
     behind = sum(one["behind"] for one in streams)
     lag = f"{count(behind, 'message')} behind" if behind else "up to date"
     report["sentence"] = (
         f"{count(consumers, 'consumer')} of {count(len(streams), 'stream')} carried. The mirrors are {lag}."
     )
     report["outcome"] = "done"
-    return report
+    return _close(facts, report)
+
+
+def _close(facts: Facts, report: Draft) -> Draft:
+    """Name the streams whose positions are not carried."""
+    skipped: dict[str, list[str]] = {}
+    for one in (each for run in (facts["forth"], *facts.get("runs", ())) for each in run.get("streams") or ()):
+        if one.get("cause", "not_a_mirror") != "not_a_mirror":
+            skipped.setdefault(one["cause"], []).append(sites.label(facts, one["stream"]))
+    left = [sites.label(facts, name) for name in facts["decision"]["left"]]
+    why = sites.why_unseen(facts.get("back"))
+    if left and not why:
+        skipped["standby_missing"] = left
+    unchecked = [verdict.because(f"the mirrors of {listing(left, 3)} on {facts['there']}", why)] if left and why else []
+    return verdict.close(report, broken=[verdict.named(*one) for one in skipped.items()], unchecked=unchecked)
 
 
 def _without(facts: Facts, left: t.Sequence[str]) -> str:

@@ -15,8 +15,9 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import 
 from ansible_collections.natsops.jetstream.plugins.module_utils._declared.files import SUFFIXES
 
 from .report import Draft, Json, ResultEntry, Step, result_entry, sentence_of, texts
+from .shared import files, verdict
 from .shared.facts import BaseDecision, BaseFacts
-from .shared.modules import ACCOUNT_APPLY, ACCOUNT_DIFF, FIND, STAT, Ask, checked, has_failed
+from .shared.modules import ACCOUNT_APPLY, ACCOUNT_DIFF, STAT, Ask, checked, has_failed
 from .shared.repository import account_names
 from .shared.results import AppliedStep, Apply, Diff, Difference
 from .shared.runbook import Runbook
@@ -113,8 +114,8 @@ def _places(ask: Ask, root: str, accounts: list[str], every: list[str]) -> tuple
     `every`: also the accounts that this run leaves alone. Raises InputError if an account has no declaration.
     """
     state = checked(ask(STAT, {"path": root, "follow": True}))["stat"]
-    files = checked(ask(FIND, {"paths": [root], "file_type": "any"}))["files"] if state.get("isdir") else []
-    there = sorted(one["path"].rpartition("/")[2] for one in files)
+    found = files.find(ask, {"paths": [root], "file_type": "any"})["files"] if state.get("isdir") else []
+    there = sorted(one["path"].rpartition("/")[2] for one in found)
     own = {account: _named(there, account_directory_name(account)) for account in every}
     places, warnings = {}, []
     for account in accounts:
@@ -158,7 +159,8 @@ def _compare(ask: Ask, own: Variables, account: str, path: str) -> Compared:
     planned: Apply = {} if found["as_declared"] else ask(ACCOUNT_APPLY, options, login, check=True)
     if planned.get("error") == "prune_not_confirmed":
         # The plan is there, and this run decides what is confirmed.
-        planned = {"steps": planned["steps"], "confirm": planned["confirm"], "warnings": planned.get("warnings", [])}
+        kept = ("steps", "confirm", "plan_ids", "warnings")
+        planned = t.cast("Apply", {key: value for key, value in planned.items() if key in kept})
     return {"account": account, "found": found, "planned": planned, "options": options}
 
 
@@ -186,7 +188,8 @@ def decide(facts: Facts) -> Decision:
                 raise InputError(f"state_confirm is {mine[0]!r}. To confirm the plan, it must be {needed!r}.")
             missing.append(needed)
             continue
-        applies.append({"account": account, "options": {**one["options"], "prune_confirm": planned["confirm"] or None}})
+        allowed = {"prune_confirm": planned["confirm"] or None, "plan_ids": planned["plan_ids"]}
+        applies.append({"account": account, "options": {**one["options"], **allowed}})
     return {
         "plan": plan,
         "confirmed": bool(applies),
@@ -239,12 +242,15 @@ def conclude(facts: Facts) -> Draft:
     if facts.get("failure") or failures:
         report["failure"] = facts.get("failure") or f"{failures[0]['account']}: {sentence_of(failures[0]['result'])}"
         report["acted"] = bool(runs)
-        return report
+        return verdict.close(report, broken=[f"{run['account']} is not as declared either" for run in failures[1:]])
     if missing:
         prune = {"state_prune": True} if facts.get("prune") else {}
         report["next"] = [commands.run("state", {**prune, "state_confirm": missing})]
     left = [one for one in found if not _is_applied(runs, one)]
     report["sentence"] = _sentence(facts, left, runs, bool(missing))
+    impossible = [verdict.because("no plan is possible", one) for one in decision.get("impossible") or ()]
+    unread = [verdict.because("some declarations", one) for one in facts.get("unread") or ()]
+    verdict.close(report, broken=impossible, unchecked=unread)
     if any(one["kind"] in (facts.get("fail_on") or ()) for one in left) and not check:
         # The run did what it should. It fails because an account is not as declared.
         report.update({"failure": report["sentence"], "acted": True})

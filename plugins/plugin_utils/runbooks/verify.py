@@ -14,6 +14,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.text impor
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 
 from .report import Draft, ResultEntry, Step, result_entry, sentence_of
+from .shared import verdict
 from .shared.facts import BaseDecision, BaseFacts
 from .shared.modules import BACKUP_INFO, Ask, checked, has_failed, ran
 from .shared.repository import store_options
@@ -104,6 +105,7 @@ def conclude(facts: Facts) -> Draft:
             streams = count(len(since), "stream")
             evidence.append(f"{account}: {streams} can be restored to any moment since {moment(max(since))}.")
     report.update({"results": results, "evidence": evidence})
+    unchecked = [verdict.because(count(left, "backup"), "the time was up")] if left else []
     if left:
         report["warnings"] = [
             f"{count(left, 'backup')} not checked now: the time was up. The next run checks them first."
@@ -113,11 +115,11 @@ def conclude(facts: Facts) -> Draft:
         # The run changes nothing, but it does not refuse either: the backups are wrong.
         report.update({"failure": facts.get("failure") or what, "acted": not facts.get("failure")})
         report["next"] = [commands.run("backup", {})]
-        return report
+        return verdict.close(report, unchecked=unchecked)
     accounts = count(len(facts.get("accounts") or ()), "account")
     report["sentence"] = f"{count(total - left, 'backup')} of {accounts} checked ({facts['level']}). None is damaged."
     report["outcome"] = "done"
-    return report
+    return verdict.close(report, unchecked=unchecked)
 
 
 RUNBOOK = Runbook(look, conclude, runs_in_check_mode=True, stats={"accounts": []})

@@ -2,8 +2,7 @@
 - name: Make the old streams mirrors
   natsops.jetstream.jetstream_site_rejoin:
     origin: "{{ site_failback_origin }}"
-    streams: "{{ site_failback_streams }}"
-    exclude: "{{ site_failback_exclude }}"
+    streams: "{{ __common_plan.decision.rejoin }}"
     safety_path: "{{ site_failback_safety_path or omit }}"
     republish_to: "{{ site_failback_republish_to or omit }}"
   module_defaults:

@@ -2,8 +2,7 @@
 - name: Promote the mirrors
   natsops.jetstream.jetstream_site_failover:
     origin: "{{ site_failover_origin or omit }}"
-    streams: "{{ site_failover_streams }}"
-    exclude: "{{ site_failover_exclude }}"
+    streams: "{{ __common_plan.decision.streams }}"
     confirm: "{{ site_failover_confirm }}"
     wait: "{{ site_failover_wait }}"
   module_defaults:

@@ -2,8 +2,7 @@
 - name: Switch the streams to the standby site
   natsops.jetstream.jetstream_site_switch:
     origin: "{{ site_switch_origin }}"
-    streams: "{{ site_switch_streams }}"
-    exclude: "{{ site_switch_exclude }}"
+    streams: "{{ __common_plan.decision.streams }}"
     safety_path: "{{ site_switch_safety_path or omit }}"
   module_defaults:
     group/natsops.jetstream.jetstream: "{{ site_switch_site }}"

@@ -158,7 +158,8 @@ def test_a_stream_without_a_leader_is_not_called_writable(action: str) -> None:
     one = {"account": "APP", "num_replicas": 3, "live_replicas": 1, "whole": False, "has_quorum": True, "replicas": []}
     after["streams"] = [{**one, "stream": "LED", "leader": "n1"}, {**one, "stream": "NOT", "leader": None}]
     decision = {"action": action, "dead": ["n2"], "confirmed": True}
-    report = quorum_loss.conclude({"cluster": after, "after": after, "decision": decision, "dead": ["n2"]})
+    facts = {"cluster": after, "after": after, "compared": {"look": after}}
+    report = quorum_loss.conclude({**facts, "decision": decision, "dead": ["n2"]})
     assert report["outcome"] == "failed"
     assert "APP > NOT has no leader and takes no messages. Start a server" in report["sentence"]
     assert "nothing is left" not in report["sentence"]

@@ -140,7 +140,7 @@ def test_cluster_loss_plans_confirms_and_counts_what_is_lost() -> None:
         {**cluster_loss.conclude({**facts, "decision": decision}), "started_at": "2026-11-22T10:00:00Z"}
     )
     assert planned["outcome"] == "planned"
-    assert planned["sentence"].endswith("run the command under next.")
+    assert planned["sentence"].endswith("under next. Still broken: account OLD is not in cluster_loss_accounts.")
     with pytest.raises(InputError, match="to confirm it must be 'C1'"):
         cluster_loss.decide({**facts, "confirm": "C2"})
     decision = cluster_loss.decide({**facts, "confirm": "C1"})
@@ -480,7 +480,10 @@ def test_a_verification_counts_only_what_it_checked() -> None:
         "backups": [stored(increments=2, since="2026-11-21T02:00:00Z"), stored("B", level="none")],
     }
     report = verified(found, Host(backup_info=found), accounts=[], level="full")
-    assert report["sentence"] == "1 backup of 1 account checked (full). None is damaged."
+    assert (
+        report["sentence"]
+        == "1 backup of 1 account checked (full). None is damaged. Not checked: 1 backup (the time was up)."
+    )
     assert report["warnings"] == ["1 backup not checked now: the time was up. The next run checks them first."]
     assert report["evidence"][1] == "APP: 1 stream can be restored to any moment since 2026-11-21 02:00:00 UTC."
     assert verified({}, Host(backup_info={"sets": []}), accounts=[])["sentence"].startswith(
@@ -590,7 +593,7 @@ def test_one_stream_comes_from_a_place_under_another_name_as_of_a_moment() -> No
     ],
 )
 def test_a_new_cluster_gets_what_it_lacks(status: str, read: dict[str, Any], outcome: str, sentence: str) -> None:
-    host = repository(would(status), slurp=read, cluster_info=picture())
+    host = repository(would(status), slurp=read, stat={"stat": {"exists": "content" in read}}, cluster_info=picture())
     report = play("cluster_loss", host, check=True, confirm="C1")
     assert (report["outcome"], report["sentence"][: len(sentence)]) == (outcome, sentence)
 

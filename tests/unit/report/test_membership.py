@@ -303,6 +303,8 @@ def simulated(effect: str = "survives", **more: Any) -> dict[str, Any]:
     return {**cluster(), "simulation": {"meta": meta, "effects": [], **more}}
 
 
+#: The end of a message if there is neither a backup nor a saved cluster state, as in most tests here.
+UNCOMPARED = " Not checked: whether messages are missing (no backup and no saved cluster state)."
 MOVES = {"needed": True, "streams": ["APP > A"]}
 NO_SPARE = failure("No room.", error="no_spare", refusals=[{"word": "no_spare"}])
 OLD = cluster(version="2.12.15")
@@ -328,7 +330,7 @@ def test_an_evacuation_that_would_stop_something_is_refused(picture: Any, previe
 @pytest.mark.parametrize(
     ("after", "sentence"),
     [
-        (simulated(), "n2 is empty: safe to stop."),
+        (simulated(), f"n2 is empty: safe to stop.{UNCOMPARED}"),
         (failure("No server answered."), "It is not proven that n2 is safe to stop. No server answered."),
         (simulated("loses_quorum"), "n2 is not safe to stop: 1 of 3 is left."),
         (simulated(unproven=["n3 listed nothing."]), "It is not proven that n2 is safe to stop. n3 listed nothing."),
@@ -350,7 +352,7 @@ def test_an_evacuation_takes_the_lead_of_the_meta_group_away_first() -> None:
     assert [one["step"] for one in asked["plan"]] == ["step_down", "move"]
     assert asked["next"] == [f"{PLAYBOOK}evacuate -e evacuate_server=n1 -e evacuate_confirm=n1"]
     checked = play("evacuate", Host(cluster_info=cluster(), peer_evacuate=MOVES), check=True, server="n1", confirm="n1")
-    assert (checked["sentence"], checked["changed"]) == ("2 steps to do.", True)
+    assert (checked["sentence"], checked["changed"]) == (f"2 steps to do.{UNCOMPARED}", True)
 
 
 def test_without_a_spare_server_an_evacuation_hands_over_each_lead() -> None:
@@ -361,7 +363,7 @@ def test_without_a_spare_server_an_evacuation_hands_over_each_lead() -> None:
     report = play("evacuate", host, done, server="n1", confirm="n1")
     assert [one["object"] for one in report["plan"]] == ["meta leader", "APP > A", "APP > B"]
     assert steps(report) == ["step_down meta leader | done | now n3", "step_down APP > B | done"]
-    assert report["sentence"] == "n1 leads nothing any more and holds nothing alone: safe to stop."
+    assert report["sentence"] == f"n1 leads nothing any more and holds nothing alone: safe to stop.{UNCOMPARED}"
 
 
 def test_an_empty_server_is_called_safe_only_after_the_simulation() -> None:
@@ -369,7 +371,10 @@ def test_an_empty_server_is_called_safe_only_after_the_simulation() -> None:
     assert asked["sentence"].startswith("n2 leads nothing and holds nothing alone. To see whether it is safe to stop")
     host = Host(cluster_info=[cluster(), simulated()], peer_evacuate={"needed": False})
     report = play("evacuate", host, server="n2", confirm="n2")
-    assert (report["sentence"], report["next"]) == ("n2 is empty, and is safe to stop. Nothing was to do.", [])
+    assert (report["sentence"], report["next"]) == (
+        f"n2 is empty, and is safe to stop. Nothing was to do.{UNCOMPARED}",
+        [],
+    )
 
 
 FIVE = cluster(size=5)
@@ -379,7 +384,10 @@ FIVE = cluster(size=5)
 def test_several_servers_are_proven_together(names: Any) -> None:
     host = Host(cluster_info=[FIVE, simulated()], peer_evacuate=MOVES)
     report = play("evacuate", host, {"evacuated": {**MOVES, "changed": True}}, server=names, confirm="n5,n4")
-    assert (report["sentence"], report["details"]["server"]) == ("n4 and n5 are empty: safe to stop.", "n4,n5")
+    assert (report["sentence"], report["details"]["server"]) == (
+        f"n4 and n5 are empty: safe to stop.{UNCOMPARED}",
+        "n4,n5",
+    )
     assert host.asked("peer_evacuate")[0]["peers"] == host.asked("cluster_info")[1]["simulate_loss"] == ["n4", "n5"]
 
 
@@ -484,23 +492,22 @@ def test_a_removal_says_what_is_whole_afterwards(after: dict[str, Any], sentence
     assert steps(report)[0] == "fence n2 | not stopped | no route"
 
 
-@pytest.mark.parametrize(("dead_before", "outcome"), [("n2", "failed"), ("n2 n3", "done")])
-def test_a_stream_that_stops_during_a_removal_fails_the_run(dead_before: str, outcome: str) -> None:
-    """The plan has named a stream that was stopped before: its other dead server needs a run of its own."""
+@pytest.mark.parametrize("dead_before", ["n2", "n2 n3"])
+def test_a_stream_that_is_stopped_after_a_removal_fails_the_run(dead_before: str) -> None:
     before = holding(cluster(("n2",), size=5), kept("A", dead=dead_before))
     after = holding(cluster(("n3",), size=5), kept("A", "n1 n3 n4", dead="n3 n4"))
     host = without_n2(cluster_info=[before, after])
     report = play("node_loss", host, {"removed": REMOVED}, **GONE)
-    assert report["outcome"] == outcome
-    assert ("APP > A is stopped now" in report["sentence"]) == (outcome == "failed")
-    assert any("natsops.jetstream.assess" in one for one in report["next"]) == (outcome == "failed")
+    assert report["outcome"] == "failed"
+    assert "APP > A is stopped now" in report["sentence"]
+    assert f"{PLAYBOOK}node_loss -e node_loss_server=n3 -e node_loss_disk=lost" in report["next"]
 
 
 def test_a_removal_is_planned_until_it_is_confirmed() -> None:
     asked = play("node_loss", without_n2(), **{**GONE, "confirm_dead": ""})
     assert "Make sure that n2 is off and stays off." in asked["sentence"]
     assert asked["next"][0].endswith("-e node_loss_disk=lost -e node_loss_confirm_dead=n2")
-    assert play("node_loss", without_n2(), check=True, **GONE)["sentence"] == "1 step to do."
+    assert play("node_loss", without_n2(), check=True, **GONE)["sentence"] == f"1 step to do.{UNCOMPARED}"
 
 
 def test_consumers_that_only_the_dead_server_had_are_losses() -> None:
@@ -512,7 +519,7 @@ def test_consumers_that_only_the_dead_server_had_are_losses() -> None:
         "position of the backup: it continues at sequence 21, and delivers later messages again",
         "its position is lost: it starts from the beginning",
     ]
-    assert report["sentence"].endswith("These consumers lost their position: APP > S > a, APP > S > b.")
+    assert report["sentence"].endswith(f"These consumers lost their position: APP > S > a, APP > S > b.{UNCOMPARED}")
 
 
 def test_a_backup_that_was_not_restored_comes_with_its_command() -> None:
@@ -627,7 +634,7 @@ def test_a_rescue_is_planned_until_it_is_confirmed() -> None:
     assert play("quorum_loss", without_quorum(version="2.12.15"), dead=BOTH["dead"])["next"][0].startswith(
         "# 1. Keep n1"
     )
-    assert play("quorum_loss", without_quorum(), check=True, **BOTH)["sentence"] == "4 steps to do."
+    assert play("quorum_loss", without_quorum(), check=True, **BOTH)["sentence"] == f"4 steps to do.{UNCOMPARED}"
     frozen = without_quorum(meta_rescue=failure("n2 is frozen.", error="server_frozen"))
     assert play("quorum_loss", frozen, **BOTH)["sentence"] == "n2 is frozen."
 
@@ -650,7 +657,7 @@ def test_a_rescue_is_done_when_the_streams_take_messages(stream: dict[str, Any],
     }
     report = play("quorum_loss", without_quorum(holding(cluster(size=1), stream)), done, **BOTH)
     assert (report["outcome"], words in report["sentence"]) == (outcome, True)
-    assert report["sentence"].endswith("Lost, without a backup, 37 messages as far as known: APP > ONE.")
+    assert "Lost, without a backup, 37 messages as far as known: APP > ONE." in report["sentence"]
     assert steps(report) == [
         "save APP > A | transferred | /s/A",
         "rescue meta group | done | leader n1",
@@ -697,7 +704,8 @@ def test_a_salvage_names_what_came_back_and_what_did_not() -> None:
     report = play("salvage", host, done, commands={"n2": {"fetch": ["rsync"]}}, **DISK)
     assert host.asked("command") == [{"argv": ["rsync"]}]
     assert report["sentence"] == (
-        "1 stream of n2 back, with everything that its disk had: APP > ONE. Not on it: APP > MEMORY."
+        "1 stream of n2 back, with everything that its disk had: APP > ONE. Not on it: APP > MEMORY. Still broken: the"
+        f" saved messages of APP > BUSY are not restored, because it has newer ones.{UNCOMPARED}"
     )
     assert '"path": "/s/n2/APP/BUSY", "stream": "BUSY_SALVAGED"' in report["next"][0]
 
@@ -710,7 +718,7 @@ def test_a_salvage_goes_on_after_the_removal() -> None:
     asked = play("salvage", later("would_restore"), **{**DISK, "confirm_dead": ""})
     assert [one["step"] for one in asked["plan"]] == ["save", "save", "restore", "restore"]
     assert asked["next"][0].endswith("-e salvage_confirm_dead=n2")
-    assert play("salvage", later("would_restore"), check=True, **DISK)["sentence"] == "4 steps to do."
+    assert play("salvage", later("would_restore"), check=True, **DISK)["sentence"] == f"4 steps to do.{UNCOMPARED}"
     done = play("salvage", later("would_restore"), {"recovered": {"results": [recovery("ONE", "restored")]}}, **DISK)
     assert (done["outcome"], done["lost"]) == ("done", [])
     assert play("salvage", later("intact"), **DISK)["sentence"].startswith("Everything on the disk of n2 is back")

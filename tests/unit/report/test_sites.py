@@ -106,7 +106,7 @@ def test_one_refused_stream_does_not_stop_the_others() -> None:
 
 def test_positions_go_to_the_site_that_mirrors() -> None:
     own = {"reason": "", "consumers": 2, "behind": 0, "purged_up_to": 0}
-    forth = [{"stream": name, "mirror": name, "action": "skipped", **own} for name in ("S", "T")]
+    forth = [{"stream": name, "mirror": name, "action": "skipped", "cause": "not_a_mirror", **own} for name in "ST"]
     back = [{"stream": "S", "mirror": "S", "action": "written", **own}]
     decision = site_sync.decide({**NAMES, "forth": {"streams": forth}, "back": {"streams": back}})
     assert (decision["mirrors"], decision["mirrored_back"], decision["left"]) == (False, ["S"], ["T"])
@@ -192,7 +192,10 @@ def test_a_switch_says_what_consumers_get_again() -> None:
         "promote APP > T | done | takes s.>; 1 consumer",
         "demote APP > S | done | a mirror on A now; the old stream is saved in /kept/S",
     ]
-    assert report["sentence"] == "B has the streams now, and A mirrors them. Promoted 1 stream to B."
+    assert report["sentence"] == (
+        "B has the streams now, and A mirrors them. Promoted 1 stream to B."
+        " Still broken: consumer not created (APP > S > b)."
+    )
     assert report["warnings"] == [sites.WINDOW.format(there="A")]
 
 
@@ -325,13 +328,13 @@ def test_the_ends_of_a_setup(preview: dict[str, Any], done: Any, outcome: str, s
 def test_a_sync_warns_of_a_stream_that_no_site_mirrors() -> None:
     own = {"reason": "", "consumers": 2, "behind": 3, "purged_up_to": 4}
     forth = result(
-        *(
-            {"stream": name, "mirror": name, "action": action, **own}
-            for name, action in (("S", "written"), ("T", "skipped"))
-        )
+        {"stream": "S", "mirror": "S", "action": "written", **own},
+        {"stream": "T", "mirror": "T", "action": "skipped", "cause": "not_a_mirror", **own},
     )
     report = play("site_sync", two(site_sync=[forth, result()]), {"runs": [forth]}, **SITES)
-    assert report["sentence"] == "2 consumers of 1 stream carried. The mirrors are 3 messages behind."
+    assert report["sentence"] == (
+        "2 consumers of 1 stream carried. The mirrors are 3 messages behind. Still broken: standby missing (APP > T)."
+    )
     assert steps(report) == ["carry APP > S | done | 2 consumers, 3 messages behind; consumed messages up to 4 deleted"]
     assert report["warnings"][0].startswith("B took over T, and no site mirrors them. To make A the standby site")
     checked = play("site_sync", two(site_sync=result(forth["streams"][0])), check=True, **SITES)

@@ -31,6 +31,7 @@ def account(name: str, *actions: str, extra: int = 0) -> dict[str, Any]:
         "planned": {
             "steps": [{**one, "losses": [], "status": "planned"} for one in steps],
             "confirm": f"{name} {deleted}" if deleted else "",
+            "plan_ids": [one["object"] for one in steps],
         },
         "options": {"path": f"/etc/natsops/{name}.yml"},
     }

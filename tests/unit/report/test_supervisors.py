@@ -22,7 +22,9 @@ def note(**content):
 
 
 def planned(verb, cluster, slurp=None, **own):
-    host = Host(cluster_info=cluster, slurp=slurp or {"failed": True}, peer_evacuate={"streams": []})
+    host = Host(
+        cluster_info=cluster, slurp=slurp, stat={"stat": {"exists": bool(slurp)}}, peer_evacuate={"streams": []}
+    )
     return play(verb, host, **{"commands": COMMANDS, **own})
 
 

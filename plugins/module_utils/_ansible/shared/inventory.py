@@ -147,8 +147,11 @@ async def _names_of_accounts(
     return names, silent
 
 
-async def streams_without_copy(context: Context, watch: Watch, picture: Picture) -> tuple[list[Key], list[str]]:
-    """Streams that accounts list but no server has, although all members answer; and notes about accounts not asked.
+async def streams_without_copy(
+    context: Context, watch: Watch, picture: Picture
+) -> tuple[list[Key], list[str], dict[str, str]]:
+    """Streams that accounts list but no server has, although all members answer; notes about accounts not asked; and
+    the accounts that could not answer, each with the reason.
 
     Somebody may create or delete a stream between the two questions. So it counts only if a second look shows the same.
     """
@@ -159,7 +162,7 @@ async def streams_without_copy(context: Context, watch: Watch, picture: Picture)
     meta = picture.meta
     if meta is None or not (meta.has_quorum and meta.leader) or meta.members - picture.usable:
         # The missing streams may be on the servers that do not answer.
-        return [], []
+        return [], [], {}
     found: set[Key] | None = None
     while True:
         names, silent = await _names_of_accounts(context, picture, ask)
@@ -172,7 +175,7 @@ async def streams_without_copy(context: Context, watch: Watch, picture: Picture)
                 if unasked
                 else []
             )
-            return sorted(bare & (found or set())), [*_unlisted(silent), *blind]
+            return sorted(bare & (found or set())), [*_unlisted(silent), *blind], silent
         found = bare
         await watch.sleep(_PAUSE)
         picture = await watch.look()
@@ -196,7 +199,7 @@ async def inventory_of(context: Context, picture: Picture, peer: str, known: Kno
             context, picture, lambda api, name: list_names(api, picture, name, peer)
         )
     inventory = take_inventory(picture, peer, names, last, backups, unlisted=silent)
-    return dataclasses.replace(inventory, notes=(*inventory.notes, *_unlisted(silent), *warnings))
+    return dataclasses.replace(inventory, notes=(*inventory.notes, *_unlisted(silent), *warnings), silent=silent)
 
 
 # ------------------------------------------------------------

@@ -464,6 +464,15 @@ def on_silent_servers(picture: Picture, held: Held) -> t.Iterator[Finding]:
         yield Finding("dead_server_holdings_unknown", WARNING, tuple(unknown), detail, remedy)
 
 
+def unasked_accounts(picture: Picture, held: Held, silent: t.Mapping[str, str]) -> t.Iterator[Finding]:
+    """Accounts whose login or request failed. Without a meta leader none can answer, and that has its own finding."""
+    if picture.meta and picture.meta.has_quorum and picture.meta.leader:
+        reasons = {**{name: why for one in held.values() for name, why in one.silent.items()}, **silent}
+        remedy = "Correct its credentials and permissions. Until then, streams that no live server has are not found."
+        for name, why in sorted(reasons.items()):
+            yield Finding("account_not_checked", CRITICAL, (name,), why, remedy)
+
+
 def without_server(streams: t.Collection[Key], losses: t.Iterable[Finding]) -> t.Iterator[Finding]:
     """`losses`, and streams that their account lists but no server has: one finding for each stream.
 

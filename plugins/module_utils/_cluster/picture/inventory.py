@@ -21,13 +21,15 @@ from .model import Picture
 class Inventory:
     """What would be lost with a server. `unknown`: accounts for which no source shows what the server had.
 
-    `as_of`: for some accounts, the sources are only of this time (seconds since the epoch).
+    `as_of`: for some accounts, the sources are only of this time (seconds since the epoch). `silent`: the accounts
+    that could not be asked, each with the reason.
     """
 
     held: tuple[Held, ...]
     unknown: tuple[str, ...]
     notes: tuple[str, ...] = ()
     as_of: float | None = None
+    silent: t.Mapping[str, str] = dataclasses.field(default_factory=dict)
 
     @property
     def unseen(self) -> tuple[Held, ...]:

@@ -196,8 +196,8 @@ def stopped_streams(cluster: Picture) -> list[str]:
     """For each stream that has too few live copies to take messages: a sentence that says so, and what helps."""
     found = []
     for stream in cluster.get("streams") or ():
-        dead = [label(one) for one in stream["replicas"] if not one["alive"]]
-        if not stream["has_quorum"] and dead:
+        dead = dead_replicas(stream)
+        if dead and not stream["has_quorum"]:
             missing = stream["needed"] - stream["live_replicas"]
             back = "it is" if len(dead) == 1 else f"{missing} of them {'is' if missing == 1 else 'are'}"
             found.append(
@@ -214,6 +214,41 @@ def groups(picture: Picture) -> t.Iterator[tuple[str, Group]]:
         label = f"{stream['account']} > {stream['stream']}"
         yield label, stream
         yield from ((f"{label} > {one['consumer']}", one) for one in stream["consumers"] if one["durable"])
+
+
+def unavailable(picture: Picture) -> dict[str, Group]:
+    """The streams without a quorum or a leader, and such durable consumers of the other streams, by their labels."""
+
+    def is_down(group: Group) -> bool:
+        return not (group.get("has_quorum", True) and group["leader"])
+
+    found: dict[str, Group] = {}
+    for stream in picture.get("streams") or ():
+        name = f"{stream['account']} > {stream['stream']}"
+        consumers = {f"{name} > {one['consumer']}": one for one in stream.get("consumers") or () if one.get("durable")}
+        found.update(
+            {name: stream} if is_down(stream) else {key: one for key, one in consumers.items() if is_down(one)}
+        )
+    return found
+
+
+def dead_replicas(group: Group) -> list[str]:
+    """The servers of a stream or a consumer that do not answer."""
+    return [label(one) for one in group["replicas"] if not one.get("alive", True)]
+
+
+def repair_steps(picture: Picture, servers: t.Iterable[str]) -> list[str]:
+    """What to run for dead servers. The commands only plan."""
+    if picture.get("meta") and not picture["meta"]["has_quorum"]:
+        return [quorum_command(picture)]
+    return [
+        step
+        for name in sorted(set(servers))
+        for step in (
+            f"# Start {name} with its disk. If the disk is gone, this shows the plan:",
+            commands.run("node_loss", {"node_loss_server": name, "node_loss_disk": "lost"}),
+        )
+    ]
 
 
 def silent(picture: Picture, server: str) -> str:

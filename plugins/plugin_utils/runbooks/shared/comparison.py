@@ -5,6 +5,7 @@
 """Compares the streams with what was known before a loss: the backups, the last picture, and earlier restores.
 
 Servers call a stream healthy, even if it came back empty. So every runbook compares before it says that all is well.
+The same check of the cluster shows what a repair has left broken.
 """
 
 from __future__ import annotations
@@ -12,14 +13,15 @@ from __future__ import annotations
 import time
 import typing as t
 
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import is_address
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import listing
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 
 from ..report import Draft, Json, result_entry, sentence_of
-from . import given_up, pods, restoring, strays
+from . import cluster, files, given_up, loss, pods, restoring, strays, verdict
 from .facts import ClusterFacts, Comparison
-from .modules import BACKUP_INFO, CLUSTER_INFO, FIND, SLURP, STAT, Ask, checked, ran
+from .modules import BACKUP_INFO, CLUSTER_INFO, STAT, Ask, ran
 from .repository import store_options
 from .results import Finding, Picture
 from .variables import ClusterVariables
@@ -30,6 +32,7 @@ _RESTORING = ("restore", "node_loss", "quorum_loss", "cluster_loss", "salvage")
 _PAUSE = 5.0
 #: The option sample_interval for a look that only compares.
 BRIEF = 1.0
+SAVED_STATE = "the saved cluster state"
 #: Errors of a module that cannot use a picture.
 _UNUSABLE = ("invalid_picture", "newer_version")
 _RESTORABLE = ("stream_lost", "stream_recreated", "stream_behind")
@@ -37,6 +40,9 @@ _AWAY = "stream_only_on_dead_server"
 #: Its account lists the stream, and no server has a copy.
 _NOWHERE = "stream_missing"
 _CLAIMS = ("done", "nothing_to_do")
+#: `_unavailable` replaces these findings. It leaves out ephemeral consumers, and those of a stream that is down.
+_OF_GROUPS = ("stream_quorum_lost", "stream_no_leader", "consumer_quorum_lost", "consumer_no_leader")
+_OF_META = ("meta_quorum_lost", "meta_no_leader")
 
 
 def picture_path(own: ClusterVariables) -> str:
@@ -44,22 +50,32 @@ def picture_path(own: ClusterVariables) -> str:
     return f"{own['reports']}/latest-picture.json"
 
 
-def known_before(ask: Ask, own: ClusterVariables, picture: str, restored: t.Sequence[str] = ()) -> Json:
-    """Options of jetstream_cluster_info that name the picture and the accepted losses. `restored`: by this run."""
+def known_before(
+    ask: Ask, own: ClusterVariables, picture: str, restored: t.Sequence[str] = ()
+) -> tuple[Json, list[Finding]]:
+    """Options of jetstream_cluster_info that name the picture and the accepted losses, and what could not be read.
+
+    `restored`: by this run.
+    """
     directory, _slash, name = picture.rpartition("/")
     patterns = [name, given_up.FILE, *(f"{verb}-*.json" for verb in _RESTORING)]
-    found = checked(ask(FIND, {"paths": list({own["reports"], directory}), "patterns": patterns}))
-    files = {one["path"]: one["mtime"] for one in found["files"]}
+    options: Json = {"last_picture": None, "given_up": [*own["given_up"], *restored]}
+    try:
+        found = files.find(ask, {"paths": list({own["reports"], directory}), "patterns": patterns})
+    except InputError as exc:
+        return options, [verdict.not_checked(SAVED_STATE, str(exc))]
+    times = {one["path"]: one["mtime"] for one in found["files"]}
     # The host writes ~ as the whole path.
-    taken = [files.pop(path) for path in list(files) if path.endswith(picture.lstrip("~"))]
+    taken = [times.pop(path) for path in list(times) if path.endswith(picture.lstrip("~"))]
     # Who ran them has confirmed what the backups could not bring back.
-    since = max(taken, default=0)
-    later = [path for path, time_of in files.items() if time_of > since or path.endswith(f"/{given_up.FILE}")]
-    reports = [ask(SLURP, {"src": path}) for path in later]
-    return {
-        "last_picture": picture if taken else None,
-        "given_up": [*own["given_up"], *given_up.restored_by(reports), *restored],
-    }
+    since, reports, unread = max(taken, default=0), [], []
+    for path in (path for path, time_of in times.items() if time_of > since or path.endswith(f"/{given_up.FILE}")):
+        try:
+            reports.append(files.read(ask, path))
+        except InputError as exc:
+            unread.append(verdict.not_checked("the losses that were accepted earlier", str(exc)))
+    options["given_up"] += given_up.restored_by(reports)
+    return {**options, "last_picture": picture if taken else None}, unread[:1]
 
 
 def backups_in(own: ClusterVariables) -> Json:
@@ -73,12 +89,15 @@ def compare(ask: Ask, own: ClusterVariables, facts: ClusterFacts) -> None:
     """Add `compared`: the streams against what was known. A server calls a stream healthy that came back empty."""
     picture = own.get("last_picture") or picture_path(own)
     # A directory may have no backups. A place that cannot be read makes the comparison fail.
-    listing = {"path": own["repository"], "newest_only": True}
-    backups = backups_in(own) if store_options(own) or ask(BACKUP_INFO, listing).get("backups") else {}
+    stored = {} if store_options(own) else ask(BACKUP_INFO, {"path": own["repository"], "newest_only": True})
+    backups = backups_in(own) if store_options(own) or stored.get("backups") else {}
     restored = given_up.restored_now(facts.get("recovered"))
     restored += restoring.restored(restoring.rows_of(facts.get("runs") or (), []))
+    known, unchecked = known_before(ask, own, picture, restored)
+    if why := loss.unreadable(stored):
+        unchecked.append(verdict.not_checked("the backups", why))
     # One look does not tell a stray copy from a follower that has answered a moment after its leader.
-    options = {**known_before(ask, own, picture, restored), **backups, "sample_interval": BRIEF}
+    options = {**known, **backups, "sample_interval": BRIEF}
     # Only accounts list streams that no server has.
     options["accounts"] = own["accounts"]
 
@@ -87,17 +106,19 @@ def compare(ask: Ask, own: ClusterVariables, facts: ClusterFacts) -> None:
 
     def whole(found: Picture) -> bool:
         wrong = (one for one in found.get("findings") or () if one["id"] in (*LOSSES, *strays.STRAYS))
-        return all(one["objects"][0] in planned for one in wrong)
+        electing = any(one.get("has_quorum", True) for one in cluster.unavailable(found).values())
+        return all(one["objects"][0] in planned for one in wrong) and (bool(planned) or not electing)
 
-    # New replicas need some seconds to catch up.
+    # New replicas need some seconds to catch up, and to elect a leader.
     tries = 7 if facts.get("acted") else 2
     result, warnings = poll(lambda: ask(CLUSTER_INFO, options), whole, tries), []
     if result.get("error") in _UNUSABLE and options["last_picture"] == picture_path(own):
         warnings.append(f"The run went on without the last picture: {sentence_of(result)}")
+        unchecked.append(verdict.not_checked(SAVED_STATE, sentence_of(result)))
         options["last_picture"] = None
         result = poll(lambda: ask(CLUSTER_INFO, options), whole, tries)
     facts["compared"] = {"look": result, "sources": bool(options["last_picture"] or backups), "warnings": warnings}
-    facts["compared"]["saved_in"] = strays.place(own["repository"])
+    facts["compared"].update({"unchecked": unchecked, "saved_in": strays.place(own["repository"])})
 
 
 def poll(look: t.Callable[[], Picture], good: t.Callable[[Picture], bool], tries: int) -> Picture:
@@ -127,41 +148,106 @@ def picture_of(ask: Ask, own: ClusterVariables) -> str | None:
 
 def missing(facts: ClusterFacts) -> list[Finding]:
     """The findings about streams that lack messages or have no live copy, by `compared` (roles/common)."""
-    found = pods.with_pod_remedies(_look(facts).get("findings") or (), facts)
+    found = pods.with_pod_remedies(last_seen(facts).get("findings") or (), facts)
     return [one for one in found if one["id"] in (*_RESTORABLE, _AWAY, _NOWHERE, *strays.STRAYS)]
 
 
-def add_to_report(facts: ClusterFacts, report: Draft, again: Json) -> Draft:
-    """The report after the comparison `compared`. If messages are missing, a run that says "done" fails.
+def is_down(facts: ClusterFacts) -> bool:
+    """Whether a stream, a durable consumer or the meta group has no quorum or no leader at the end of the run."""
+    result = last_seen(facts)
+    return bool(cluster.unavailable(result)) or any(one["id"] in _OF_META for one in result.get("findings") or ())
 
-    `again`: the variables of a next run; it also takes the verb's variable `given_up`.
+
+def add_to_report(
+    facts: ClusterFacts, report: Draft, again: Json, *, about: t.Collection[str] = (), told: t.Collection[str] = ()
+) -> Draft:
+    """The report after the comparison `compared`. A run that says "done" fails if messages are missing, or `is_down`.
+
+    `again`: the variables of a next run; it also takes the verb's variable `given_up`. `about`: the dead servers that
+    the run repairs. `told`: the kinds of findings that its message has already.
     """
     compared = ran(facts.get("compared"))
-    if not compared or report.get("failure"):
+    if report.get("failure"):
+        return _after_failure(facts, report, about)
+    if not compared:
         return report
     verb, claims = str(report["verb"]), report.get("outcome", "done") in _CLAIMS
-    result = _look(facts)
+    result, unchecked = last_seen(facts), list(compared.get("unchecked", ()))
     report["warnings"] = [*report.get("warnings", []), *compared.get("warnings", ())]
     # If the module failed, its result has no findings.
     if "findings" not in result:
-        if claims:
-            why = sentence_of(result)
-            text = f"But the streams could not be compared with the backups, so messages may be missing: {why}"
-            report.update({"outcome": "failed", "sentence": f"{report.get('sentence') or ''} {text}".strip()})
-            report["next"] = [*report.get("next", []), commands.run(verb, again)]
+        why = sentence_of(result)
+        if not claims:
+            return verdict.close(report, [verdict.not_checked("whether messages are missing", why)])
+        text = f"But the streams could not be compared with the backups, so messages may be missing: {why}"
+        report.update({"outcome": "failed", "sentence": f"{report.get('sentence') or ''} {text}".strip()})
+        report["next"] = [*report.get("next", []), commands.run(verb, again)]
         return report
-    if not compared.get("sources"):
+    if not compared.get("sources") and not unchecked:
         text = "There is no backup and no last picture. So the run could not check whether messages are missing."
         report["warnings"] = [*report.get("warnings", []), text]
-    found = missing(facts)
+        unchecked = [verdict.not_checked("whether messages are missing", "no backup and no saved cluster state")]
+    found, left = missing(facts), [*_left_broken(facts, about, planned=not claims), *unchecked]
     if not claims:
         planned = {one["object"] for one in report.get("plan") or ()}
         beside = [one for one in found if one["id"] in _RESTORABLE or one["objects"][0] not in planned]
         warnings = [f"{one['objects'][0]}: {one['detail']} {one['remedy']}" for one in beside]
         report["warnings"] = [*report.get("warnings", []), *warnings]
-    elif found:
+        return verdict.close(
+            report, (one for one in left if not (one["id"] in LOSSES and one["objects"][0] in planned))
+        )
+    dead = [name for one in left if one["id"] == "member_dead" for name in one["objects"]]
+    dead += [name for group in cluster.unavailable(result).values() for name in cluster.dead_replicas(group)]
+    if dead:
+        report["next"] = [*report.get("next", []), *cluster.repair_steps(result, dead)]
+    if is_down(facts):
+        text = "".join(f" But {one}" for one in cluster.stopped_streams(result)[:1])
+        report.update({"outcome": "failed", "sentence": f"{report.get('sentence') or ''}{text}".strip()})
+        report["next"] = [*report.get("next", []), commands.run("assess", {}), commands.run(verb, again)]
+    if found:
         _fail(report, found, compared, verb, again)
-    return report
+    return verdict.close(report, (one for one in left if one["id"] not in {*told, *(each["id"] for each in found)}))
+
+
+def _unavailable(picture: Picture, repaired: t.Collection[str] = ()) -> list[Finding]:
+    """A finding for each group that is down, unless that is only because the servers in `repaired` are dead."""
+    found: list[Finding] = []
+    for name, group in cluster.unavailable(picture).items():
+        dead = {*cluster.dead_replicas(group)}
+        if not (dead and dead <= {*repaired}):
+            kind = "stream" if "stream" in group else "consumer"
+            word = f"{kind}_no_leader" if group.get("has_quorum", True) else f"{kind}_quorum_lost"
+            found.append({"id": word, "severity": "critical", "objects": [name]})
+    return found
+
+
+def _left_broken(facts: ClusterFacts, about: t.Collection[str], *, planned: bool) -> list[Finding]:
+    """The findings after the run. Those of a plan lack what it is to repair."""
+    result = last_seen(facts)
+    covered = {"member_dead", *(["meta_quorum_lost"] if planned else [])}
+    alone = {
+        one["name"]
+        for one in result.get("only_on_dead") or ()
+        if one.get("ephemeral") or (planned and {*one["servers"]} <= {*about})
+    }
+    others = [
+        one
+        for one in result["findings"]
+        if one["id"] not in _OF_GROUPS
+        and not (one["id"] in covered and {*one["objects"]} <= {*about})
+        and not (one["id"].endswith("_only_on_dead_server") and one["objects"][0] in alone)
+    ]
+    return [*_unavailable(result, about if planned else ()), *others]
+
+
+def _after_failure(facts: ClusterFacts, report: Draft, about: t.Collection[str]) -> Draft:
+    """Name the dead servers that a failed run was not about. They may be why it fails, also the next time."""
+    before = ran(facts.get("cluster"))
+    others = [one for one in cluster.dead_members(before) if one not in about] if before.get("meta") else []
+    if not (others and facts.get("acted") and before["meta"]["has_quorum"]):
+        return report
+    report["next"] = [*cluster.repair_steps(before, others), *report.get("next", [])]
+    return verdict.close(report, broken=[verdict.named("member_dead", others)])
 
 
 def restores_for(found: t.Iterable[Finding]) -> list[str]:
@@ -169,7 +255,8 @@ def restores_for(found: t.Iterable[Finding]) -> list[str]:
     return commands.restore_from({one["backup"]: one.get("on_conflict", "") for one in found if one.get("backup")})
 
 
-def _look(facts: ClusterFacts) -> Picture:
+def last_seen(facts: ClusterFacts) -> Picture:
+    """The cluster at the end of the run, or the result of the module that failed to show it."""
     return ran(ran(facts.get("compared")).get("look"))
 
 

@@ -15,7 +15,7 @@ import typing as t
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import Corrected
 
 from ..report import Draft, ResultEntry, Step
-from .results import Backups, Picture, Recovery, Restore
+from .results import Backups, Finding, Picture, Recovery, Restore
 
 if t.TYPE_CHECKING:
     from typing_extensions import ReadOnly
@@ -122,6 +122,7 @@ class Comparison(t.TypedDict, total=False):
     look: Picture
     sources: bool
     warnings: list[str]
+    unchecked: list[Finding]
     saved_in: str
 
 

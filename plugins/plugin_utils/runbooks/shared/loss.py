@@ -9,19 +9,23 @@ from __future__ import annotations
 import typing as t
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._base import text
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import account_directory_name
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 from ansible_collections.natsops.jetstream.plugins.module_utils._render.report import RESTORED, only_perhaps
 
-from ..report import Json, Loss, ResultEntry, Step, result_entry
+from ..report import Json, Loss, ResultEntry, Step, result_entry, sentence_of
+from . import files
 from .cluster import whole_again
 from .facts import ClusterFacts, Recoveries
-from .modules import FIND, Ask, checked, has_failed, ran, status_of
-from .results import Backup, Command, Holding, RecoveredConsumer, RecoveredStream, Recovery, Removal
+from .modules import Ask, has_failed, ran, status_of
+from .results import Backup, Command, Holding, RecoveredConsumer, RecoveredStream, Recovery, Removal, Result
 from .variables import ClusterVariables
 
 # These streams are missing with everything that their backup holds.
 _MISSING = ("failed", "unreachable")
+# These errors say that there are no backups. After any other, nobody knows.
+_NO_BACKUPS = ("path_not_found", "path_not_backup", "set_not_found")
 
 
 class Fenced(t.TypedDict, total=False):
@@ -55,9 +59,39 @@ def recovery_options(own: ClusterVariables) -> t.Callable[[str], Json]:
 
 
 def has_report(ask: Ask, own: ClusterVariables, verb: str, contains: str) -> bool:
-    """Whether there is a report of an earlier run with this text."""
+    """Whether there is a report of an earlier run with this text. Raises InputError if that cannot be read."""
     options = {"paths": [own["reports"]], "patterns": [f"{verb}-*.json"], "contains": contains}
-    return bool(checked(ask(FIND, options))["matched"])
+    return bool(files.find(ask, options)["matched"])
+
+
+def unreadable(result: Result) -> str:
+    """The message of a module that could not read the backups or the streams; empty if it could, or there are none."""
+    failed = has_failed(result) and result.get("error") not in _NO_BACKUPS and "streams" not in result
+    return sentence_of(result) if failed else ""
+
+
+def why_unplanned(facts: LossFacts) -> str:
+    """Why it is not known what can be restored; empty if it is."""
+    previews = [*recoveries(facts, "previews"), *recoveries(facts, "previews_held")]
+    reasons = (f"{one['account']}: {why}" for one in previews if (why := unreadable(one)))
+    return next(reasons, "") or unreadable(ran(facts.get("backups")))
+
+
+def need_previews(facts: LossFacts) -> None:
+    """Raise InputError unless it is known what can be restored."""
+    if why := why_unplanned(facts):
+        raise InputError(f"Nothing was touched: it is not known what can be restored. {why}")
+
+
+def accepted(held: t.Iterable[Holding], unknown: t.Iterable[str] = ()) -> list[str]:
+    """The losses of a plan, as `accept_loss_of` of jetstream_peer_remove. `unknown`: accounts that nobody listed."""
+    return [*(one["name"] for one in held), *unknown]
+
+
+def warn_of_unknown(accounts: t.Sequence[str], servers: str) -> list[str]:
+    """A warning if the plan accepts losses that it cannot list."""
+    warning = f"It is not known what only {servers} held in {text.listing(accounts)}. The removal gives it up."
+    return [warning] if accounts else []
 
 
 def take_results(facts: LossFacts, done: LossFacts) -> None:

@@ -197,4 +197,4 @@ def conclude(verb: str, facts: MaintenanceFacts, *, planned: str, done: str, not
         report.update({"failure": f"{done} But {why}", "acted": True, "next": [commands.run("assess", {})]})
     else:
         report.update({"outcome": "done", "sentence": f"{done} {cluster.arithmetic(after)}"})
-    return comparison.add_to_report(facts, report, again)
+    return comparison.add_to_report(facts, report, again, about=servers)

@@ -8,17 +8,18 @@ from __future__ import annotations
 
 import glob
 import re
+import time
 import typing as t
 
-from ansible_collections.natsops.jetstream.plugins.module_utils._base import text
+from ansible_collections.natsops.jetstream.plugins.module_utils._base import text, values
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError, one_of
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import account_directory_name, account_of
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.selection import Selector
 
-from ..report import Json, ResultEntry, Step, result_entry, sentence_of, texts
-from . import given_up
+from ..report import Draft, Json, ResultEntry, Step, result_entry, sentence_of, texts
+from . import files, given_up, verdict
 from .facts import BaseDecision, ClusterFacts, RestoreRun, Source
-from .modules import ACCOUNT_RESTORE, BACKUP_INFO, FIND, STREAM_RESTORE, Ask, checked, has_failed
+from .modules import ACCOUNT_RESTORE, BACKUP_INFO, STREAM_RESTORE, Ask, checked, has_failed
 from .repository import fetch, store_options
 from .results import Backup, Backups, Merge, Moment, Restore, RestoredStream
 from .variables import ClusterVariables, connection_of
@@ -69,6 +70,9 @@ _MEANING: Json = {
 }
 #: The public key of an account, which is its id in operator mode.
 _ID = re.compile("A[A-Z2-7]{55}")
+# A plan with one of these needs on_conflict. A merge also finishes a stream that has newer messages than its backup.
+_OVERWRITING = {"replace": ("would_replace",), "merge": ("would_replace", "would_merge", "would_finish")}
+_OF_MERGES = ("redeliver", "allow_data_loss")
 _DONE = ("created", "replaced", "merged", "finished")
 CHANGED = (*_DONE, "would_create", "would_replace", "would_merge", "would_finish")
 
@@ -166,7 +170,7 @@ def add_request(ask: Ask, own: RestoreVariables, facts: RestoreFacts) -> None:
 def add_stored(ask: Ask, own: RestoreVariables, facts: RestoreFacts) -> None:
     """Add the accounts with backups, unless they are known."""
     if "stored" not in facts:
-        found = checked(ask(FIND, {"paths": [own["repository"]], "file_type": "directory"}))["files"]
+        found = files.find(ask, {"paths": [own["repository"]], "file_type": "directory"})["files"]
         facts["stored"] = [one["path"].rpartition("/")[2] for one in found]
 
 
@@ -219,15 +223,16 @@ def _stored(ask: Ask, own: RestoreVariables, path: str, chosen: Json) -> Backups
 def _as_planned(call: RestoreCall, preview: Restore) -> RestoreCall:
     """The call, so that it neither replaces nor merges a stream that changes after the plan: nobody confirmed that."""
     options, streams = call["options"], preview.get("streams") or [preview]
-    if options["on_conflict"] not in ("replace", "merge"):
+    if options["on_conflict"] not in _OVERWRITING:
         return call
-    if options["on_conflict"] == "replace" and not any(one.get("status") == "would_replace" for one in streams):
-        return {**call, "options": {**options, "on_conflict": "fail"}}
     if all(one.get("status") in ("unchanged", "skipped") for one in streams):
         return {**call, "kind": "none", "intact": list(streams)}
+    planned = [one["stream"] for one in streams if one.get("status") in _OVERWRITING[options["on_conflict"]]]
+    if not planned:
+        options = {**{key: value for key, value in options.items() if key not in _OF_MERGES}, "on_conflict": "fail"}
     intact = [one for one in streams if one.get("status") == "unchanged"]
     exclude = [*(options.get("exclude") or ()), *(glob.escape(one["stream"]) for one in intact)]
-    return {**call, "options": {**options, "exclude": exclude}, "intact": intact} if intact else call
+    return {**call, "options": {**options, "exclude": exclude} if intact else options, "intact": intact}
 
 
 def _fetched(ask: Ask, own: RestoreVariables, facts: RestoreFacts, chosen: t.Sequence[Source]) -> None:
@@ -246,7 +251,9 @@ def _call(source: Source, own: RestoreVariables, options: Json, backups: t.Seque
     """Which module restores a source, an account or one stream under another name, and with what options."""
     if not source["stream_name"]:
         wanted = {key: own[key] for key in ("streams", "exclude", "on_conflict")}
-        which = {"before": own["before"]} if own["before"] else {"set": source["set"]}
+        # A point in time that is yet to come would also choose a set that is finished after the plan.
+        past = own["before"] and values.moment(own["before"], "before") <= time.time_ns()
+        which = {"before": own["before"]} if past else {"set": source["set"]}
         return {"kind": "account", "options": {**options, **wanted, "path": source["path"], **which}}
     some = {key: value for key, value in options.items() if key not in _OF_ACCOUNTS}
     by_name = {one["path"].rpartition("/")[2]: one for one in backups}
@@ -269,6 +276,17 @@ def take_results(facts: RestoreFacts, done: Restored) -> None:
         if call.get("intact") and "streams" in result:
             result = {**result, "streams": sorted((*result["streams"], *call["intact"]), key=lambda one: one["stream"])}
         facts["runs"].append({"source": source, "result": result})
+    if facts.get("on_conflict") in _OVERWRITING:
+        _explain_conflicts(facts["runs"], facts["previews"])
+
+
+def _explain_conflicts(runs: t.Sequence[RestoreRun], previews: t.Sequence[RestoreRun]) -> None:
+    """Reword the conflicts that the plan did not have. The module advises an option that the user has set already."""
+    failed = {label(run, one) for run in previews for one in streams_of(run) if one["status"] == "failed"}
+    for run in runs:
+        for one in streams_of(run):
+            if one.get("error") == "stream_exists" and label(run, one) not in failed:
+                one["reason"] = "it was created or changed after the plan, so it was left alone. Review a new plan."
 
 
 def chosen_variables(facts: t.Mapping[str, object], verb: str) -> Json:
@@ -352,6 +370,33 @@ def lacking(runs: t.Sequence[RestoreRun]) -> list[str]:
 def describe_lacking(names: t.Sequence[str]) -> str:
     """The end of a sentence about the streams of `lacking`; empty without any."""
     return f" Messages of the backup are gone from {text.listing(names, 4)}: see the warnings." if names else ""
+
+
+def close(report: Draft, runs: t.Sequence[RestoreRun], broken: t.Iterable[str] = ()) -> Draft:
+    """Name the streams that these restores cannot restore, have not compared in full, or leave without all replicas."""
+    streams = {label(run, one): one for run in runs for one in streams_of(run)}
+
+    def having(kind: str) -> list[str]:
+        return [name for name, one in streams.items() if kind in (one.get("warning_kinds") or ())]
+
+    failed = [name for name, _why in failures_of(runs)]
+    left = {
+        # The message of a failure has the first one.
+        "not_restored": failed if len(failed) > 1 or not report.get("failure") else [],
+        "replicas_behind": having("replicas_behind"),
+    }
+    partly = text.listing(having("not_compared"), 3)
+    return verdict.close(
+        report,
+        broken=[*(verdict.named(word, names) for word, names in left.items() if names), *broken],
+        unchecked=[f"parts of {partly} (see the warnings)"] if partly else [],
+    )
+
+
+def describe_skipped(rows: t.Iterable[Row]) -> str:
+    """The end of a sentence about the streams that are left out; empty without any."""
+    names = [f"{row['account']} > {row['stream']}" for row in rows if row["status"] == "skipped"]
+    return f" Skipped: {text.listing(names, 4)}." if names else ""
 
 
 def label(run: RestoreRun, one: RestoredStream) -> str:

@@ -195,6 +195,7 @@ class Removal(Change, total=False):
     server: str
     needed: bool
     lost: list[Holding]
+    unknown: list[str]
     degraded: list[str]
     members: list[str]
     whole: int
@@ -396,6 +397,7 @@ class RestoredStream(t.TypedDict, total=False):
     lost: Overwritten
     merge: Merge
     warning_kinds: list[str]
+    error: str
 
 
 class Restore(Result, RestoredStream, total=False):
@@ -562,7 +564,7 @@ class NewMirror(t.TypedDict, total=False):
 
 class SiteMirror(Result, total=False):
     mirrors: list[NewMirror]
-    refused: list[object]
+    refused: list[NewMirror]
     not_copied: list[str]
 
 
@@ -672,11 +674,14 @@ class AppliedStep(t.TypedDict, total=False):
 class Apply(Result, total=False):
     steps: list[AppliedStep]
     confirm: str
+    plan_ids: list[str]
 
 
 class FileState(t.TypedDict, total=False):
     exists: bool
     isdir: bool
+    readable: bool
+    pw_name: str
 
 
 class Stat(Result, total=False):
@@ -693,6 +698,7 @@ class FoundFile(t.TypedDict, total=False):
 class Find(Result, total=False):
     files: list[FoundFile]
     matched: int
+    skipped_paths: dict[str, str]
 
 
 class Slurp(Result, total=False):

@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import glob
 import typing as t
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
@@ -14,7 +15,8 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import 
 from ansible_collections.natsops.jetstream.plugins.module_utils._render.report import MAYBE
 
 from ..report import Draft, Json, Loss, ResultEntry, Step, result_entry, sentence_of, texts
-from .facts import BaseFacts
+from . import verdict
+from .facts import BaseDecision, BaseFacts
 from .modules import INFO, Ask, checked, has_failed, ran
 from .results import Info, Missing, MovedStream, PromotedStream, Result, Takeover
 from .variables import BaseVariables
@@ -25,6 +27,7 @@ WINDOW = (
     " stored a second time."
 )
 _CHANGES = ("promoted", "rejoined")
+_LEFT_OUT = ("refused", "failed")
 
 
 class SiteVariables(BaseVariables, total=False):
@@ -39,6 +42,11 @@ class SiteFacts(BaseFacts, total=False):
     account: str
     here: str
     there: str
+
+
+class TakeoverDecision(BaseDecision, total=False):
+    #: The option `streams` of the module. The user's patterns could match more by then.
+    streams: list[str]
 
 
 class TakeoverFacts(SiteFacts, total=False):
@@ -83,6 +91,12 @@ def _apart(one: Info, other: Info) -> bool:
     return bool(one["server"]["cluster"] != other["server"]["cluster"])
 
 
+def why_unseen(back: Result | None) -> str:
+    """Why a module could not see the mirrors on the other site; empty if it could, or there are none."""
+    result = ran(back)
+    return sentence_of(result) if has_failed(result) and result.get("error") != "stream_not_found" else ""
+
+
 def label(facts: SiteFacts, stream: str) -> str:
     """A stream as people name it."""
     return f"{facts['account']} > {stream}" if facts.get("account") else stream
@@ -98,6 +112,38 @@ def previewed_streams(facts: TakeoverFacts) -> list[PromotedStream]:
     if has_failed(preview) and not any(one["action"] in _CHANGES for one in streams):
         raise InputError(sentence_of(preview))
     return streams
+
+
+def planned_streams(streams: t.Iterable[PromotedStream]) -> list[str]:
+    """Patterns for exactly the streams that the plan does not refuse."""
+    return [glob.escape(one["origin"]) for one in streams if one["action"] not in _LEFT_OUT]
+
+
+def with_refused(facts: TakeoverFacts) -> Takeover:
+    """The result of the takeover, if it ran. It fails for the streams that the plan has refused and left out."""
+    preview, done = ran(facts.get("preview")), ran(facts.get("done"))
+    refused = [one for one in preview.get("streams") or () if one["action"] in _LEFT_OUT]
+    if not (done and refused):
+        return done
+    failure: Takeover = {} if has_failed(done) else {"failed": True, "msg": f"{done['msg']} {sentence_of(preview)}"}
+    return {**done, **failure, "streams": [*done.get("streams", ()), *refused]}
+
+
+def close(report: Draft, facts: SiteFacts, seen: Takeover) -> Draft:
+    """Name the streams that a takeover leaves behind, and the consumers that it could not create."""
+    streams = seen.get("streams") or ()
+    behind = [label(facts, one["stream"]) for one in streams if one["action"] in _LEFT_OUT]
+    left = {
+        # The message of a failure has the first one.
+        "not_promoted": behind if len(behind) > 1 or not report.get("failure") else [],
+        "consumer_not_created": [
+            label(facts, f"{one['stream']} > {each['name']}")
+            for one in streams
+            for each in one.get("consumers") or ()
+            if each["failed"]
+        ],
+    }
+    return verdict.close(report, broken=[verdict.named(word, names) for word, names in left.items() if names])
 
 
 def promotions(facts: SiteFacts, streams: t.Iterable[PromotedStream]) -> list[Step]:
