@@ -21,17 +21,18 @@ import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
-from .._base.arguments import read_options
+from .._base.arguments import Arguments, read_options
 from .._base.files import FileError, why
 from .._base.fold import fold
 from .._base.notes import kinds
 from .._base.progress import meter
-from .._base.text import each_text, secrets_in, shown, without_secrets
+from .._base.text import each_text, shown, without_secrets
 from .._base.times import ANSIBLES, ASYNC
 from .._nats.errors import MissingLibraryError, NatsError, OptionsError
-from .._nats.options import Options, context_path, looks_like_path, make_options, secrets_in_addresses
+from .._nats.options import Options, make_options
 from .._repository.errors import CriticalWarningError
 from .argspec import CONNECTION, ArgumentSpec, critical, variables_used
+from .masking import Secrets
 from .result_file import bounded, check_result_file
 
 #: The verbosity of -vvv.
@@ -41,9 +42,6 @@ _HIDDEN = ("password", "token", "user_jwt", "user_seed")
 _LONG = 10.0
 _FASTER = "google-crc32c"
 _PLACE = "/opt/natsops"
-_FILES = ("credentials", "nkey_seed", "ca_cert", "client_cert", "client_key")
-# Shorter ones would be blotted out in the middle of every other word.
-_SHORTEST = 4
 
 
 @dataclasses.dataclass(frozen=True)
@@ -88,17 +86,46 @@ Says = t.Callable[[Outcome, bool], str]
 
 
 class _Module(AnsibleModule):  # type: ignore[misc]
-    """Hides secrets where addresses and options hold them, in the log of the host as well as in what is returned."""
+    """Reads the options as people type them, and masks secrets in the result and in the log of the host.
 
-    def _load_params(self) -> None:
-        """Ansible calls this before it converts the options to their types."""
-        super()._load_params()
-        self.arguments = read_options(self.argument_spec, self.params)
-        self.params: dict[str, t.Any] = self.arguments.read
+    It overrides only public names, which Ansible keeps from one version to the next.
+    """
 
-    def _log_invocation(self) -> None:
-        self.no_log_values.update(hidden_in(self.params))
-        super()._log_invocation()
+    def __init__(self, spec: ArgumentSpec) -> None:
+        self._spec = spec.argument_spec
+        self.arguments = Arguments()
+        super().__init__(supports_check_mode=True, **spec.to_kwargs())
+
+    @property
+    def params(self) -> dict[str, t.Any]:
+        """The options. Ansible sets them before it converts them to their types."""
+        return self.arguments.read
+
+    @params.setter
+    def params(self, given: dict[str, t.Any]) -> None:
+        self.arguments = read_options(self._spec, given)
+
+    @functools.cached_property
+    def secrets(self) -> Secrets:
+        """First used after the validation, which adds the values from the environment even if it fails."""
+        return Secrets(self.params, self.no_log_values)
+
+    def log(self, msg: str, log_args: dict[str, t.Any] | None = None) -> None:
+        """Ansible logs the options with this. Its text has escapes, in which a secret could not be found."""
+        if log_args:
+            log_args = {name: str(value) for name, value in self.secrets.masked_for_storage(self.params).items()}
+            msg = "Invoked with " + " ".join(f"{name}={value}" for name, value in log_args.items())
+        super().log(msg if log_args else self.secrets.masked_for_storage(msg), log_args)
+
+    def exit_json(self, **values: t.Any) -> None:
+        super().exit_json(**self._masked(values))
+
+    def fail_json(self, msg: str, **values: t.Any) -> None:
+        super().fail_json(**self._masked({**values, "msg": msg}))
+
+    def _masked(self, values: dict[str, t.Any]) -> dict[str, t.Any]:
+        invocation = {"module_args": self.secrets.masked_for_storage(self.params)}
+        return {**self.secrets.masked(values), "invocation": invocation}
 
     def add_path_info(self, kwargs: dict[str, t.Any]) -> dict[str, t.Any]:
         """Ansible describes the directory of `path` in the result. That must not replace a `size` of ours."""
@@ -115,7 +142,7 @@ def run_module(spec: ArgumentSpec, work: Work, *, connects: bool = True, says: S
     outcome that has none; its second argument is true in check mode.
     """
     full = CONNECTION.merge(spec) if connects else spec
-    module = _Module(supports_check_mode=True, **full.to_kwargs())
+    module = _Module(full)
     started, shown = time.monotonic(), dict[str, t.Any]()
     if connects and _import_error():
         fail(module, MissingLibraryError("nats-py is not installed", "nats-py"), {})
@@ -183,19 +210,19 @@ async def _interruptible(work: t.Awaitable[Outcome]) -> Outcome:
         ) from None
 
 
-def finish(module: AnsibleModule, outcome: Outcome, duration: float) -> t.NoReturn:
+def finish(module: _Module, outcome: Outcome, duration: float) -> t.NoReturn:
     """Turn an outcome into exit_json, or into fail_json where it failed. Its values have passed `output.values`."""
     values = dict(outcome.values, changed=outcome.changed, duration=round(duration, 3))
     file, large = module.params.get("result_file"), ""
     # With no_log, the result is a secret: it goes into no file that the user did not name.
     if outcome.values and "result_file" in module.params and (file or not module.no_log):
-        values, large = bounded(values, file, module.no_log_values)
+        values, large = bounded(values, file, module.secrets)
     if _ansible_has_times(module):
         values = {name: value for name, value in values.items() if name not in ANSIBLES}
     if outcome.diff is not None and module._diff:  # noqa: SLF001 - the public way to ask for diff mode
         values["diff"] = safe_values(outcome.diff)
     for warning in filter(None, (*fold(outcome.warnings), slow_checksum_warning(duration), large)):
-        module.warn(safe_line(warning))
+        module.warn(module.secrets.masked(safe_line(warning)))
     failure = outcome.failure
     if failure is not None:
         fail(module, failure, values)
@@ -313,31 +340,6 @@ def safe_values(content: t.Any) -> t.Any:
     """Results: every text in them, keys too."""
     # In a large result, the same keys and words come thousands of times.
     return each_text(content, functools.lru_cache(1024)(lambda text: shown(without_secrets(text), lines=True)))
-
-
-def hidden_in(params: t.Mapping[str, t.Any]) -> set[str]:
-    """What of a task's options must be in no output: in addresses, by its form, or pasted where a path belongs."""
-    found = secrets_in(dict(params))
-    found |= secrets_in_addresses(value for value in params.values() if isinstance(value, str) and "://" in value)
-    for login in (params, params.get("store"), *(params.get("accounts") or ())):
-        if not isinstance(login, t.Mapping):
-            continue
-        found |= secrets_in_addresses(login.get("servers") or ())
-        given = {name: login.get(name) for name in _FILES}
-        found |= {value for value in given.values() if isinstance(value, str) and not looks_like_path(value)}
-        context = login.get("context")
-        if isinstance(context, str) and not looks_like_path(context) and not _is_context(context):
-            found.add(context)
-    # In a list of options, the log of the host writes the ends of lines as escapes: so each line counts by itself too.
-    found |= {part.strip() for value in found for part in value.splitlines()}
-    return {value for value in found if len(value) >= _SHORTEST}
-
-
-def _is_context(name: str) -> bool:
-    try:
-        return context_path(name, os.environ).is_file()
-    except (OSError, ValueError):
-        return False
 
 
 def refusal_of_the_system(failure: OSError) -> FileError:

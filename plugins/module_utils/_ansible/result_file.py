@@ -11,13 +11,12 @@ import json
 import os
 import typing as t
 
-from ansible.module_utils.common.parameters import remove_values
-
 from .._base.cache import keep_result
 from .._base.files import replace_file
 from .._nats.errors import OptionsError
 from .._nats.model import Json
 from .argspec import ArgumentSpec
+from .masking import Secrets
 
 #: Documented in the fragment `result`.
 RESULT = ArgumentSpec({"result_file": {"type": "path"}})
@@ -46,11 +45,11 @@ def check_result_file(path: str) -> None:
         )
 
 
-def bounded(values: Json, path: str | None, secrets: t.Collection[str]) -> tuple[Json, str]:
+def bounded(values: Json, path: str | None, secrets: Secrets) -> tuple[Json, str]:
     """What the task returns of these values, and a warning, which may be empty. `path`: the option result_file."""
     if path == _NO_FILE or (not path and _size(values) <= _LARGE):
         return values, ""
-    content = json.dumps(remove_values(values, secrets), default=str).encode()
+    content = json.dumps(secrets.masked_for_storage(values), default=str).encode()
     try:
         if path:
             replace_file(path, content)

@@ -54,6 +54,8 @@ _SUFFIX = ".json"
 _REFERENCES = ("op://", "nsc://", "data:", "env://", "file://")
 SCHEMES = ("nats", "tls", "ws", "wss")
 _SECRET = re.compile(r"//[^\s,]*@")
+# A comma in a password cuts the address into pieces. Then something other than a port follows the first colon.
+_CUT_PASSWORD = re.compile(r"://[^:/@,\[]*:(?!\d+/?,)([^@/]*,[^@/]*)@")
 _NOT_SHOWN = "(not shown, since it may be a secret)"
 _LIKE_A_FILE = re.compile(r"[\w./~+@-]{1,200}\.(?:creds|nk|nkey|seed|jwt|pem|crt|cer|cert|key|json|txt)")
 
@@ -289,8 +291,9 @@ def without_secrets(text: str) -> str:
 
 def secrets_in_addresses(servers: t.Iterable[str]) -> set[str]:
     """Return the passwords and tokens in addresses, encoded and decoded. Invalid addresses are read too."""
-    found = set()
-    for server in split_servers(str(server) for server in servers):
+    joined = ",".join(str(server) for server in servers)
+    found = {part for password in _CUT_PASSWORD.findall(joined) for part in password.split(",") if part}
+    for server in split_servers([joined]):
         has_user, at, _place = server.partition("://")[2].rpartition("@")
         if at:
             user, colon, password = has_user.partition(":")

@@ -120,11 +120,8 @@ def test_secrets_from_the_environment(server_version: str, tmp_path: Path) -> No
 def test_the_hosts_log_gets_no_secret(part: str, monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     """AnsibleModule notes every call in the log of the host."""
     logged: list[str] = []
-
-    def log(self: Any, message: str, log_args: Any = None) -> None:
-        logged.append(str(basic.remove_values(f"{message} {log_args}", self.no_log_values)))
-
-    monkeypatch.setattr(basic.AnsibleModule, "log", log)
+    monkeypatch.setattr(basic.AnsibleModule, "_log_to_syslog", lambda _self, text: logged.append(str(text)))
+    monkeypatch.setattr(basic, "has_journal", False)
     (port,) = process.free_ports(1)
     args = {"servers": [f"nats://{part}@127.0.0.1:{port}"], "password": None, "stream": "ONE", "path": str(tmp_path)}
     result = run_here("jetstream_stream_backup", args)
