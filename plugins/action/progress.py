@@ -31,12 +31,15 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base import tex
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.files import replace_file
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.progress import TEMPORARY
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import shown
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.installed import LOCAL, TESTED
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.sentence import SentenceAction, several_hosts
 
 #: Seconds before the first line is shown, between two looks at the file, and between two lines of a log.
 PATIENCE, LOOK, LOG = 2.0, 1.0, 10.0
 #: Seconds before a log says that the same wait goes on, and before it gives its reason again.
 STILL, AGAIN = 30.0, 300.0
+#: The plugins on which a second command beside the module is tested. With others, it could disturb the module.
+_CONNECTIONS = (LOCAL, "ansible.plugins.connection.ssh", ".mitogen_local", ".mitogen_ssh")
 _EXPANDED = re.compile(r"(^~[\w.-]*/|\$[A-Za-z_]\w*|\$\{[A-Za-z_]\w*\})", re.ASCII)
 
 
@@ -47,7 +50,8 @@ class ActionModule(SentenceAction):
         """Run the module. Nothing is shown with `no_log`, and with `async`, because Ansible does not wait for it."""
         mode = str(args.get("progress") or "auto")
         silent = self._task.async_val or self._task.no_log or mode == "none"
-        follower = None if silent else self._follow(args, mode, task_vars)
+        follows = not silent and TESTED and type(self._connection).__module__.endswith(_CONNECTIONS)
+        follower = self._follow(args, mode, task_vars) if follows else None
         try:
             return super().run_module(args, task_vars, wrap_async=wrap_async)
         finally:
@@ -66,6 +70,7 @@ class ActionModule(SentenceAction):
 
     def _another(self) -> ActionModule:
         """Return a copy for the thread. A connection and its become plugin remember one running command each."""
+        self._connection._connect()  # noqa: SLF001 - Mitogen can connect only in the thread of the action
         other = copy.copy(self)
         connection = copy.copy(self._connection)
         if connection.become:

@@ -6,6 +6,8 @@
 
 Ansible would read and pack their files in each run, and Python would compile them in each task. That takes longer than
 most modules do. So Ansible gets `launcher.py` in place of its archive. Everything else is done by Ansible as always.
+
+This overrides private methods of Ansible, so it is done only on the tested versions, with Ansible's own connection.
 """
 
 from __future__ import annotations
@@ -18,6 +20,7 @@ import json
 import os
 import sys
 import typing as t
+import uuid
 
 from ansible import constants, release
 from ansible.module_utils.common.validation import check_type_bool
@@ -40,18 +43,19 @@ _PACKAGE = "ansible_collections.natsops.jetstream.plugins"
 _EMPTY = "natsops_empty"
 # A file in the playbook's directory must not pass for a part of Python's library.
 _SCRIPT = "import sys\nsys.path[:] = [one for one in sys.path if one not in ('', '.')]\nexec({!a})\nmain{!a}\n"
+_VERSION = tuple(int(part) for part in release.__version__.split(".")[:2])
+#: Whether tests/tools/cores.py has this ansible-core.
+TESTED = (2, 16) <= _VERSION <= (2, 22)
 # From 2.19 on, a built module is a dataclass, and its arguments are written by a profile.
-_NEWER = tuple(int(part) for part in release.__version__.split(".")[:2]) >= (2, 19)
-
-
-class NotStartedError(Exception):
-    """Nothing of the module has run. Its Python is too old, or in a container that does not have the files."""
+_NEWER = _VERSION >= (2, 19)
+LOCAL = "ansible.plugins.connection.local"
 
 
 class ModuleAction(ActionBase):  # type: ignore[misc]
     """An action that runs modules. It runs in a worker process, which ends with its task."""
 
-    _installed = False
+    #: While a module runs unpacked: the path of a file that the launcher must delete before it starts the module.
+    _ticket = ""
 
     def run(self, tmp: t.Any = None, task_vars: t.Any = None) -> Json:
         """Begin the task."""
@@ -61,13 +65,19 @@ class ModuleAction(ActionBase):  # type: ignore[misc]
 
     def execute(self, name: str, args: Json, task_vars: Json, *, wrap_async: bool = False) -> Json:
         """Run a module of this collection or one of LOOKING, and return its result."""
-        self._installed = self._is_plain_and_local(task_vars)
-        try:
-            if self._installed:
-                with contextlib.suppress(NotStartedError):
-                    return dict(self._execute_module(name, args, task_vars=task_vars))
-        finally:
-            self._installed = False
+        if self._is_plain_and_local(task_vars):
+            ticket = self._ticket = os.path.join(_linked_files(), f"ticket-{uuid.uuid4().hex}")
+            try:
+                result = dict(self._execute_module(name, args, task_vars=task_vars))
+            finally:
+                self._ticket = ""
+            try:
+                os.unlink(ticket)
+            except FileNotFoundError:
+                return result
+            # The module has not started, and now it cannot. Its Python is too old, or cannot use these files.
+        # Mitogen would keep the state of one module for the next, and read no progress until the module has ended.
+        task_vars.setdefault("mitogen_task_isolation", "fork")
         return dict(self._execute_module(name, args, task_vars=task_vars, wrap_async=wrap_async))
 
     def is_like_its_modules(self, task_vars: Json) -> bool:
@@ -79,7 +89,8 @@ class ModuleAction(ActionBase):  # type: ignore[misc]
 
     def _is_plain_and_local(self, task_vars: Json) -> bool:
         """Whether the module runs here as this user, and nothing is asked for that needs Ansible's archive."""
-        if self._connection.transport != "local" or self._connection.become or self._task.async_val:
+        # Not by the name of the transport: Mitogen's is `local` too, and it runs modules in its own way.
+        if not TESTED or type(self._connection).__module__ != LOCAL or self._connection.become or self._task.async_val:
             return False
         limit = constants.config.get_config_value("PYTHON_MODULE_RLIMIT_NOFILE", variables=task_vars)
         if limit or constants.DEFAULT_KEEP_REMOTE_FILES:
@@ -95,17 +106,20 @@ class ModuleAction(ActionBase):  # type: ignore[misc]
         return super()._configure_module(f"ansible.legacy.{_EMPTY}", {}, task_vars)
 
     def _configure_module(self, module_name: str, module_args: Json, task_vars: Json) -> t.Any:
-        if not self._installed:
+        if not self._ticket:
             return super()._configure_module(module_name, module_args, task_vars)
         loader = self._shared_loader_obj.module_loader
         found = loader.find_plugin_with_context(module_name, collection_list=self._task.collections)
         package = "ansible" if module_name in LOOKING else _PACKAGE
+        arguments = _encoded({"ANSIBLE_MODULE_ARGS": module_args})
         call = (
-            _linked_files(),
+            self._ticket,
             os.path.join(cache_directory() or constants.DEFAULT_LOCAL_TMP, "bytecode"),
             f"{package}.modules.{str(found.resolved_fqcn).rpartition('.')[2]}",
-            _encoded({"ANSIBLE_MODULE_ARGS": module_args}),
+            arguments,
+            _known_secrets(arguments),
         )
+        write_new(self._ticket, b"")
         script = _SCRIPT.format(read_bytes(_LAUNCHER, SMALL), call).encode()
         built = self._empty_module(task_vars)
         if _NEWER:
@@ -114,15 +128,15 @@ class ModuleAction(ActionBase):  # type: ignore[misc]
 
     def _is_pipelining_enabled(self, *words: t.Any, **named: t.Any) -> bool:
         # Without it, four more shells would make a directory for the script, and remove it.
-        return self._installed or bool(super()._is_pipelining_enabled(*words, **named))
+        return bool(self._ticket or super()._is_pipelining_enabled(*words, **named))
 
-    def _parse_returned_data(self, res: Json, *more: t.Any) -> t.Any:
-        if self._installed:
-            _before, started, output = res["stdout"].partition(launcher.STARTED)
-            if not started:
-                raise NotStartedError
-            res = {**res, "stdout": output}
-        return super()._parse_returned_data(res, *more)
+
+def _known_secrets(arguments: bytes) -> list[str]:
+    """What Ansible would tell the module to keep out of the log of the host, such as the content of vaults."""
+    if _VERSION < (2, 22):
+        return []
+    masker = vars(importlib.import_module("ansible.module_utils.secrets"))["_secret_masker"]
+    return list(masker.secrets_in_json(arguments.decode()))
 
 
 def _encoded(document: Json) -> bytes:

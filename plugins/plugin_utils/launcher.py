@@ -19,8 +19,6 @@ import types
 from importlib.machinery import SOURCE_SUFFIXES, FileFinder, SourceFileLoader
 from importlib.util import source_hash
 
-#: The first line of the output. Without it, nothing of the module has run.
-STARTED = "natsops.jetstream: started\n"
 _HASH = 8
 
 
@@ -45,8 +43,9 @@ class CachedLoader(SourceFileLoader):
         return code
 
 
-def main(files: str, cache: str, name: str, arguments: bytes) -> None:
-    """Run the module `name`. `files`: the directory that stands in for Ansible's archive."""
+def main(ticket: str, cache: str, name: str, arguments: bytes, secrets: list[str]) -> None:
+    """Run the module `name`, if the file `ticket` can be deleted. Its directory stands in for Ansible's archive."""
+    files = os.path.dirname(ticket)
 
     def finder(path: str) -> FileFinder:
         if not path.startswith(files):
@@ -61,5 +60,7 @@ def main(files: str, cache: str, name: str, arguments: bytes) -> None:
     os.stat(os.path.join(files, *name.split(".")) + ".py")
     basic = importlib.import_module("ansible.module_utils.basic")
     vars(basic).update(_ANSIBLE_ARGS=arguments, _ANSIBLE_PROFILE="legacy")
-    os.write(sys.stdout.fileno(), STARTED.encode())
+    if secrets:
+        importlib.import_module("ansible.module_utils.secrets").register_secrets(secrets)
+    os.unlink(ticket)
     importlib.import_module(name).main()

@@ -56,6 +56,9 @@ CORES = {
     "2.22": Core("2.22.0", ("3.13", "3.14", "3.15")),
 }
 OLDEST_AND_NEWEST = (next(iter(CORES)), list(CORES)[-1])
+#: The release series of nats-py that are tested. The lock has the last release of each.
+NATS_PY = tuple(f"2.{minor}" for minor in range(8, 18))
+NATS_PY_LOCK = checkout.ROOT / "tests" / "requirements" / "nats-py.txt"
 
 
 class CoreError(Exception):
@@ -78,14 +81,15 @@ def requirements(line: str) -> Path:
     return checkout.ROOT / "tests" / "requirements" / f"core-{line}.txt"
 
 
-def environment(line: str) -> Path:
-    """The Python of a version's virtual environment, made where it is not there or not as it should be."""
-    place = ENVIRONMENTS / line
+def environment(line: str, lock: Path | None = None) -> Path:
+    """The Python of a version's virtual environment, made where it is not there or not as it should be.
+
+    `lock`: other requirements for the Python of that version, in an environment of their own.
+    """
+    place = ENVIRONMENTS / (lock.stem if lock else line)
     maker = checkout.ROOT / "tests" / "tools" / "environment.py"
-    done = subprocess.run(
-        [interpreter(line), maker, place, requirements(line)], stdin=subprocess.DEVNULL, cwd=checkout.ROOT, check=False
-    )
-    if done.returncode:
+    command = [interpreter(line), maker, place, lock or requirements(line)]
+    if subprocess.run(command, stdin=subprocess.DEVNULL, cwd=checkout.ROOT, check=False).returncode:
         raise CoreError(f"the environment of ansible-core {line} could not be made in {place}")
     return place / "bin" / "python"
 

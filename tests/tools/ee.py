@@ -37,10 +37,8 @@ def check_context(scratch: Path) -> list[str]:
 
 def check_smoke(scratch: Path) -> None:
     """Install the collection as the image does, beside the newest ansible-core and the image's requirements. Use it."""
-    place, lock = checkout.CACHE / "venv-ee", checkout.ROOT / "tests" / "requirements" / "ee.txt"
-    maker = checkout.ROOT / "tests" / "tools" / "environment.py"
-    subprocess.run([cores.interpreter(cores.OLDEST_AND_NEWEST[1]), maker, place, lock], cwd=checkout.ROOT, check=True)
-    programs, collections, empty = place / "bin", scratch / "collections", scratch / "empty"
+    programs = cores.environment(cores.OLDEST_AND_NEWEST[1], checkout.ROOT / "tests" / "requirements" / "ee.txt").parent
+    collections, empty = scratch / "collections", scratch / "empty"
     empty.mkdir()
     install = ["collection", "install", "-r", "requirements.yml", "-p", str(collections), "--offline"]
     subprocess.run(

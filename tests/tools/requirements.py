@@ -36,6 +36,8 @@ def sources() -> dict[Path, tuple[str, str]]:
     newest = cores.CORES[cores.OLDEST_AND_NEWEST[1]]
     image = f"ansible-core=={newest.version}\n-r {RUNTIME.with_name('ee-requirements.txt')}\n"
     locks[LOCKS / "ee.txt"] = (image, newest.oldest_python)
+    mitogen = f"ansible-core=={newest.version}\n-r {RUNTIME}\nmitogen\n"
+    locks[LOCKS / "mitogen.txt"] = (mitogen, newest.oldest_python)
     for line, core in cores.CORES.items():
         library = f"{OLDEST_NATS}\n" if line == cores.OLDEST_AND_NEWEST[0] else ""
         locks[cores.requirements(line)] = (f"ansible-core=={core.version}\n-r {RUNTIME}\n{library}", core.oldest_python)
@@ -50,14 +52,22 @@ def uv() -> Path:
     return place / "bin" / "uv"
 
 
+def compiled(program: Path, wanted: str, python: str, *words: str) -> str:
+    """Return the lock of these requirements."""
+    command = [str(program), "pip", "compile", "-", "--universal", "--generate-hashes", "--python-version", python]
+    command += ["--no-header", "--no-annotate", "--no-python-downloads", *words]
+    done = subprocess.run(command, input=wanted, text=True, check=True, cwd=checkout.ROOT, stdout=subprocess.PIPE)
+    return done.stdout
+
+
 def main(words: list[str]) -> int:
     """Write all locks."""
     program = uv()
     for lock, (wanted, python) in sources().items():
-        command = [str(program), "pip", "compile", "-", "--universal", "--generate-hashes", "--python-version", python]
-        command += ["--no-header", "--no-annotate", "--quiet", "--output-file", str(lock), *words]
-        subprocess.run(command, input=wanted, text=True, check=True, cwd=checkout.ROOT, stdout=subprocess.DEVNULL)
+        compiled(program, wanted, python, "--output-file", str(lock), *words)
         print(f"{lock.relative_to(checkout.ROOT)}: {lock.read_text(encoding='utf-8').count('==')} packages")
+    releases = (compiled(program, f"nats-py~={line}.0", "3.11", "--no-deps") for line in cores.NATS_PY)
+    cores.NATS_PY_LOCK.write_text("".join(releases), encoding="utf-8")
     return 0
 
 

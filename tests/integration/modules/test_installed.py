@@ -9,9 +9,11 @@ import getpass
 import shutil
 import subprocess
 import sys
+from pathlib import Path
 
 import pytest
 
+from integration.versions.controller import Controller
 from servers import PASSWORD, Server, oracle
 from servers.ansible import CHECKOUT, play
 
@@ -87,6 +89,43 @@ def test_a_module_that_dies_is_not_started_again(server, tmp_path):
     assert calls() == ["installed"]
 
 
+def test_a_module_whose_output_is_lost_is_not_started_again(server, tmp_path):
+    python, calls = python_that_notes(tmp_path, "exec > /dev/null")
+    (result,) = play([{INFO: {}, "vars": python}], defaults=server.connection()).results
+    assert result["failed"]
+    assert calls() == ["installed"]
+
+
+def test_another_plugin_for_local_connections_gets_the_module_packed(server, tmp_path):
+    python, calls = python_that_notes(tmp_path)
+    (tmp_path / "derived.py").write_text(
+        "from ansible.plugins.connection import local\n"
+        "DOCUMENTATION = '{name: derived, extends_documentation_fragment: [connection_pipelining], options: {}}'\n"
+        "class Connection(local.Connection):\n    pass\n"
+    )
+    tasks = [{INFO: {}, "vars": {**python, "ansible_connection": "derived"}}]
+    (result,) = play(tasks, defaults=server.connection(), env={"ANSIBLE_CONNECTION_PLUGINS": str(tmp_path)}).results
+    assert result["account"] == "APP"
+    assert calls() == ["packed"]
+
+
+def test_an_untested_ansible_core_packs_the_modules_of_a_runbook(server, tmp_path):
+    python, calls = python_that_notes(tmp_path)
+    pretend = "from ansible import release, __main__; release.__version__ = '2.99.0'; __main__.main()"
+    prefix = ["sh", "-c", f'shift 2; exec "$0" -c "{pretend}" "$@"']  # in place of -m ansible
+    controller = Controller(Path(sys.executable), tmp_path, prefix=prefix)
+    variables = {
+        **python,
+        "jetstream_accounts": [{"name": "APP", **server.connection()}],
+        "jetstream_repository": str(tmp_path / "backups"),
+        "jetstream_reports": str(tmp_path / "reports"),
+    }
+    code, output = controller.run("natsops.jetstream.backup", variables, NATS_URL=server.url)
+    assert code == 0, output
+    assert set(calls()) == {"packed"}
+    assert list((tmp_path / "reports").glob("backup-2*.json"))
+
+
 def test_a_python_is_discovered_as_for_any_module(server, tmp_path):
     python, calls = python_that_notes(tmp_path)
     wanted = python["ansible_python_interpreter"]
@@ -105,7 +144,9 @@ def test_kept_bytecode_is_used_only_if_it_is_whole_and_of_this_source(tmp_path):
     def started(word):
         (files / "own.py").write_text(f"def main():\n    print({word!r})\n")
         shutil.copystat(files / "ansible" / "__init__.py", files / "own.py")
-        script = (CHECKOUT / "plugins/plugin_utils/launcher.py").read_text() + f"main('{files}', '{cache}', 'own', b'')"
+        (files / "ticket").touch()
+        call = f"main('{files}/ticket', '{cache}', 'own', b'', [])"
+        script = (CHECKOUT / "plugins/plugin_utils/launcher.py").read_text() + call
         return subprocess.run(
             [sys.executable], input=script, capture_output=True, text=True, check=True
         ).stdout.split()[-1]
