@@ -64,6 +64,7 @@ options:
   ca_cert:
     description:
       - Path of a PEM file with the certificate authorities to trust. By default those of the system.
+      - As for the C(nats) CLI, an intermediate authority or the server's own certificate is enough.
       - If not set, the value of the environment variable E(NATS_CA) is used.
     type: path
   client_cert:
@@ -81,8 +82,11 @@ options:
     type: bool
     default: true
   tls_first:
-    description: Whether to make the TLS handshake before the server's greeting.
-    type: bool
+    description:
+      - Whether to make the TLS handshake before the server's greeting. It takes the values of the server's
+        C(handshake_first).
+      - With V(auto) or a duration, the module tries that first, and then TLS after the greeting.
+    type: raw
   domain:
     description:
       - JetStream domain to use.

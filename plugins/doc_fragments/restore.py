@@ -95,7 +95,7 @@ options:
         type: bool
       tls_first:
         description: Whether to make the TLS handshake before the server's greeting.
-        type: bool
+        type: raw
       domain:
         description: JetStream domain to use over this connection.
         type: str

@@ -60,7 +60,7 @@ options:
         type: bool
       tls_first:
         description: Whether to make the TLS handshake before the server's greeting.
-        type: bool
+        type: raw
       domain:
         description: JetStream domain to use over this connection. Servers of the origin itself need none.
         type: str

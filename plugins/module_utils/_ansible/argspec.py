@@ -92,7 +92,7 @@ CONNECTION = ArgumentSpec(
         "client_cert": _option("NATS_CERT", type="path"),
         "client_key": _option("NATS_KEY", type="path", no_log=False),
         "validate_certs": {"type": "bool", "default": True},
-        "tls_first": {"type": "bool"},
+        "tls_first": {"type": "raw"},
         "domain": _option("NATS_JS_DOMAIN"),
         "inbox_prefix": _option("NATS_INBOX_PREFIX"),
         "connect_timeout": {"type": "float", "default": 5.0},

@@ -15,7 +15,7 @@ import dataclasses
 import datetime
 import typing as t
 
-from . import values
+from . import spellings, values
 from .choices import InputError
 from .times import SECOND
 
@@ -103,6 +103,8 @@ class _Reader:
                 self.options(inner, one, f"{label}[{index}].") if isinstance(one, dict) else one
                 for index, one in enumerate(value)
             ]
+        if name == "tls_first" or kind == "bool" or option.get("choices"):
+            return _spelled(name, option, value, label)
         if kind == "list" and option.get("elements") != "dict":
             return _list(name, value, label)
         if unit := unit_of(name, option):
@@ -111,7 +113,7 @@ class _Reader:
             return self._free_texts(name, value, label)
         if kind == "int":
             return _integer(name, value, label)
-        return self._text(name, value, label) if kind == "str" and not option.get("choices") else value
+        return self._text(name, value, label) if kind == "str" else value
 
     def _text(self, name: str, value: t.Any, label: str) -> t.Any:
         if name in _FREE_TEXTS:
@@ -157,6 +159,16 @@ def unquoted(value: bool | float, label: str) -> str:
         words = "true, yes or on" if value else "false, no or off"
         return f"{label}: YAML has read a truth value, so it is not known whether you wrote {words}."
     return f"{label}: YAML has read the number {value}, so zeros at its end are lost."
+
+
+def _spelled(name: str, option: Spec, value: t.Any, label: str) -> t.Any:
+    if name == "tls_first":
+        return spellings.tls_first(value, label)
+    if option.get("type") == "bool":
+        return spellings.switch(name, value)
+    if option.get("type") == "list" and isinstance(value := _list(name, value, label), list):
+        return [spellings.choice(name, one, option["choices"]) for one in value]
+    return spellings.choice(name, value, option["choices"])
 
 
 def _name(value: t.Any, label: str) -> t.Any:

@@ -16,9 +16,11 @@ import re
 import typing as t
 import urllib.parse
 
+from .._base.choices import InputError
 from .._base.files import CERTIFICATE, CONTEXT, SECRET, file_size, read_text, unreadable
 from .._base.paths import path_of_url
 from .._base.shapes import not_json
+from .._base.spellings import TlsFirst, tls_first
 from .._base.text import HIDDEN, secrets_in, shown
 from .errors import OptionsError
 
@@ -76,7 +78,7 @@ class Options:
     client_cert: str | None = None
     client_key: str | None = None
     validate_certs: bool = True
-    tls_first: bool = False
+    tls_first: TlsFirst = False
     domain: str | None = None
     api_prefix: str | None = None
     inbox_prefix: str = "_INBOX"
@@ -202,10 +204,11 @@ def load_context(context: str, environ: t.Mapping[str, str] | None = None) -> di
         value: t.Any = content.get(field)
         if not value or (field in _CONTEXT_IDENTITIES and field != chosen):
             continue
-        if not isinstance(value, bool if field == "tls_first" else str):
-            right = "true or false without quotes" if field == "tls_first" else "one text in double quotes"
-            raise _problem(f"NATS context {path}: {field!r} is not of the right type. Write {right}.")
-        if isinstance(value, str) and field not in ("user", "password", "token"):
+        if field == "tls_first":
+            value = _tls_first(path, value)
+        elif not isinstance(value, str):
+            raise _problem(f"NATS context {path}: {field!r} is not of the right type. Write one text in double quotes.")
+        elif field not in ("user", "password", "token"):
             value = value.strip()  # Only in these three can a space be meant.
         if field in _FILES:
             value = _file(path, field, str(value), environ)
@@ -217,6 +220,13 @@ def load_context(context: str, environ: t.Mapping[str, str] | None = None) -> di
     else:
         result.pop("password", None)
     return result
+
+
+def _tls_first(path: pathlib.Path, value: object) -> TlsFirst:
+    try:
+        return tls_first(value, "It")
+    except InputError as exc:
+        raise _problem(f"NATS context {path}: 'tls_first' is not of the right type. {exc}") from None
 
 
 def _known(directory: pathlib.Path) -> list[str]:
