@@ -44,8 +44,9 @@ _EMPTY = "natsops_empty"
 # A file in the playbook's directory must not pass for a part of Python's library.
 _SCRIPT = "import sys\nsys.path[:] = [one for one in sys.path if one not in ('', '.')]\nexec({!a})\nmain{!a}\n"
 _VERSION = tuple(int(part) for part in release.__version__.split(".")[:2])
-#: Whether tests/tools/cores.py has this ansible-core.
-TESTED = (2, 16) <= _VERSION <= (2, 22)
+#: The oldest and the newest ansible-core of tests/tools/cores.py.
+TESTED_CORES = ((2, 16), (2, 22))
+TESTED = TESTED_CORES[0] <= _VERSION <= TESTED_CORES[1]
 # From 2.19 on, a built module is a dataclass, and its arguments are written by a profile.
 _NEWER = _VERSION >= (2, 19)
 LOCAL = "ansible.plugins.connection.local"

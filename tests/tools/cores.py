@@ -9,6 +9,7 @@ every deprecation that it prints, fails the run: a user would see it with every 
 
 from __future__ import annotations
 
+import contextlib
 import json
 import os
 import re
@@ -92,6 +93,24 @@ def environment(line: str, lock: Path | None = None) -> Path:
     if subprocess.run(command, stdin=subprocess.DEVNULL, cwd=checkout.ROOT, check=False).returncode:
         raise CoreError(f"the environment of ansible-core {line} could not be made in {place}")
     return place / "bin" / "python"
+
+
+def nats_py(line: str) -> Path:
+    """A directory for Python's path that has only this release series of nats-py."""
+    (entry,) = re.findall(
+        rf"^nats-py=={re.escape(line)}\..*\n(?: .*\n)*", NATS_PY_LOCK.read_text("utf-8"), re.MULTILINE
+    )
+    place = ENVIRONMENTS / entry.split()[0].replace("==", "-")
+    if not place.is_dir():
+        ENVIRONMENTS.mkdir(parents=True, exist_ok=True)
+        with tempfile.TemporaryDirectory(dir=ENVIRONMENTS) as scratch:
+            lock, new = Path(scratch, "lock.txt"), Path(scratch, "new")
+            lock.write_text(entry, encoding="utf-8")
+            install = [sys.executable, "-m", "pip", "install", "--quiet", "--no-deps", "--target", new, "-r", lock]
+            subprocess.run(install, stdin=subprocess.DEVNULL, check=True)
+            with contextlib.suppress(OSError):  # another process was faster
+                new.rename(place)
+    return place
 
 
 def variables(cluster: Cluster, work: Path) -> dict[str, Any]:

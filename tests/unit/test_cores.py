@@ -10,6 +10,8 @@ from pathlib import Path
 
 import pytest
 import yaml
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats import library
+from ansible_collections.natsops.jetstream.plugins.plugin_utils import installed
 
 from tools import checkout, cores, pythons, requirements
 
@@ -61,6 +63,13 @@ def test_the_versions_are_those_that_are_documented() -> None:
     assert runtime["requires_ansible"] == f">={cores.OLDEST_AND_NEWEST[0]}.0"
     for line, core in cores.CORES.items():
         assert core.version.startswith(f"{line}.")
+
+
+def test_shortcuts_end_with_the_newest_tested_versions() -> None:
+    assert [".".join(map(str, one)) for one in installed.TESTED_CORES] == list(cores.OLDEST_AND_NEWEST)
+    assert cores.NATS_PY[-1] == f"2.{library.UNTESTED_FROM - 1}"
+    locked = re.findall(r"^nats-py==(\d+\.\d+)", cores.NATS_PY_LOCK.read_text(encoding="utf-8"), re.MULTILINE)
+    assert tuple(locked) == cores.NATS_PY
 
 
 @pytest.mark.parametrize("lock", requirements.sources(), ids=lambda path: path.stem)

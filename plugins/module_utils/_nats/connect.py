@@ -18,15 +18,18 @@ import typing as t
 from .._base.files import unreadable
 from .._base.pem import pem_path
 from .._base.progress import meter
+from .._base.spellings import AUTO
+from .._base.tls import client_context
 from .._base.waiting import Deadline, within
-from .connect_errors import Attempt, Trouble, connect_error, explain
-from .connection import Connection, Dial, Take, close_client
+from .client import make_client
+from .connect_errors import GREETS_FIRST, Attempt, Trouble, connect_error, explain
+from .connection import Connection, Dial, close_client
 from .errors import AuthenticationError, ConnectError, MissingLibraryError, TlsError
-from .library import NATS_IMPORT_ERROR, load_websocket, nats_client, nats_errors
+from .library import NATS_IMPORT_ERROR, load_websocket, nats_errors
 from .logins import login_arguments
+from .model import Json
 from .options import Options, without_secrets
 
-_READ_SIZE = 1 << 20
 # Seconds between two tries at an address that is away.
 _PAUSE = 0.2
 _TLS_FILES = ("ca_cert", "client_cert", "client_key")
@@ -51,7 +54,7 @@ def _tls_context(options: Options) -> ssl.SSLContext | None:
         )
 
     try:
-        context = ssl.create_default_context(cafile=options.ca_cert and pem_path(options.ca_cert))
+        context = client_context(options.ca_cert)
         if options.client_cert and options.client_key:
             context.load_cert_chain(pem_path(options.client_cert), pem_path(options.client_key, "PRIVATE KEY"), locked)
     except ssl.SSLError as exc:
@@ -69,8 +72,8 @@ def _tls_context(options: Options) -> ssl.SSLContext | None:
 
 _NO_TLS = Trouble(
     TlsError,
-    "it does not use TLS, although tls:// or certificates were given",
-    "Have it set up there, or write the address as nats:// and leave the certificates out",
+    "it does not use TLS, although tls://, tls_first or certificates were given",
+    "Have it set up there, or write the address as nats:// and leave those options out",
 )
 
 
@@ -87,87 +90,32 @@ def _insists(options: Options, server: str) -> bool:
     return bool(options.ca_cert or options.client_cert or options.tls_first) or server.startswith(("tls://", "wss://"))
 
 
-class _Cancellable:
-    """Mends what the library's client does if a task is cancelled while it waits for the server."""
-
-    async def _flush_pending(self: t.Any, force_flush: bool = False) -> t.Any:
-        # Where it waits, the library drops the cancellation.
-        work = super()._flush_pending(force_flush)  # type: ignore[misc]
-        return await (within(work, None) if force_flush or self._flush_queue.full() else work)
-
-    async def _process_pong(self: t.Any) -> None:
-        # The library stops reading for good if nobody waits for this answer any more.
-        if self._pongs and self._pongs[0].done():
-            self._pongs[0] = asyncio.get_running_loop().create_future()
-        await super()._process_pong()  # type: ignore[misc]
+async def _open(options: Options, server: str, tls: ssl.SSLContext | None, login: dict[str, t.Any]) -> t.Any:
+    """A client that is connected to this server. Raises TroubleError."""
+    try:
+        return await _attempt(options, server, tls, login)
+    except TroubleError as exc:
+        if options.tls_first != AUTO or exc.trouble != GREETS_FIRST:
+            raise
+    # The scheme keeps TLS mandatory.
+    return await _attempt(
+        dataclasses.replace(options, tls_first=False), f"tls://{server.partition('://')[2]}", tls, login
+    )
 
 
-class _Uncopied:
-    """Sends the chunks of a restore as they are. The library would copy each twice, to put it behind its line."""
-
-    async def _send_publish(self: t.Any, subject: str, reply: str, payload: t.Any, size: int, headers: t.Any) -> None:
-        # A WebSocket makes a frame of each piece.
-        if not isinstance(payload, memoryview) or headers or not hasattr(self._transport, "_io_writer"):
-            await super()._send_publish(subject, reply, bytes(payload), size, headers)  # type: ignore[misc]
-            return
-        line = f"PUB {subject} {reply} {size}\r\n".encode()
-        self._pending += (line, payload)
-        self._pending_data_size += len(line) + size
-        await self._send_command(b"\r\n")
-        if self._flush_queue.empty():
-            await self._flush_pending()
-
-
-def _make_client(secure: bool) -> t.Any:
-    """Return a client that uses the last INFO of the server. After the login, INFO has the limits of the account.
-
-    With `secure`, the client uses TLS if the server offers it. Otherwise it sends nothing, not even a password.
-    `raw`: by the number of a subscription, who gets its messages as they came. `owner`: the connection that uses it.
-    """
-
-    class LastInfoClient(_Cancellable, _Uncopied, nats_client.Client):
-        first_info: t.Any = None
-        owner: Connection | None = None
-
-        def __init__(self) -> None:
-            super().__init__()
-            self.raw: dict[int, Take] = {}
-
-        async def _process_msg(self, sid: int, subject: bytes, reply: bytes, data: bytes, headers: t.Any) -> None:
-            take = self.raw.get(sid)
-            if take is None:
-                await super()._process_msg(sid, subject, reply, data, headers)
-                return
-            pause = take(subject, reply, headers or b"", data)
-            if pause is not None:
-                await pause
-
-        # Not async: the library awaits the result only from 2.10 on.
-        def _process_info(self, info: t.Any, *args: t.Any, **kwargs: t.Any) -> t.Any:
-            self.first_info = self.first_info or dict(info)
-            self._server_info = {**(self._server_info or {}), **info}
-            if info.get("max_payload"):
-                self._max_payload = int(info["max_payload"])
-            return super()._process_info(info, *args, **kwargs)
-
-    class SecureClient(LastInfoClient):
-        def _process_info(self, info: t.Any, *args: t.Any, **kwargs: t.Any) -> t.Any:
-            if info.get("tls_available"):
-                info["tls_required"] = True
-            return super()._process_info(info, *args, **kwargs)
-
-        def _connect_command(self) -> t.Any:
-            if not (self._server_info or {}).get("tls_required") and not self.options["tls_handshake_first"]:
-                raise TroubleError(_NO_TLS)
-            return super()._connect_command()
-
-    return SecureClient() if secure else LastInfoClient()
-
-
-async def _open(options: Options, server: str, arguments: dict[str, t.Any]) -> t.Any:
-    jwt = arguments["user_jwt_cb"]().decode() if "user_jwt_cb" in arguments else ""
+async def _attempt(options: Options, server: str, tls: ssl.SSLContext | None, login: dict[str, t.Any]) -> t.Any:
+    jwt = login["user_jwt_cb"]().decode() if "user_jwt_cb" in login else ""
     attempt = Attempt(options, server, {}, jwt)
-    client = _make_client(_insists(options, server) and not server.startswith("wss://"))
+    insists, first = _insists(options, server), bool(options.tls_first) and not attempt.websocket
+
+    def greeted(info: Json) -> None:
+        if not insists or first or server.startswith("wss://"):
+            return
+        if attempt.websocket or not (info.get("tls_required") or info.get("tls_available")):
+            raise TroubleError(_NO_TLS)  # before anything is sent
+        info["tls_required"] = True  # nats-py before 2.17 ignores a mere offer
+
+    client = make_client(tls, greeted)
     failures: list[Exception] = []
 
     async def on_error(exc: Exception) -> None:
@@ -194,7 +142,10 @@ async def _open(options: Options, server: str, arguments: dict[str, t.Any]) -> t
                 error_cb=on_error,
                 closed_cb=on_closed,
                 inbox_prefix=options.inbox_prefix,
-                **arguments,
+                # From nats-py 2.17 on, a context makes TLS mandatory. The client has it in any case.
+                tls=tls if insists and not attempt.websocket else None,
+                tls_handshake_first=first,
+                **login,
             ),
             options.connect_timeout,
         )
@@ -274,23 +225,17 @@ async def _reach(options: Options, servers: t.Sequence[str], patience: float, do
     """A connected client. Addresses that are away are tried for `patience` seconds, and once after that."""
     if NATS_IMPORT_ERROR:
         raise MissingLibraryError("The Python library nats-py is not installed.", "nats-py")
-    # The library reads 32 KiB at a time. Larger reads are faster for snapshots.
-    nats_client.DEFAULT_BUFFER_SIZE = _READ_SIZE
     deadline = Deadline(patience)
     said: dict[str, Trouble] = {}
     try:
-        arguments = {
-            "tls": _tls_context(options),
-            "tls_handshake_first": options.tls_first,
-            **login_arguments(options),
-        }
+        tls, login = _tls_context(options), login_arguments(options)
         if any(server.startswith(("ws://", "wss://")) for server in servers):
             load_websocket()
         while servers:
             last = not deadline.left
             for server in servers:
                 try:
-                    return await _of_domain(await _open(options, server, arguments), domain)
+                    return await _of_domain(await _open(options, server, tls, login), domain)
                 except TroubleError as exc:
                     said[server] = trouble = exc.trouble
                     if trouble.kind is AuthenticationError:

@@ -17,6 +17,7 @@ import ssl
 import typing as t
 import urllib.parse
 
+from .._base.tls import why_unverified
 from .._base.waiting import within
 from . import logins
 from .errors import AuthenticationError, ConnectError, NatsError, TlsError
@@ -55,8 +56,6 @@ _SYSTEM = {
     errno.EHOSTUNREACH: "See that the host is up, the address, and firewalls between",
     errno.ECONNRESET: "See the server's log: it, or something between, closed the connection",
 }
-# OpenSSL's numbers.
-_EXPIRED, _NOT_YET, _NAME, _ADDRESS = 10, 9, 62, 64
 NATS = "nats"
 TLS_FIRST = "nats over TLS from the first byte"
 TLS = "tls"
@@ -80,6 +79,9 @@ class Trouble:
     cause: str
     remedy: str
     away: bool = False
+
+
+GREETS_FIRST = Trouble(TlsError, "it does not begin with TLS", "Leave tls_first out, or set it to auto")
 
 
 @dataclasses.dataclass(frozen=True)
@@ -116,7 +118,7 @@ async def explain(attempt: Attempt, cause: BaseException | None, text: str) -> T
     if isinstance(cause, (socket.gaierror, UnicodeError)) or "name or service not known" in lowered:
         return Trouble(ConnectError, "this host cannot resolve the name", "Check the name, and the host's DNS")
     if isinstance(cause, ssl.SSLCertVerificationError):
-        return _certificate(attempt, cause)
+        return Trouble(TlsError, *why_unverified(cause, options.ca_cert))
     for words, kind, what, remedy in _SAYINGS:
         if words in lowered:
             return Trouble(kind, what, remedy)
@@ -173,26 +175,6 @@ def _alert(cause: BaseException | None) -> str:
     )
 
 
-def _certificate(attempt: Attempt, cause: ssl.SSLCertVerificationError) -> Trouble:
-    options = attempt.options
-    what = f"its certificate is not good ({cause.verify_message or cause.reason})"
-    remedy = "See the server's certificate"
-    if cause.verify_code == _EXPIRED:
-        what, remedy = "its certificate has expired", "Have it renewed, and set the clock of this host if it is wrong"
-    elif cause.verify_code == _NOT_YET:
-        what, remedy = "its certificate is not valid yet", "Set the clock of this host, or of who issued it"
-    elif cause.verify_code in (_NAME, _ADDRESS):
-        what = f"its certificate is for another name ({cause.verify_message})"
-        remedy = "Use a name that the certificate has"
-    elif options.ca_cert:
-        what = f"its certificate is not signed by the authority in {options.ca_cert} ({cause.verify_message})"
-        remedy = "Give the certificate of its authority as ca_cert"
-    else:
-        what = f"this host does not know the authority of its certificate ({cause.verify_message})"
-        remedy = "Give the certificate of that authority as ca_cert"
-    return Trouble(TlsError, what, remedy)
-
-
 def _refused(attempt: Attempt) -> Trouble:
     """Explain why a server may have refused the login. The server itself gives no reason."""
     options = attempt.options
@@ -232,7 +214,7 @@ def _by_peer(attempt: Attempt, found: str) -> Trouble | None:
     if found == TLS_FIRST and plain and not attempt.options.tls_first:
         return Trouble(TlsError, "it wants TLS from the first byte", "Set tls_first")
     if found == NATS and attempt.options.tls_first and plain:
-        return Trouble(TlsError, "it does not begin with TLS", "Leave tls_first out")
+        return GREETS_FIRST
     if found in (NATS, TLS_FIRST) and not plain:
         return Trouble(
             ConnectError,

@@ -29,7 +29,7 @@ from .errors import (
     RequestTimeoutError,
 )
 from .flow import MOST, Flow
-from .library import nats_errors
+from .library import TESTED, nats_errors
 from .options import Options
 from .subjects import checked_as, require_sendable
 
@@ -358,7 +358,7 @@ class Connection:
         """As `subscribe_raw`, for large messages. Where the connection allows it, their bytes are not copied."""
         subscription = await self.subscribe_raw(subject, receive)
         await asyncio.sleep(0)  # the library takes what has arrived
-        if self._direct is None or not self._direct.active:
+        if TESTED and (self._direct is None or not self._direct.active):
             self._direct = take_over(self._client)
         if self._direct is not None and subscription.client is self._client:
             self._direct.receivers[subscription.number] = receive

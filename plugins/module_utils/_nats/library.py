@@ -6,18 +6,21 @@
 
 nats-py imports aiohttp, which takes longer than nats-py itself. Only addresses with `ws://` need it. It also imports
 its own part for JetStream, which takes half of the rest. That is imported when nats-py first uses something of it.
+
+This and the other shortcuts through private parts of nats-py are taken only with a tested release.
 """
 
 from __future__ import annotations
 
 import importlib
+import importlib.metadata
 import importlib.util
 import sys
 import traceback
 import typing as t
 from importlib.machinery import ModuleSpec, PathFinder
 
-__all__ = ["NATS_IMPORT_ERROR", "load_websocket", "nats_client", "nats_errors"]
+__all__ = ["NATS_IMPORT_ERROR", "TESTED", "UNTESTED_FROM", "VERSION", "load_websocket", "nats_client", "nats_errors"]
 _WEBSOCKET = "aiohttp"
 _JETSTREAM = "nats.js"
 
@@ -25,11 +28,24 @@ _JETSTREAM = "nats.js"
 NATS_IMPORT_ERROR: str | None = None
 
 
+def _version() -> str:
+    try:
+        return str(importlib.metadata.version("nats-py"))
+    except importlib.metadata.PackageNotFoundError:
+        return "of an unknown version"
+
+
+VERSION = _version()
+UNTESTED_FROM = 18
+#: Whether tests/tools/cores.py has this release series.
+TESTED = VERSION.startswith(tuple(f"2.{minor}." for minor in range(8, UNTESTED_FROM)))
+
+
 class _Later:
     """Finds the module nats.js, and lets it load at its first use."""
 
     def find_spec(self, fullname: str, path: t.Sequence[str] | None, target: t.Any = None) -> ModuleSpec | None:
-        spec = PathFinder.find_spec(fullname, path, target) if fullname == _JETSTREAM else None
+        spec = PathFinder.find_spec(fullname, path, target) if TESTED and fullname == _JETSTREAM else None
         if spec is not None and spec.loader is not None:
             spec.loader = importlib.util.LazyLoader(spec.loader)
         return spec
@@ -37,7 +53,7 @@ class _Later:
 
 _later = _Later()
 sys.meta_path.insert(0, _later)
-_hidden = _WEBSOCKET not in sys.modules
+_hidden = TESTED and _WEBSOCKET not in sys.modules
 if _hidden:
     # With None as a module, an import of this name fails at once, and nats-py goes on without it.
     sys.modules[_WEBSOCKET] = t.cast("t.Any", None)
@@ -55,5 +71,6 @@ finally:
 
 def load_websocket() -> None:
     """Let nats-py use WebSocket. Raises ImportError if aiohttp is not installed."""
-    transport: t.Any = importlib.import_module("nats.aio.transport")
-    transport.aiohttp = importlib.import_module(_WEBSOCKET)
+    library = importlib.import_module(_WEBSOCKET)
+    if _hidden:
+        vars(importlib.import_module("nats.aio.transport"))[_WEBSOCKET] = library

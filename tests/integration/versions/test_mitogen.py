@@ -43,7 +43,7 @@ def host(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Json]:
 def test_the_result_is_that_of_the_first_run(mitogen: Controller, host: Json) -> None:
     with Server() as server:
         create = task("stream", **server.connection(), name="NEW")
-        refused = task("info", servers=server.urls, user="app", password="{{ wrong }}")  # noqa: S106
+        refused = task("info", servers=server.urls, user="app", password="{{ wrong }}")
         played = mitogen.play([create, create, refused], {**host, "wrong": "wr0ng-5f1c0a9e"}, "-vvvv")
     assert [one["changed"] for one in played.results] == [True, False, False]
     assert played.results[2]["error"] == "authentication_failed"

@@ -1,0 +1,128 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Subclasses of nats-py's client. They override private methods.
+
+Two hooks are needed with every release, because the public interface has neither the server's INFO nor the exact bytes
+of headers. A release without them is refused. All other overrides apply only to tested releases.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import inspect
+import ssl
+import typing as t
+
+from .._base.tls import client_context
+from .._base.waiting import within
+from .connection import Connection, Take
+from .errors import MissingLibraryError, NatsError
+from .library import TESTED, UNTESTED_FROM, VERSION, nats_client
+from .model import Json
+
+_READ_SIZE = 1 << 20
+#: The methods that `_Hooks` overrides, with their first parameters.
+_HOOKS = {"_process_msg": ["self", "sid", "subject", "reply", "data", "headers"], "_process_info": ["self", "info"]}
+
+
+def make_client(tls: ssl.SSLContext | None, greeted: t.Callable[[Json], None]) -> t.Any:
+    """Return a client that is not connected yet. Raises NatsError if nats-py lacks a hook.
+
+    `greeted` gets the server's first INFO before anything is sent. It may change that, or raise an error.
+    """
+    if TESTED:
+        # The library reads 32 KiB at a time. Larger reads are faster for snapshots.
+        nats_client.DEFAULT_BUFFER_SIZE = _READ_SIZE
+    else:
+        _require_hooks()
+    overrides = (_Cancellable, _Uncopied) if TESTED else (_PubliclyCancellable,)
+    return type("Client", (_Hooks, *overrides, nats_client.Client), {})(tls, greeted)
+
+
+def _require_hooks() -> None:
+    for name, wanted in _HOOKS.items():
+        method = getattr(nats_client.Client, name, None)
+        if method is None or list(inspect.signature(method).parameters)[: len(wanted)] != wanted:
+            raise NatsError(
+                f"nats-py {VERSION} does not work with this version of the collection. Upgrade the collection, or"
+                f" install a tested release: pip install 'nats-py<2.{UNTESTED_FROM}'.",
+                error=MissingLibraryError.error,
+            )
+
+
+class _Hooks:
+    """Uses the last INFO of the server. After the login, INFO has the limits of the account.
+
+    `raw`: by the number of a subscription, who gets its messages as they came. `owner`: the connection that uses it.
+    """
+
+    def __init__(self, tls: ssl.SSLContext | None, greeted: t.Callable[[Json], None]) -> None:
+        super().__init__()
+        self._own_tls, self._greeted = tls, greeted
+        self.first_info: Json | None = None
+        self.owner: Connection | None = None
+        self.raw: dict[int, Take] = {}
+
+    @property
+    def ssl_context(self) -> ssl.SSLContext:
+        """Also for a server that demands TLS although no option does."""
+        return self._own_tls or client_context(None)
+
+    async def _process_msg(self, sid: int, subject: bytes, reply: bytes, data: bytes, headers: t.Any) -> None:
+        take = self.raw.get(sid)
+        if take is None:
+            await super()._process_msg(sid, subject, reply, data, headers)  # type: ignore[misc]
+            return
+        pause = take(subject, reply, headers or b"", data)
+        if pause is not None:
+            await pause
+
+    # Not async: the library awaits the result only from 2.10 on.
+    def _process_info(self: t.Any, info: Json, *args: t.Any, **kwargs: t.Any) -> t.Any:
+        if self.first_info is None:
+            self._greeted(info)
+            self.first_info = dict(info)
+        self._server_info = {**(getattr(self, "_server_info", None) or {}), **info}
+        if info.get("max_payload"):
+            self._max_payload = int(info["max_payload"])
+        return super()._process_info(info, *args, **kwargs)  # type: ignore[misc]
+
+
+class _PubliclyCancellable:
+    """The slower form of `_Cancellable`, with a task for each message."""
+
+    async def publish(self, subject: str, payload: bytes | memoryview, **more: t.Any) -> None:
+        await within(super().publish(subject, bytes(payload), **more), None)  # type: ignore[misc]
+
+
+class _Cancellable:
+    """Mends what the library's client does if a task is cancelled while it waits for the server."""
+
+    async def _flush_pending(self: t.Any, force_flush: bool = False) -> t.Any:
+        # Where it waits, the library drops the cancellation.
+        work = super()._flush_pending(force_flush)  # type: ignore[misc]
+        return await (within(work, None) if force_flush or self._flush_queue.full() else work)
+
+    async def _process_pong(self: t.Any) -> None:
+        # The library stops reading for good if nobody waits for this answer any more.
+        if self._pongs and self._pongs[0].done():
+            self._pongs[0] = asyncio.get_running_loop().create_future()
+        await super()._process_pong()  # type: ignore[misc]
+
+
+class _Uncopied:
+    """Sends the chunks of a restore as they are. The library would copy each twice, to put it behind its line."""
+
+    async def _send_publish(self: t.Any, subject: str, reply: str, payload: t.Any, size: int, headers: t.Any) -> None:
+        # A WebSocket makes a frame of each piece.
+        if not isinstance(payload, memoryview) or headers or not hasattr(self._transport, "_io_writer"):
+            await super()._send_publish(subject, reply, bytes(payload), size, headers)  # type: ignore[misc]
+            return
+        line = f"PUB {subject} {reply} {size}\r\n".encode()
+        self._pending += (line, payload)
+        self._pending_data_size += len(line) + size
+        await self._send_command(b"\r\n")
+        if self._flush_queue.empty():
+            await self._flush_pending()
