@@ -22,8 +22,7 @@ from servers.binaries import nats_cli
 from servers.process import free_ports
 from tools import checkout, cores, pythons
 
-CORE = cores.CORES["2.21"].version
-PYTHON = "3.13"
+CORE = cores.CORES[cores.OLDEST_AND_NEWEST[1]]
 GIT = "https://git.example.net/ops/jetstream.git"
 WAYS = 3
 SENTENCE = r"(?:backup|restore): .*"
@@ -54,10 +53,10 @@ def committed(source: Path) -> Path:
     return source
 
 
-def programs(folder: Path, port: int) -> str:
+def programs(folder: Path, port: int, python: str) -> str:
     """A PATH with this Python, the two programs that README.md asks for, and the system's own."""
     folder.mkdir()
-    for name, program in (("python3", pythons.obtain(PYTHON)), ("nats", nats_cli())):
+    for name, program in (("python3", pythons.obtain(python)), ("nats", nats_cli())):
         (folder / name).symlink_to(program)
     # The default port may belong to a real server.
     server = folder / "nats-server"
@@ -75,15 +74,21 @@ def scratch() -> Iterator[str]:
 
 @pytest.mark.timeout(900)
 def test_the_quick_start_works_as_printed(tmp_path: Path, scratch: str) -> None:
+    printed = quick_start(tmp_path, scratch, CORE.pythons[0], f"ansible-core=={CORE.version}\n")
+    assert f"core {CORE.version}" in printed
+
+
+def quick_start(tmp_path: Path, scratch: str, python: str, constraints: str) -> str:
+    """Run and check the commands. Return their output, which ends with the versions that pip installed."""
     (port,) = free_ports(1)
     home = tmp_path / "home"
     home.mkdir()
     source = committed(checkout.copy_collection(tmp_path / "checkout"))
-    (tmp_path / "constraints.txt").write_text(f"ansible-core=={CORE}\n", encoding="utf-8")
+    (tmp_path / "constraints.txt").write_text(constraints, encoding="utf-8")
     # How pip reaches its index is a matter of the machine.
     environment = {name: value for name, value in os.environ.items() if name.startswith("PIP_")} | {
         "HOME": str(home),
-        "PATH": programs(tmp_path / "bin", port),
+        "PATH": programs(tmp_path / "bin", port, python),
         "NATS_URL": f"nats://127.0.0.1:{port}",
         "NATSOPS_SAFETY_PATH": str(tmp_path / "safety"),
         "LC_ALL": "C.UTF-8",
@@ -116,8 +121,8 @@ def test_the_quick_start_works_as_printed(tmp_path: Path, scratch: str) -> None:
             (files,) = {(home / f"way-{number}").read_text(encoding="utf-8") for number in range(WAYS)}
             assert "./playbooks/backup.yml" in files.splitlines()
             assert all(f"natsops.jetstream.{path.stem}" in printed for path in ROOT.glob("plugins/modules/jet*.py"))
-            assert f"core {CORE}" in printed
-            assert f"python version = {PYTHON}" in printed
+            assert "[DEPRECATION WARNING]" not in printed
+            assert f"python version = {python}" in printed
             assert not re.search(r"^(pytest|numba) ", printed, re.MULTILINE), "only what README.md installs is there"
             counted = subprocess.run(
                 [str(nats_cli()), "stream", "get", "ORDERS", "1000"],
@@ -129,3 +134,4 @@ def test_the_quick_start_works_as_printed(tmp_path: Path, scratch: str) -> None:
             assert "order 1000" in counted.stdout
         finally:
             os.killpg(process.pid, signal.SIGKILL)
+    return printed

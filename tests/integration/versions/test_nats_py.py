@@ -111,11 +111,8 @@ def files(tmp_path_factory: pytest.TempPathFactory) -> Path:
         ("deep", "middle", "leaf"),
         ("forged", "client", "leaf"),
     ):
-        commands += [
-            f"{new.format(name)} -out request",
-            f"x509 -req -in request -CA {signer}.pem -CAkey {signer}.key -extfile {kind}.ext -out {name}.pem"
-            " -CAcreateserial",
-        ]
+        sign = f"x509 -req -in request -CAcreateserial -CA {signer}.pem -CAkey {signer}.key"
+        commands += [f"{new.format(name)} -out request", f"{sign} -extfile {kind}.ext -out {name}.pem"]
     for command in commands:
         subprocess.run(["openssl", *command.split()], cwd=folder, check=True, capture_output=True, timeout=60)
     with (folder / "forged.pem").open("a") as chain:

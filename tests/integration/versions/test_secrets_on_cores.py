@@ -30,7 +30,6 @@ pytestmark = [
     pytest.mark.mounts,
     pytest.mark.timeout(1800),
     pytest.mark.parametrize("packed", [False, True], ids=["installed", "packed"]),
-    pytest.mark.parametrize("line", cores.OLDEST_AND_NEWEST),
 ]
 
 
@@ -168,6 +167,7 @@ def calls(scene: Scene, controller: Controller) -> list[tuple[str, Json, str | N
     ]
 
 
+@pytest.mark.parametrize("line", cores.OLDEST_AND_NEWEST)
 def test_modules(line: str, packed: bool, scene: Scene, tmp_path: Path) -> None:
     with Syslog() as syslog:
         controller = Controller(cores.environment(line), tmp_path, prefix=syslog.prefix)
@@ -202,6 +202,7 @@ def test_modules(line: str, packed: bool, scene: Scene, tmp_path: Path) -> None:
     assert "DEPRECATION" not in output
 
 
+@pytest.mark.parametrize("line", cores.OLDEST_AND_NEWEST)
 def test_runbooks(line: str, packed: bool, scene: Scene, tmp_path: Path) -> None:
     with Syslog() as syslog:
         controller = Controller(cores.environment(line), tmp_path, prefix=syslog.prefix)
@@ -250,3 +251,13 @@ def test_runbooks(line: str, packed: bool, scene: Scene, tmp_path: Path) -> None
     for module in ("account_backup", "notify"):
         assert any(re.search(f"jetstream_{module}.*: Invoked with ", one) for one in syslog.messages)
     assert "DEPRECATION" not in output
+
+
+def test_a_secret_that_only_the_controller_knows_stays_out_of_syslog(packed: bool, tmp_path: Path) -> None:
+    """From 2.22 on, Ansible passes on what it has registered, such as the content of vaults."""
+    with Syslog() as syslog:
+        controller = Controller(cores.environment(cores.OLDEST_AND_NEWEST[1]), tmp_path, prefix=syslog.prefix)
+        path = f"{tmp_path}/{{{{ hidden | ansible.builtin.register_secret }}}}"
+        controller.play([task("backup_info", path=path)], {"natsops_pack_modules": packed, "hidden": wrong("vault")})
+    (logged,) = (one for one in syslog.messages if "jetstream_backup_info" in one)
+    assert f"path={tmp_path}/$REDACTED$" in logged
