@@ -26,6 +26,8 @@ from tools import cores
 
 #: PASSWORD, TOKEN, ENCRYPTION_KEY and each wrong secret have it, so that a part of one is found too.
 MARK = "5f1c0a9e"
+#: The error code if Ansible rejects the options. It logs nothing then.
+REJECTED = "module_failed"
 pytestmark = [
     pytest.mark.mounts,
     pytest.mark.timeout(1800),
@@ -105,8 +107,8 @@ def notifications(scene: Scene) -> Json:
     }
 
 
-def calls(scene: Scene, controller: Controller) -> list[tuple[str, Json, str | None]]:
-    """Modules with their options, and the error code of each. It is empty for success, and None for Ansible's own."""
+def calls(scene: Scene, controller: Controller) -> list[tuple[str, Json, str]]:
+    """Modules with their options, and the error code of each. It is empty for success."""
     home, pasted, right = controller.home, scene.pasted, scene.address(f"app:{PASSWORD}")
     backups, app = str(home / "backups"), scene.plain.connection()
     jwt = {"url": scene.operator.url, "user_jwt": pasted["jwt"], "user_seed": pasted["credentials"].split()[-5]}
@@ -131,7 +133,7 @@ def calls(scene: Scene, controller: Controller) -> list[tuple[str, Json, str | N
         ("info", {"servers": [scene.address(f"app:%2F{wrong('encoded')}")]}, refused),
         ("info", {"servers": [scene.address("app:zq7")]}, refused),
         ("info", {"servers": scene.address(f"app:{wrong('before')},{wrong('after')}")}, invalid),
-        ("info", {"servers": [right], "misspelt": True}, None),
+        ("info", {"servers": [right], "misspelt": True}, REJECTED),
         ("info", scene.operator.connection(), ""),
         ("info", scene.plain.connection("app-nkey"), ""),
         ("info", {"context": controller.write("address.json", {"url": right})}, ""),
@@ -192,11 +194,11 @@ def test_modules(line: str, packed: bool, scene: Scene, tmp_path: Path) -> None:
         ):
             both = [task("info"), task("info", misspelt=True)]
             played = controller.play(both, {"natsops_pack_modules": packed}, "-vvvv", **environment)
-            output, results, errors = output + played.output, results + played.results, [*errors, error, None]
+            output, results, errors = output + played.output, results + played.results, [*errors, error, REJECTED]
     assert scene.leaks(controller, output, syslog) == []
     assert [one.get("error") if one["failed"] else "" for one in results] == errors
     invoked = [one for one in syslog.messages if re.search(r"natsops\.jetstream\.\w+.*: Invoked with .*=", one)]
-    assert len(invoked) == len(errors) - errors.count(None)
+    assert len(invoked) == len(errors) - errors.count(REJECTED)
     assert f"servers=['{scene.address('app:********')}']" in invoked[0]
     assert "module_args" in output
     assert "DEPRECATION" not in output
