@@ -20,6 +20,7 @@ options:
       - V(line) and V(log) choose one of the two. V(none) shows nothing.
       - If the output of ansible-playbook goes into a pipe or a file, Ansible writes it late. Set the environment variable
         C(PYTHONUNBUFFERED=1) to see each line at once.
+      - Progress is shown on the connections C(local) and C(ssh), also under Mitogen, with a tested ansible-core.
     type: str
     choices: [auto, line, log, none]
     default: auto

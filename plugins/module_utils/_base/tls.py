@@ -23,8 +23,11 @@ def client_context(ca_cert: str | None) -> ssl.SSLContext:
 
     Without `ca_cert`, it trusts the CAs of the system.
     """
-    context = ssl.create_default_context(cafile=pem_path(ca_cert) if ca_cert else None)
-    # Python 3.13 demands extensions that `openssl req -x509` omits. Older ones do not trust an intermediate CA.
+    return with_common_rules(ssl.create_default_context(cafile=pem_path(ca_cert) if ca_cert else None))
+
+
+def with_common_rules(context: ssl.SSLContext) -> ssl.SSLContext:
+    """Python 3.13 demands extensions that `openssl req -x509` omits. Older ones do not trust an intermediate CA."""
     context.verify_flags = context.verify_flags & ~ssl.VERIFY_X509_STRICT | _PARTIAL_CHAIN
     return context
 
