@@ -32,13 +32,13 @@ class Secrets:
             logins |= secrets_in_addresses(_addresses(options))
             found.update(_pasted(options))
             # A user without a password is a token, and a command can have a password in it.
-            private.add(options.get("user") if options.get("password") is None else None)
-            private.add(options.get("identity_command"))
+            private.add(options.get("user", "") if options.get("password") is None else "")
+            private.add(options.get("identity_command", ""))
         found |= {part.strip() for value in found for part in value.splitlines()}
         distinct = {one for one in (*found, *logins, *no_log) if len(one) >= _SHORTEST}
         distinct |= {f"{before}{one}@" for one in logins - distinct for before in ":/"}
         self._distinct = _longest_first(distinct)
-        self._all = _longest_first({*distinct, *(one for one in private if one and isinstance(one, str))})
+        self._all = _longest_first({*distinct, *private} - {""})
 
     def masked(self, value: t.Any) -> t.Any:
         """A result, which playbooks go on to use. It keeps words that merely equal a short password or a user."""
