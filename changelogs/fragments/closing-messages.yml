@@ -2,6 +2,7 @@
 minor_changes:
   - The closing message of every runbook names what is still broken, and what the run could not check.
   - jetstream_account_apply - ``plan_ids`` limits a run to the plan of an earlier run in check mode.
+  - jetstream_account_restore - ``on_conflict_streams`` limits ``on_conflict`` to the named streams.
   - jetstream_peer_remove - ``accept_loss_of`` accepts only the named losses, and the result has ``unknown``.
 bugfixes:
   - >-

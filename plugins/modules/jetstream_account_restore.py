@@ -49,6 +49,13 @@ options:
     type: str
     choices: [continue, stop]
     default: continue
+  on_conflict_streams:
+    description:
+      - Exact names of the only streams to which O(on_conflict) applies. By default it applies to all.
+      - Other streams are created if they are missing, and fail if they exist and differ.
+    type: list
+    elements: str
+    version_added: 1.2.0
   stale:
     description:
       - Whether to restore also streams that were deleted before the last account backup, and older backups of streams

@@ -36,6 +36,7 @@ ACCOUNT_RESTORE = ArgumentSpec(
         "exclude": {"type": "list", "elements": "str", "default": []},
         "parallel": {"type": "str", "default": "auto"},
         "on_error": {"type": "str", "choices": ["continue", "stop"], "default": "continue"},
+        "on_conflict_streams": {"type": "list", "elements": "str"},
         "stale": {"type": "bool", "default": False},
         "set": {"type": "str"},
         "before": {"type": "str"},
@@ -61,6 +62,7 @@ async def account_restore(context: Context) -> Outcome:
         exclude=tuple(params["exclude"]),
         parallel=0 if parallel == "auto" else int(parallel),
         on_error=params["on_error"],
+        on_conflict_streams=None if params["on_conflict_streams"] is None else frozenset(params["on_conflict_streams"]),
         stale=params["stale"],
         stream=restore_options(params),
     )

@@ -207,7 +207,7 @@ class AccountRestoreOptions:
     `held`: backups of later sets that show the moment `until_ns`, by stream. They replace those of the set.
     `only_held`: the set is later than the moment, so its other backups are left out. `carried`: those of `held`
     that end before the moment, because later backups failed. `arrivals`: the data of the backups is at a place.
-    `not_fetched`: the streams that the place has too.
+    `not_fetched`: the streams that the place has too. `on_conflict_streams`: if set, other streams fail on a conflict.
     """
 
     streams: tuple[str, ...] = ("*",)
@@ -222,6 +222,7 @@ class AccountRestoreOptions:
     carried: t.Mapping[str, SetMember] = dataclasses.field(default_factory=dict)
     arrivals: Prefetcher | None = None
     not_fetched: frozenset[str] = frozenset()
+    on_conflict_streams: frozenset[str] | None = None
 
     def of(self, name: str, *, increments: bool) -> RestoreOptions:
         """The options of one stream. `increments`: whether its backup has some."""
@@ -229,7 +230,9 @@ class AccountRestoreOptions:
         if increments and name in self.held and self.until_ns is not None:
             until_ns = min(self.until_ns, selection.until_ns or self.until_ns)
             selection = dataclasses.replace(selection, until_ns=until_ns)
-        return dataclasses.replace(self.stream, selection=selection, origins=False)
+        applies = self.on_conflict_streams is None or name in self.on_conflict_streams
+        on_conflict = self.stream.on_conflict if applies else "fail"
+        return dataclasses.replace(self.stream, selection=selection, origins=False, on_conflict=on_conflict)
 
 
 @dataclasses.dataclass(frozen=True)

@@ -56,6 +56,25 @@ def backed_up(server, tmp_path, *names):
     return runbooks
 
 
+@pytest.mark.parametrize("on_conflict", ["replace", "merge"])
+def test_only_the_planned_stream_is_overwritten(make_server, tmp_path, on_conflict):
+    """As a pattern, the name of the confirmed stream matches the other one."""
+    server = make_server()
+    runbooks = backed_up(server, tmp_path, "T[1]", "T1")
+    rounds.ask(server, "STREAM.PURGE.T[1]")
+    rounds.delete(server, ["T1"])
+    ran = runbooks.run(
+        "restore",
+        restore_account="APP",
+        restore_on_conflict=on_conflict,
+        restore_replace_confirm=["APP > T[1]"],
+        jetstream_hooks=before("restore", server, *created("T1")),
+    )
+    assert (payloads(server, "T[1]"), payloads(server, "T1")) == ([b"1", b"2"], [b'"new"']), ran.output
+    assert ran.report["outcome"] == "failed"
+    assert "APP > T1: it was created or changed after the plan" in ran.report["sentence"]
+
+
 def test_a_merge_leaves_a_stream_alone_that_the_plan_would_create(make_server, tmp_path):
     server = make_server()
     runbooks = backed_up(server, tmp_path, "B")

@@ -230,6 +230,9 @@ def _as_planned(call: RestoreCall, preview: Restore) -> RestoreCall:
     planned = [one["stream"] for one in streams if one.get("status") in _OVERWRITING[options["on_conflict"]]]
     if not planned:
         options = {**{key: value for key, value in options.items() if key not in _OF_MERGES}, "on_conflict": "fail"}
+    elif call["kind"] == "account":
+        # In one call: an origin keeps its consumers only for the mirrors that exist or are restored with it.
+        options = {**options, "on_conflict_streams": planned}
     intact = [one for one in streams if one.get("status") == "unchanged"]
     exclude = [*(options.get("exclude") or ()), *(glob.escape(one["stream"]) for one in intact)]
     return {**call, "options": {**options, "exclude": exclude} if intact else options, "intact": intact}
