@@ -36,7 +36,7 @@
 - name: Remove the server, and wait until all streams have their copies
   natsops.jetstream.jetstream_peer_remove:
     peer: "{{ __common_plan.decision.server }}"
-    accept_data_loss: true
+    accept_loss_of: "{{ __common_plan.decision.accepted }}"
     accounts: "{{ node_loss_accounts }}"
     last_picture: "{{ __common_plan.facts.last_picture or omit }}"
     wait_timeout: "{{ node_loss_wait_timeout }}"

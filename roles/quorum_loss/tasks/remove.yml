@@ -23,7 +23,9 @@
 - name: Remove the dead servers
   natsops.jetstream.jetstream_peer_remove:
     peer: "{{ item }}"
-    accept_data_loss: true
+    # Without a leader the plan cannot list the losses, and says so.
+    accept_data_loss: "{{ not __common_plan.decision.led }}"
+    accept_loss_of: "{{ __common_plan.decision.accepted }}"
     accounts: "{{ quorum_loss_accounts }}"
     last_picture: "{{ quorum_loss_last_picture or omit }}"
     wait_timeout: "{{ quorum_loss_wait_timeout }}"

@@ -42,7 +42,7 @@
 - name: Remove the server, and wait until all streams have their copies
   natsops.jetstream.jetstream_peer_remove:
     peer: "{{ __common_plan.decision.server }}"
-    accept_data_loss: true
+    accept_loss_of: "{{ __common_plan.decision.accepted }}"
     accounts: "{{ salvage_accounts }}"
     wait_timeout: "{{ salvage_wait_timeout }}"
   register: __salvage_removed

@@ -13,6 +13,7 @@ import sys
 import pytest
 
 from integration import rounds
+from integration.cluster import kit
 from integration.runbook import Runbooks
 from servers import oracle
 from servers.sites import Sites
@@ -153,3 +154,24 @@ def test_a_mirror_that_appears_after_the_plan_is_not_promoted(server_version, tm
         assert (ran.code, [one["stream"] for one in ran.report["streams"]]) == (0, ["T[1]"]), ran.output
         assert oracle.stream_info(sites.standby, "T[1]")["config"]["subjects"] == ["t0"]
         assert oracle.stream_info(sites.origin, "T1")["config"]["subjects"] == ["t1"]
+
+
+@pytest.mark.slow
+@pytest.mark.timeout(900)
+def test_node_loss_accepts_no_loss_that_its_plan_did_not_show(make_cluster, apps, tmp_path):
+    """A second server dies after the plan. Nobody can tell which of the two had its stream."""
+    cluster = make_cluster(size=5, tags=kit.tags(5))
+    app = kit.client(apps, cluster)
+    app.stream("PLANNED", 1, on="n4")
+    app.stream("LATER", 1, on="n5")
+    kit.not_leader(cluster, "n4", "n5")
+    cluster.node("n4").kill()
+    ran = Runbooks(cluster, tmp_path).run(
+        "node_loss",
+        node_loss_server="n4",
+        node_loss_disk="lost",
+        node_loss_confirm_dead="n4",
+        jetstream_hooks=hook("node_loss", "kill", "-KILL", cluster.node("n5").pid),
+    )
+    assert "The removal would lose APP > LATER. That loss was not accepted." in ran.report["sentence"], ran.output
+    assert "n4" in kit.members(cluster)
