@@ -10,6 +10,7 @@ import asyncio
 import email.message
 import email.utils
 import http.client
+import inspect
 import json
 import smtplib
 import ssl
@@ -23,6 +24,7 @@ from .._base.files import REPORT, FileError, read_text, unreadable
 from .._base.pem import pem_path
 from .._base.shapes import parse_json, too_new
 from .._base.times import with_both_names
+from .._base.tls import client_context, why_unverified, with_common_rules
 from .._nats.errors import OptionsError
 from .._render.message import Message, of_finding, of_report
 from .._render.report import OUTCOMES, SCHEMA
@@ -88,7 +90,7 @@ async def notify(context: Context) -> Outcome:
             try:
                 warnings += await asyncio.get_running_loop().run_in_executor(None, send)
             except (OSError, smtplib.SMTPException, http.client.HTTPException, urls.ConnectionError, ValueError) as exc:
-                warnings.append(f"The message did not reach {name}: {_why(exc)}.")
+                warnings.append(f"The message did not reach {name}: {_why(exc, params['ca_cert'])}.")
                 continue
         sent.append(name)
     verb = "Would send" if context.check_mode else "Sent"
@@ -118,15 +120,13 @@ def _post(params: t.Mapping[str, t.Any], message: Message) -> list[str]:
     headers = {"Content-Type": "application/json"}
     if params["webhook_token"]:
         headers["Authorization"] = f"Bearer {params['webhook_token']}"
-    urls.open_url(
-        params["webhook"],
-        data=json.dumps(content).encode(),
-        headers=headers,
-        method="POST",
-        timeout=params["timeout"],
-        ca_path=params["ca_cert"] and pem_path(params["ca_cert"]),
-        follow_redirects="none",  # a token goes to no other address
-    ).close()
+    ca_path = params["ca_cert"] and pem_path(params["ca_cert"])
+    settings = {"ca_path": ca_path, "timeout": params["timeout"]}
+    if "context" in inspect.signature(urls.Request).parameters:  # not in ansible-core 2.16
+        settings["context"] = with_common_rules(urls.make_context(cafile=ca_path))
+    # Without redirects, a token goes to no other address.
+    request = urls.Request(follow_redirects="none", **settings)
+    request.post(params["webhook"], data=json.dumps(content).encode(), headers=headers).close()
     return []
 
 
@@ -139,7 +139,7 @@ def _mail(params: t.Mapping[str, t.Any], message: Message) -> list[str]:
     domain = email.utils.parseaddr(params["mail_from"])[1].rpartition("@")[2]
     mail["Message-ID"] = email.utils.make_msgid(domain=domain or "localhost")
     mail.set_content(message.body)
-    context = ssl.create_default_context(cafile=params["ca_cert"] and pem_path(params["ca_cert"]))
+    context = client_context(params["ca_cert"])
     place, timeout = (params["mail_server"], params["mail_port"]), params["timeout"]
     secure = params["mail_security"]
     server = smtplib.SMTP_SSL(*place, timeout=timeout, context=context) if secure == "tls" else None
@@ -155,7 +155,7 @@ def _mail(params: t.Mapping[str, t.Any], message: Message) -> list[str]:
     ]
 
 
-def _why(exc: Exception) -> str:
+def _why(exc: Exception, ca_cert: str | None) -> str:
     """The reason without what was sent: an address can have a token, and a server can repeat a password."""
     if isinstance(exc, (FileError, FileNotFoundError)):
         return f"ca_cert {unreadable(exc, named=True).rstrip('.')}"
@@ -169,5 +169,7 @@ def _why(exc: Exception) -> str:
         return "it does not offer STARTTLS, or no login"
     if isinstance(exc, http.client.HTTPException) and not isinstance(exc, OSError):
         return "its answer is not HTTP"
-    reason = getattr(exc, "reason", exc)
+    reason = exc if isinstance(exc, ssl.SSLCertVerificationError) else getattr(exc, "reason", exc)
+    if isinstance(reason, ssl.SSLCertVerificationError):
+        return ". ".join(why_unverified(reason, ca_cert))
     return (getattr(reason, "strerror", None) or type(reason).__name__).lower()

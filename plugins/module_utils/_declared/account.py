@@ -26,6 +26,7 @@ import difflib
 import re
 import typing as t
 
+from .._base import spellings
 from .._base.arguments import unquoted
 from .._base.choices import InputError
 from .._base.shapes import VERSION, too_new
@@ -277,7 +278,7 @@ def checked(field: Field, value: t.Any, where: str = "") -> t.Any:
     """`value` with the type that the field's option has. Raises OptionsError. `where`: path of the field's parent."""
     name = f"{where}{field.name}"
     if field.kind == "flag":
-        return _flag(value, name)
+        return _flag(spellings.switch(field.name, value), name)
     if field.kind in ("number", "limit"):
         return _number(value, name)
     if field.kind == "mapping":
@@ -290,11 +291,11 @@ def checked(field: Field, value: t.Any, where: str = "") -> t.Any:
         return {str(key): _text("" if one is None else one, f"{name}.{key}") for key, one in value.items()}
     if field.kind == "size" and isinstance(value, float):
         whole_number(value, name)  # It refuses what YAML makes of 500.000.
+    if (chosen := spellings.choice(field.name, value, field.choices)) in field.choices:
+        return chosen
     text = _text(value, name, fraction=field.kind in ("size", "duration"))
     if field.name in _SUBJECTS:
         return _subject(field, value, name)
-    if text.strip().lower() in field.choices:
-        return text.strip().lower()
     if field.choices:
         hint = suggestion(text, field.choices)
         raise OptionsError(f"{name} is {_short(text)}. It must be one of: {', '.join(field.choices)}.{hint}")

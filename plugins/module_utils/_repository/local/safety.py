@@ -191,7 +191,7 @@ def restore_command(path: str, options: t.Any, *, replace: bool, storage: str | 
     if not options.validate_certs:
         args["validate_certs"] = False
     if options.tls_first:
-        args["tls_first"] = True
+        args["tls_first"] = options.tls_first
     if options.inbox_prefix != "_INBOX":
         args["inbox_prefix"] = options.inbox_prefix
     if replace:
