@@ -15,6 +15,7 @@ import typing as t
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.argspec import ArgumentSpec
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.cluster_info import INFO_SPEC, info
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.module import Context
+from ansible_collections.natsops.jetstream.plugins.module_utils._base import lookup
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import duration, shown
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.times import parse_ns
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.findings.finding import SEVERITIES
@@ -107,9 +108,9 @@ def old_backups(paths: t.Iterable[str], max_age: float, now: float) -> list[Json
     """Findings about accounts whose newest set, or a stream in it, was last found current too long ago."""
     old, missing = [], []
     for path in paths:
-        directories = [path] if os.path.lexists(os.path.join(path, LATEST)) else []
-        if not directories and os.path.isdir(path):
-            directories = sorted(one.path for one in os.scandir(path) if one.is_dir() and not one.name.startswith("."))
+        directories = [path] if lookup.exists(os.path.join(path, LATEST)) else []
+        if not directories:
+            directories = [one.path for one in lookup.entries(path) if one.is_dir() and not one.name.startswith(".")]
         for directory in directories:
             account = os.path.basename(directory)
             try:

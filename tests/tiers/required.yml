@@ -51,8 +51,19 @@ quick:
   - integration/backup/test_jetstream_account_backup.py::test_prune_never_removes_the_backups_of_a_lost_account
   - integration/restore/test_faults_keys.py::test_no_update_of_a_running_application_is_lost
   - integration/chaos/test_sample.py::test_a_restore_that_fails_deletes_no_acknowledged_message
+  - integration/backup/test_other_users.py::test_an_unreadable_newest_backup_is_refused[restore-set]
+  - integration/backup/test_other_users.py::test_an_unreadable_newest_backup_is_refused[prune-set]
+  - integration/backup/test_other_users.py::test_an_unreadable_newest_backup_is_refused[recover-repository]
+  - integration/backup/test_jetstream_backup_fetch.py::test_a_damaged_local_copy_is_repaired[byte]
 
 ci:
+  # A user who is not root, the newest ansible-core, and runs that must not succeed.
+  - integration/runbooks/test_as_a_user.py::test_backups_with_relative_paths_outlive_an_upgrade
+  - integration/versions/test_secrets_on_cores.py::test_modules[2.22-installed]
+  - integration/runbooks/test_fail_closed.py::test_a_broken_module_call_fails_the_run[verify]
+  - integration/runbooks/test_alerts.py::test_a_rejected_argument_without_a_place_for_the_report
+  - integration/runbooks/test_only_confirmed.py::test_only_the_planned_stream_is_overwritten[replace]
+  - integration/cluster/test_jetstream_peer_remove.py::test_only_the_named_losses_are_accepted
   # Clusters and sites.
   - integration/findings/test_stalled_sourcing.py
   - integration/cluster/test_stale_survivor.py

@@ -25,6 +25,7 @@ from .._base.arguments import Arguments, read_options
 from .._base.files import FileError, why
 from .._base.fold import fold
 from .._base.notes import kinds
+from .._base.paths import is_address
 from .._base.progress import meter
 from .._base.text import each_text, shown, without_secrets
 from .._base.times import ANSIBLES, ASYNC
@@ -142,6 +143,7 @@ def run_module(spec: ArgumentSpec, work: Work, *, connects: bool = True, says: S
     outcome that has none; its second argument is true in check mode.
     """
     full = CONNECTION.merge(spec) if connects else spec
+    directory = _current_directory()
     module = _Module(full)
     started, shown = time.monotonic(), dict[str, t.Any]()
     if connects and _import_error():
@@ -149,6 +151,8 @@ def run_module(spec: ArgumentSpec, work: Work, *, connects: bool = True, says: S
     try:
         if module.arguments.errors:
             raise OptionsError(" ".join(module.arguments.errors))
+        if directory != _current_directory():
+            _refuse_relative_paths(full, module.params, directory)
         options = make_options(module.params) if connects else None
         if options is not None and module._verbosity >= _SHOWS_CONNECTION:  # noqa: SLF001 - no public way to ask
             shown["connection"] = effective_connection(module.params, options)
@@ -169,6 +173,23 @@ def run_module(spec: ArgumentSpec, work: Work, *, connects: bool = True, says: S
     outcome = dataclasses.replace(outcome, values=safe_values({**outcome.values, **shown}))
     outcome = dataclasses.replace(outcome, warnings=(*module.arguments.warnings, *outcome.warnings))
     finish(module, outcome, time.monotonic() - started)
+
+
+def _current_directory() -> str:
+    try:
+        return os.getcwd()
+    except OSError:
+        return "the current directory"
+
+
+def _refuse_relative_paths(spec: ArgumentSpec, params: t.Mapping[str, t.Any], directory: str) -> None:
+    """Ansible has left a directory that this user cannot read, for a temporary one. It deletes that after the task."""
+    for name in ("path", "dest", "safety_path", "backup_path"):
+        value = params.get(name) if spec.argument_spec.get(name, {}).get("type") == "path" else None
+        if value and not os.path.isabs(value) and not is_address(value):
+            raise OptionsError(
+                f"{name} {value} is relative, but user {os.geteuid()} cannot read {directory}. Give an absolute path."
+            )
 
 
 def _import_error() -> str | None:

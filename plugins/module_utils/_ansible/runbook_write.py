@@ -9,7 +9,8 @@ from __future__ import annotations
 import errno
 
 from .._base.files import replace_files
-from .._base.writable import obstacle, user_directory
+from .._base.homes import is_last_resort, require_private, state_directory
+from .._base.writable import obstacle
 from .argspec import ArgumentSpec
 from .module import Context, Outcome
 
@@ -46,5 +47,11 @@ async def write(context: Context) -> Outcome:
 
 def _usable(name: str, default: str) -> str:
     found = obstacle(default, probe=False)
+    if not found:
+        return default
+    own = state_directory(name)
     # With a second repository beside an existing one, a restore would not find the newest backups.
-    return default if not found or (name == "backups" and found.exists) else user_directory(name)
+    if name == "backups" and (found.exists or is_last_resort(own)):
+        return default
+    require_private(own)
+    return own

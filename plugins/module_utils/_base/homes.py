@@ -36,6 +36,17 @@ def usable_home(below: str) -> str:
     return os.path.join(_substitute(), below)
 
 
+def state_directory(name: str) -> str:
+    """The directory for one kind of lasting data of this user."""
+    state = os.environ.get("XDG_STATE_HOME")
+    return os.path.join(state, "natsops", name) if state else usable_home(f".local/state/natsops/{name}")
+
+
+def is_last_resort(path: str) -> bool:
+    """Whether `usable_home` has found no home for this path. The system may delete old files there."""
+    return path.startswith(_substitute() + os.sep)
+
+
 def _substitute() -> str:
     return os.path.join(_SHARED, f"natsops-{os.geteuid()}")
 
@@ -43,7 +54,7 @@ def _substitute() -> str:
 def require_private(path: str) -> None:
     """Raise FileError if `path` is in the last resort, and another user has created that or can enter it."""
     home = _substitute()
-    found = status(home) if path.startswith(home + os.sep) else None
+    found = status(home) if is_last_resort(path) else None
     if found and (not stat.S_ISDIR(found.st_mode) or found.st_uid != os.geteuid() or found.st_mode & 0o077):
         raise FileError(
             errno.EACCES, "it is not a private directory of this user", home, "Remove it, or set safety_path"

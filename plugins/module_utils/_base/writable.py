@@ -24,12 +24,6 @@ class Obstacle:
     exists: bool
 
 
-def user_directory(name: str) -> str:
-    """A directory for lasting data of this user."""
-    state = os.environ.get("XDG_STATE_HOME") or os.path.join(os.path.expanduser("~"), ".local", "state")
-    return os.path.join(state, "natsops", name)
-
-
 def obstacle(directory: str, *, probe: bool) -> Obstacle | None:
     """What keeps this user from creating files in a directory, or from creating it.
 

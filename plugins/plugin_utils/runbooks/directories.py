@@ -63,7 +63,7 @@ def usable_defaults(verb: str, own: Json, unset: t.Container[str], ask: Ask) -> 
 def check_writable(ask: Ask, own: t.Mapping[str, t.Any], decision: t.Mapping[str, t.Any], *, reports: bool) -> None:
     """Raise InputError unless the run can write to each directory that its plan needs.
 
-    The modules that back up, restore and switch check their own directories, also in the check mode of the plan.
+    The modules that back up, restore and apply check their own directories, also in the check mode of the plan.
     `reports`: whether the run must be able to write its report.
     """
     wanted = {**_written(own, decision), **({own["reports"]: "reports"} if reports else {})}
@@ -90,6 +90,8 @@ def _written(own: t.Mapping[str, t.Any], decision: t.Mapping[str, t.Any]) -> dic
     if verb == "drill":
         found.update({own["temp_path"]: "temp_path"} if own["temp_path"] else {})
         found.update({os.path.dirname(own["page"]) or ".": "page"} if own["page"] else {})
+    if verb in ("site_switch", "site_failback") and own["safety_path"]:
+        found[own["safety_path"]] = "safety_path"
     if verb == "salvage":
         found[f"{own['path']}/{decision['server']}"] = "path"
     if verb == "quorum_loss":

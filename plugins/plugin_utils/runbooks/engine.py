@@ -153,7 +153,6 @@ def finish(verb: str, own: BaseVariables, ask: Ask, known: Run) -> tuple[Report,
     ask, tolerated = failures.recording(ask, problems), failures.of_commands(done)
     facts: BaseFacts = {**known["facts"], "decision": decision, "acted": bool(done), "check_mode": known["check_mode"]}
     if done:
-        done.pop("commands", None)
         steps = done.pop("runner", None) or {}
         done.update({key: steps[key] for key in Done.__annotations__ if key in steps})
         if runbook.take_results:

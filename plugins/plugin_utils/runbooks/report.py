@@ -198,6 +198,8 @@ def sentence_of(result: object) -> str:
     text = str(message or result.get("stderr") or result.get("reason") or "It failed without a message.")
     # ansible-core before 2.19 adds where the error was.
     text = text.partition("\n\nThe error appears to be in")[0]
+    # The list is so long that the terminal would cut the name of the wrong option out of the message.
+    text = text.partition(" Supported parameters include: ")[0]
     # Its errors about templates quote the whole variable, with any password in it.
     if undefined := _UNDEFINED.search(text):
         return f"A variable cannot be evaluated: {undefined[0]}. Define it, or correct its name."

@@ -24,7 +24,6 @@ from .shared.loss import LossFacts
 from .shared.modules import (
     ACCOUNT_RECOVER,
     CLUSTER_INFO,
-    COMMAND,
     PEER_REMOVE,
     SALVAGE,
     Ask,
@@ -36,6 +35,7 @@ from .shared.modules import (
 )
 from .shared.results import Holding, Picture, Recovery, Removal, Salvage, SalvagedStream
 from .shared.runbook import Runbook
+from .shared.supervisors import Commands
 from .shared.variables import ClusterVariables
 
 if t.TYPE_CHECKING:
@@ -89,7 +89,7 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
     options = {"peer": server, "accept_data_loss": True, "accounts": own["accounts"]}
     facts["removal"] = ask(PEER_REMOVE, options, check=True)
     if "fetch" in commands:
-        checked(ask(COMMAND, {"argv": commands["fetch"]}))
+        Commands(ask, own).run("fetch", server)
     # A store has the ids of accounts. The cluster knows their names; what the user says comes first.
     ids = (facts["cluster"].get("account_ids") or {}).items()
     called = {**{ident: name for ident, name in ids if ident not in names}, **own["account_names"]}

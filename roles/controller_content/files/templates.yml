@@ -1768,6 +1768,7 @@ controller_templates:
           type: multiplechoice
           choices:
             - chachapoly
+            - chacha
             - aes
           default: chachapoly
         - question_name: Wait timeout
@@ -1857,6 +1858,7 @@ controller_templates:
           type: multiplechoice
           choices:
             - chachapoly
+            - chacha
             - aes
           default: chachapoly
         - question_name: Wait timeout

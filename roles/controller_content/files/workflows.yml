@@ -898,6 +898,7 @@ controller_workflows:
           type: multiplechoice
           choices:
             - chachapoly
+            - chacha
             - aes
           default: chachapoly
         - question_name: Wait timeout

@@ -47,7 +47,7 @@ argument_specs:
       salvage_cipher:
         description: Cipher of an encrypted store.
         type: str
-        choices: [chachapoly, aes]
+        choices: [chachapoly, chacha, aes]
         default: chachapoly
       salvage_commands:
         description:

@@ -172,3 +172,15 @@ def test_over_ssh_with_become(user, work, stocked, tmp_path):
     written = [path for name in ("backups", "reports", "safety") for path in (work / name).rglob("*")]
     assert {path.lstat().st_uid for path in written} == {ACCOUNT.pw_uid}
     assert list((work / "safety").rglob("backup.json"))
+
+
+def test_a_relative_path_in_a_directory_that_the_user_cannot_read(user, work, stocked):
+    """Ansible then runs the module in a temporary directory, and deletes that."""
+    task = {"natsops.jetstream.jetstream_account_backup": {"path": "backups"}}
+    closed = user.directory(work / "closed")
+    (closed / "own.yml").write_text(json.dumps([{"hosts": "localhost", "gather_facts": False, "tasks": [task]}]))
+    closed.chmod(0o300)
+    done = user.run("playbook", "closed/own.yml", cwd=work, **login(stocked))
+    closed.chmod(0o700)
+    assert done.returncode == 2, done.stdout
+    assert f"cannot read {closed}. Give an absolute path." in done.stdout

@@ -165,10 +165,11 @@ def backup(stage):
 
 
 def cluster_loss(stage):
-    cluster = stage.make_cluster()
     _server, runbooks = one_server(stage)
-    runbooks.cluster = cluster
-    yield runbooks, {"cluster_loss_confirm": runbooks.run("cluster_loss").report["next"][0].rpartition("=")[2]}
+    runbooks.cluster = stage.make_cluster()
+    planned = runbooks.run("cluster_loss")
+    assert planned.report["outcome"] == "planned", planned.output
+    yield runbooks, {"cluster_loss_confirm": planned.report["next"][0].rpartition("=")[2]}
 
 
 def drill(stage):

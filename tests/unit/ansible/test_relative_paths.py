@@ -15,10 +15,10 @@ from tools.imports import MODULE_UTILS, package_of
 
 @pytest.fixture(autouse=True)
 def places(tmp_path, monkeypatch):
-    for name in ("playbooks", "work"):
+    for name in ("playbooks", "cwd"):
         (tmp_path / name).mkdir()
     monkeypatch.setattr(relative_paths, "PLAYBOOKS", str(tmp_path / "playbooks"))
-    monkeypatch.chdir(tmp_path / "work")
+    monkeypatch.chdir(tmp_path / "cwd")
 
 
 def store(repository, name):
@@ -37,7 +37,7 @@ def test_every_path_option_of_a_module_is_known():
 
 
 def test_only_relative_paths_change(tmp_path):
-    work = tmp_path / "work"
+    work = tmp_path / "cwd"
     kept = {"dest": "s3://bucket/a", "temp_path": "~/tmp", "safety_path": "", "stream": "a", "server_binary": "nats"}
     kept |= {"credentials": "pasted secret", "config": {"republish": {"dest": "subject"}}}
     assert relative_paths.absolute_options(kept) == kept
@@ -54,11 +54,11 @@ def test_only_relative_paths_change(tmp_path):
     ("verb", "new", "wanted", "used"),
     [
         ("restore", False, "", "playbooks"),
-        ("restore", True, "", "work"),
+        ("restore", True, "", "cwd"),
         ("restore", True, "20260101T000000Z", "playbooks"),
-        ("restore", True, "20260202T000000Z", "work"),
-        ("backup", False, "", "work"),
-        ("archive", False, "", "work"),
+        ("restore", True, "20260202T000000Z", "cwd"),
+        ("backup", False, "", "cwd"),
+        ("archive", False, "", "cwd"),
     ],
 )
 def test_backups_inside_the_collection_are_only_read(tmp_path, verb, new, wanted, used):
@@ -66,14 +66,14 @@ def test_backups_inside_the_collection_are_only_read(tmp_path, verb, new, wanted
     (tmp_path / "playbooks/r/.reports").mkdir()
     (tmp_path / "playbooks/r/.reports/latest-picture.json").touch()
     if new:
-        store(tmp_path / "work/r", "20260202T000000Z")
+        store(tmp_path / "cwd/r", "20260202T000000Z")
     own = {"path": "r", "repository": "r", "reports": "r/.reports", "set": wanted}
     paths, (warning,) = directories.from_user_directory(verb, own)
     assert paths["path"] == paths["repository"] == f"{tmp_path}/{used}/r"
-    assert paths["reports"] == f"{tmp_path}/work/r/.reports"
-    assert warning.endswith(f"cp -an {tmp_path}/playbooks/r/. {tmp_path}/work/r")
+    assert paths["reports"] == f"{tmp_path}/cwd/r/.reports"
+    assert warning.endswith(f"cp -an {tmp_path}/playbooks/r/. {tmp_path}/cwd/r")
 
 
 def test_the_playbooks_themselves_are_no_backups(tmp_path):
     (tmp_path / "playbooks/common").mkdir()
-    assert directories.from_user_directory("restore", {"repository": "."}) == ({"repository": f"{tmp_path}/work"}, [])
+    assert directories.from_user_directory("restore", {"repository": "."}) == ({"repository": f"{tmp_path}/cwd"}, [])

@@ -21,7 +21,7 @@ import typing as t
 from ..._base import files, paths
 from ..._base.directories import lacking_room, make_directories
 from ..._base.files import SIDE_FILE, UnreadableError, read_optional
-from ..._base.homes import require_private, usable_home
+from ..._base.homes import require_private, state_directory
 from ..._base.lookup import entries, exists, is_dir, names_in
 from ..._base.shapes import stamped
 from ..._nats.model import Json
@@ -40,10 +40,7 @@ MERGING, ARRIVED = "merging", "arrived"
 
 def default_root() -> str:
     """The default directory of safety backups. It survives a restart, and is outside of all repositories."""
-    if os.geteuid() == 0:
-        return _SYSTEM
-    state = os.environ.get("XDG_STATE_HOME")
-    return os.path.join(state, "natsops", "safety") if state else usable_home(".local/state/natsops/safety")
+    return _SYSTEM if os.geteuid() == 0 else state_directory("safety")
 
 
 def check_root(root: str, backup: str, option: str = "safety_path") -> None:

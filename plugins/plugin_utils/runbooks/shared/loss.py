@@ -41,6 +41,7 @@ class LossFacts(ClusterFacts, total=False):
     previews_held: Recoveries
     #: What the tasks of the role registered.
     held: Recoveries
+    commands: list[Command]
     stopped: Command
     stopped_service: Command
     fenced: Fenced
