@@ -16,6 +16,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.argspec
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.cluster_info import INFO_SPEC, info
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.module import Context
 from ansible_collections.natsops.jetstream.plugins.module_utils._base import lookup
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.files import UnreadableError
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import duration, shown
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.times import parse_ns
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.findings.finding import SEVERITIES
@@ -106,32 +107,44 @@ def _event(change: str, finding: Json, objects: set[str], new: t.Iterable[str]) 
 
 def old_backups(paths: t.Iterable[str], max_age: float, now: float) -> list[Json]:
     """Findings about accounts whose newest set, or a stream in it, was last found current too long ago."""
-    old, missing = [], []
+    old: list[str] = []
+    missing: list[str] = []
+    unreadable: dict[str, str] = {}
     for path in paths:
-        directories = [path] if lookup.exists(os.path.join(path, LATEST)) else []
-        if not directories:
-            directories = [one.path for one in lookup.entries(path) if one.is_dir() and not one.name.startswith(".")]
-        for directory in directories:
-            account = os.path.basename(directory)
-            try:
-                about = load(os.path.realpath(os.path.join(directory, LATEST)))
-            except InvalidBackupError:
-                about = None
-            if about is None:
-                missing.append(account)
-                continue
-            times = {name: one.current_at or about.finished_at for name, one in about.streams.items()}
+        try:
+            sets = _newest_sets(path)
+        except UnreadableError as exc:
+            unreadable[path] = shown(exc)
+            continue
+        missing += [account for account, about in sets.items() if about is None] if sets else [path]
+        for account, about in sets.items():
+            times = {name: one.current_at or about.finished_at for name, one in about.streams.items()} if about else {}
             old += [f"{account} > {name}" for name, at in times.items() if now - parse_ns(at) / 1e9 > max_age]
-        if not directories:
-            missing.append(path)
     remedy = "Run natsops.jetstream.backup, and look why the last runs did not."
-    sentence = f"Last found current more than {duration(max_age)} ago."
-    found = [("backup_old", old, sentence), ("backup_missing", missing, "There is no finished set.")]
+    found = [
+        ("backup_old", old, f"Last found current more than {duration(max_age)} ago.", remedy),
+        ("backup_missing", missing, "There is no finished set.", remedy),
+        ("not_checked", list(unreadable), " ".join(unreadable.values()), ""),
+    ]
     return [
         {"id": ident, "severity": "critical", "objects": objects, "detail": detail, "remedy": remedy}
-        for ident, objects, detail in found
+        for ident, objects, detail, remedy in found
         if objects
     ]
+
+
+def _newest_sets(path: str) -> dict[str, t.Any]:
+    """The file of each account's newest set; None if it has no finished one. Raises UnreadableError."""
+    directories = [path] if lookup.exists(os.path.join(path, LATEST)) else []
+    if not directories:
+        directories = [one.path for one in lookup.entries(path) if one.is_dir() and not one.name.startswith(".")]
+    found: dict[str, t.Any] = {}
+    for directory in directories:
+        try:
+            found[os.path.basename(directory)] = load(os.path.realpath(os.path.join(directory, LATEST)))
+        except InvalidBackupError:
+            found[os.path.basename(directory)] = None
+    return found
 
 
 async def run(queue: Queue, args: t.Mapping[str, t.Any]) -> None:

@@ -50,6 +50,7 @@ _FATES = {
     "loses_quorum": "lose quorum",
     "loses_data": "lose data",
 }
+_UNREADABLE = "file_refused"
 _QUORUM_LOST = "meta_quorum_lost"
 _DIRECTORY = "# First set jetstream_repository to a directory: this runbook does not take an address."
 #: What to run for a finding.
@@ -119,7 +120,7 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
         wanted = {"path": own["repository"], "dest": f"{own['reports']}/backups.html", **store_options(own)}
         wanted["max_unverified"] = own["max_unverified"] or None
         facts["overview"] = ask(BACKUP_REPORT, wanted, check=True)
-    elif store_options(own):
+    elif store_options(own) or facts["backups"].get("error") == _UNREADABLE:
         facts["unread"] = facts["backups"].get("error") != "set_not_found"
     if _holds_nothing(ask, own, facts["backups"]):
         facts["empty"] = own["repository"]
@@ -207,6 +208,8 @@ def _backup_findings(facts: Facts, cluster: Picture) -> list[Finding]:
     if facts.get("empty"):
         remedy = "Back up. If there should be some, check that this is the right place, and that it is mounted."
         return [_finding("no_backups", "critical", [], f"There are no backups yet in {facts['empty']}.", remedy)]
+    if backups.get("error") == _UNREADABLE:
+        return [{**verdict.not_checked("the backups", sentence_of(backups)), "severity": "critical"}]
     if not backups or has_failed(backups):
         detail = sentence_of(backups) if backups else "Nothing is known about the repository."
         remedy = "" if backups.get("error") == "wrong_key" else "Back up, or correct the repository's path."
@@ -321,7 +324,7 @@ def why_not_kept(facts: Facts) -> str:
         return "a server is missing in it"
     if facts.get("unread"):
         # Later runs take a picture for proof that the backups before it show no loss.
-        return "the backups in the object store could not be read"
+        return f"the backups{' in the object store' if facts.get('in_store') else ''} could not be read"
     silent = [cluster.label(one) for one in picture.get("servers") or () if _hides_streams(one)]
     return f"the streams of {listing(silent)} are missing in it" if silent else ""
 
@@ -397,7 +400,7 @@ def conclude(facts: Facts) -> Draft:
         report["sentence"] = f"{numbers}. Worst: {verdict.named(first['id'], first['objects'])}. {first['detail']}"
         # A simulated loss has not happened.
         rest = [one for one in found[1:] if one["id"] != "loss_simulated"]
-        if first["id"] != "no_backups" and (why := loss.unreadable(ran(facts.get("backups")))):
+        if any(one["id"] == "no_backups" for one in rest) and (why := loss.unreadable(ran(facts.get("backups")))):
             rest = [*(one for one in rest if one["id"] != "no_backups"), verdict.not_checked("the backups", why)]
         verdict.close(report, rest)
     wanted = facts.get("fail_on") or "none"

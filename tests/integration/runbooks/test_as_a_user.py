@@ -12,6 +12,7 @@ from pathlib import Path
 
 import pytest
 
+from integration.users import denied
 from servers import PASSWORD, oracle
 from servers.samples import make_streams
 from servers.sshd import Sshd
@@ -184,3 +185,18 @@ def test_a_relative_path_in_a_directory_that_the_user_cannot_read(user, work, st
     closed.chmod(0o700)
     assert done.returncode == 2, done.stdout
     assert f"cannot read {closed}. Give an absolute path." in done.stdout
+
+
+def test_an_unreadable_set_is_not_taken_for_none(user, work, stocked):
+    play(user, work, "backup", "backup_path=backups", **login(stocked))
+    newest = (work / "backups/APP/latest").resolve()
+    with denied(newest):
+        seen = play(user, work, "assess", "assess_path=backups", "assess_sample_interval=0", **login(stocked))
+        refused = user.run(
+            "playbook", "natsops.jetstream.restore", "-erestore_path=backups", cwd=work, **login(stocked)
+        )
+    assert "Worst: not checked (the backups)." in seen
+    assert "natsops.jetstream.backup" not in seen
+    assert refused.returncode == 2, refused.stdout
+    assert f"{newest}" in refused.stdout
+    assert "belongs to" in refused.stdout

@@ -84,7 +84,8 @@ def test_a_recovery_that_could_not_bring_a_stream_back(make_cluster: Any, apps: 
     (runbooks.reports / "latest-picture.json").unlink()
     held_red(runbooks.run("quorum_loss", **own), "APP > ONE")
     assert follow(runbooks, again, "restore").code == 0
-    assert app.api("STREAM.INFO.ONE")["state"]["messages"] == 30
+    # The command merges the backup with the new messages.
+    assert app.api("STREAM.INFO.ONE")["state"]["messages"] == 30 + 5
     healed = runbooks.run("quorum_loss", **own)
     assert (healed.code, healed.report["outcome"]) == (0, "nothing_to_do"), healed.output
     assert not any("compared" in one or "could not check" in one for one in healed.report["warnings"]), healed.report
