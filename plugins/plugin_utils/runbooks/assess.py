@@ -203,17 +203,22 @@ def _finding(word: str, severity: str, objects: t.Sequence[str], detail: str, re
     return {"id": word, "severity": severity, "objects": list(objects), "detail": detail, "remedy": remedy}
 
 
+def _without_backups(empty: str | None, backups: Backups) -> Finding:
+    """The finding if no backup could be listed. `empty`: the repository, if it is known to have none."""
+    if empty:
+        remedy = "Back up. If there should be some, check that this is the right place, and that it is mounted."
+        return _finding("no_backups", "critical", [], f"There are no backups yet in {empty}.", remedy)
+    if backups.get("error") == _UNREADABLE:
+        return {**verdict.not_checked("the backups", sentence_of(backups)), "severity": "critical"}
+    detail = sentence_of(backups) if backups else "Nothing is known about the repository."
+    remedy = "" if backups.get("error") == "wrong_key" else "Back up, or correct the repository's path."
+    return _finding("no_backups", "critical", [], f"{detail} No stream was compared with a backup.", remedy)
+
+
 def _backup_findings(facts: Facts, cluster: Picture) -> list[Finding]:
     backups = ran(facts.get("backups"))
-    if facts.get("empty"):
-        remedy = "Back up. If there should be some, check that this is the right place, and that it is mounted."
-        return [_finding("no_backups", "critical", [], f"There are no backups yet in {facts['empty']}.", remedy)]
-    if backups.get("error") == _UNREADABLE:
-        return [{**verdict.not_checked("the backups", sentence_of(backups)), "severity": "critical"}]
-    if not backups or has_failed(backups):
-        detail = sentence_of(backups) if backups else "Nothing is known about the repository."
-        remedy = "" if backups.get("error") == "wrong_key" else "Back up, or correct the repository's path."
-        return [_finding("no_backups", "critical", [], f"{detail} No stream was compared with a backup.", remedy)]
+    if facts.get("empty") or not backups or has_failed(backups):
+        return [_without_backups(facts.get("empty"), backups)]
     found: list[Finding] = []
     stored = newest_backups(facts)
     limit = float(facts.get("max_age") or 0)
