@@ -9,8 +9,9 @@ from __future__ import annotations
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 
 from .report import Draft, texts
-from .shared import cluster, sites
-from .shared.modules import SITE_SWITCH, Ask, ran
+from .shared import cluster, sites, verdict
+from .shared.modules import SITE_INFO, SITE_SWITCH, Ask, ran
+from .shared.results import SiteInfo, Takeover
 from .shared.runbook import Runbook
 from .shared.sites import SiteVariables, TakeoverDecision, TakeoverFacts
 
@@ -20,17 +21,26 @@ class Variables(SiteVariables, total=False):
     safety_path: str
 
 
-def look(ask: Ask, own: Variables, facts: TakeoverFacts) -> TakeoverDecision:
+class Facts(TakeoverFacts, total=False):
+    #: Before the switch. Only this shows the streams that have no mirror, and so stay where they are.
+    mirrors: SiteInfo
+
+
+def look(ask: Ask, own: Variables, facts: Facts) -> TakeoverDecision:
     """Gather the facts, and decide."""
     sites.need_origin(own)
     sites.name_sites(ask, own, facts)
     facts["confirm"] = own["confirm"]
     options = {**own["options"], **sites.shared_options(own), "safety_path": own["safety_path"] or None}
     facts["preview"] = ask(SITE_SWITCH, options, own["site"], check=True)
-    return decide(facts)
+    decision = decide(facts)
+    if any(one["step"] == "promote" for one in decision["plan"]):
+        bucket = {"bucket": own["options"].get("bucket")}
+        facts["mirrors"] = ask(SITE_INFO, {**bucket, **sites.shared_options(own)}, own["site"])
+    return decision
 
 
-def decide(facts: TakeoverFacts) -> TakeoverDecision:
+def decide(facts: Facts) -> TakeoverDecision:
     """The plan. Raises InputError if nothing can be switched, or if `confirm` is another name."""
     streams = sites.previewed_streams(facts)
     plan = sites.promotions(facts, streams)
@@ -46,7 +56,7 @@ def decide(facts: TakeoverFacts) -> TakeoverDecision:
     }
 
 
-def conclude(facts: TakeoverFacts) -> Draft:
+def conclude(facts: Facts) -> Draft:
     """The report."""
     decision = facts.get("decision", {})
     preview = ran(facts.get("preview"))
@@ -63,7 +73,7 @@ def conclude(facts: TakeoverFacts) -> Draft:
     if facts.get("failure"):
         report.update({"failure": facts["failure"], "acted": bool(done)})
     if done or facts.get("failure"):
-        return sites.close(report, facts, done)
+        return _close(report, facts, done)
     report["warnings"] = texts(preview.get("warnings"))
     if not decision["plan"]:
         report.update({"outcome": "nothing_to_do", "sentence": f"{here} has the streams already. {preview['msg']}"})
@@ -77,7 +87,20 @@ def conclude(facts: TakeoverFacts) -> Draft:
         )
     else:
         report.update({"outcome": "planned", "changed": True, "sentence": str(preview["msg"])})
-    return sites.close(report, facts, preview)
+    return _close(report, facts, preview)
+
+
+def _close(report: Draft, facts: Facts, seen: Takeover) -> Draft:
+    findings = ran(facts.get("mirrors")).get("findings") or ()
+    bare = [
+        sites.label(facts, name) for one in findings if one["id"] == "stream_not_mirrored" for name in one["objects"]
+    ]
+    why = sites.why_unseen(facts.get("mirrors"))
+    return verdict.close(
+        sites.close(report, facts, seen),
+        broken=[verdict.named("stream_not_mirrored", bare)] if bare else [],
+        unchecked=[verdict.because("whether every stream has a mirror", why)] if why else [],
+    )
 
 
 RUNBOOK = Runbook(look, conclude, stats={"there": ""})

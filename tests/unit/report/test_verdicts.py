@@ -271,3 +271,15 @@ def test_a_stream_that_the_plan_refuses_is_left_out_and_fails_the_switch():
 def test_a_switch_that_was_killed_before_the_demotion_is_not_done():
     preview = result({**promoted(), "action": "unchanged", "demoted": True})
     assert steps(play("site_switch", two(site_switch=preview), **SITES), "plan") == ["demote APP > S | A mirrors it"]
+
+
+@pytest.mark.parametrize(
+    ("mirrors", "ending"),
+    [
+        ({"findings": [{"id": "stream_not_mirrored", "objects": ["NEW"]}]}, "broken: stream not mirrored (APP > NEW)."),
+        (failure("It timed out."), "Not checked: whether every stream has a mirror (It timed out)."),
+    ],
+)
+def test_a_switch_names_the_streams_that_stay_behind(mirrors, ending):
+    host = two(site_switch=result(promoted()), site_info=mirrors)
+    assert play("site_switch", host, {"done": result(promoted())}, confirm="A", **SITES)["sentence"].endswith(ending)
