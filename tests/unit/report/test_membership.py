@@ -13,6 +13,7 @@ from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import 
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import node_loss, quorum_loss, salvage
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report import make_report
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared import comparison, loss
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared.commands import unattended
 
 from unit.report.playing import PLAYBOOK, Host, failure, play, steps
 
@@ -702,7 +703,7 @@ def test_a_salvage_names_what_came_back_and_what_did_not() -> None:
     done = {"saved": saved, "removed": REMOVED}
     done["recovered"] = {"results": [recovery("ONE", "restored"), recovery("BUSY", "behind")]}
     report = play("salvage", host, done, commands={"n2": {"fetch": ["rsync"]}}, **DISK)
-    assert host.asked("command") == [{"argv": ["rsync"]}]
+    assert host.asked("command") == [{"argv": unattended(["rsync"], 6 * 3600)}]
     assert report["sentence"] == (
         "1 stream of n2 back, with everything that its disk had: APP > ONE. Not on it: APP > MEMORY. Still broken: the"
         f" saved messages of APP > BUSY are not restored, because it has newer ones.{UNCOMPARED}"

@@ -188,8 +188,8 @@ def test_assess_names_more_than_the_worst():
     found.append(finding("only_one_account_seen", "APP", severity="warning"))
     report = assessed(*found, backup_info=DENIED, info=REFUSED, own={"site": {"servers": ["b"]}})
     assert report["sentence"].endswith(
-        "Still broken: stream no leader (APP > B). Not checked: the standby site; the servers, the quorum and all"
-        " accounts but APP (that needs the system account); the backups (Permission denied)."
+        "Still broken: stream no leader (APP > B). Not checked: the backups (Permission denied); the standby site; the"
+        " servers, the quorum and all accounts but APP (that needs the system account)."
     )
 
 
