@@ -28,6 +28,7 @@ STORAGE = ("_repository/", "_backup/", "_restore/recover/", "_sandbox/salvage", 
 #: Files and functions that may ignore an error, by the reason.
 ALLOWED = {
     "It only words a message, or decides what to hide.": (
+        "_ansible/masking.py:_is_context",
         "_ansible/module.py:",
         "_nats/options.py:",
         "_base/owners.py:who_denies",
