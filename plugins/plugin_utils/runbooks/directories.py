@@ -96,7 +96,9 @@ def _written(own: t.Mapping[str, t.Any], decision: t.Mapping[str, t.Any]) -> dic
         found[f"{own['path']}/{decision['server']}"] = "path"
     if verb == "quorum_loss":
         found.update({f"{own['save_path']}/{_account(one['account'])}": "save_path" for one in decision["save"]})
-    if verb in ("node_loss", "quorum_loss") and any(step["step"] in ("hold", "restore") for step in decision["plan"]):
+    # Without a leader, nobody knows yet whether quorum_loss will hold a stream.
+    unknown = verb == "quorum_loss" and decision.get("action") != "restore"
+    if unknown or (verb == "node_loss" and any(step["step"] == "hold" for step in decision["plan"])):
         found.update({f"{repository}/{_account(one['name'])}": "held" for one in own["accounts"]})
     return found
 
