@@ -11,8 +11,7 @@ import typing as t
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.checked_action import CheckedAction
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.evidence import is_fatal
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report import Json
-from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared import commands
-from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared.results import Command
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared import commands, results
 
 
 class ActionModule(CheckedAction):
@@ -31,6 +30,7 @@ class ActionModule(CheckedAction):
         done = self.command(commands.options_of(verb, argv, wait_timeout), task_vars)
         if is_fatal(done):
             return {**result, **{key: done[key] for key in ("failed", "error", "msg")}}
-        failure = commands.failure_of(verb, server, t.cast("Command", done), wait_timeout)
+        ran: results.Command = t.cast("results.Command", done)
+        failure = commands.failure_of(verb, server, ran, wait_timeout)
         failed = bool(failure) and not args.get("may_fail")
         return {**result, "rc": done["rc"], "changed": not failure, "failed": failed, "msg": failure}

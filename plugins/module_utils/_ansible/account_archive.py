@@ -20,7 +20,8 @@ from .._backup.continuous import Follow, Followed
 from .._backup.options import BackupOptions
 from .._backup.sets import SetBackup
 from .._backup.stream import MOST_MOMENTS
-from .._base.directories import directory, make_directories
+from .._base.directories import directory
+from .._base.files import make_directories
 from .._base.lookup import status
 from .._base.progress import meter
 from .._base.text import count, duration

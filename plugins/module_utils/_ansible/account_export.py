@@ -10,8 +10,7 @@ import os
 import re
 import typing as t
 
-from .._base.directories import make_directories
-from .._base.files import read_text, replace_file
+from .._base.files import make_directories, read_text, replace_file
 from .._base.lookup import exists, is_dir
 from .._base.paths import account_directory_name, is_transient
 from .._base.shapes import VERSION, too_new

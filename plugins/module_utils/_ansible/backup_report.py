@@ -13,8 +13,7 @@ import os
 import time
 import typing as t
 
-from .._base.directories import make_directories
-from .._base.files import REPORT, FileError, read_bytes, replace_file
+from .._base.files import REPORT, FileError, make_directories, read_bytes, replace_file
 from .._base.lookup import is_dir, subdirectories
 from .._base.paths import is_address
 from .._nats.errors import OptionsError

@@ -136,7 +136,7 @@ class _StreamGroup(_MetaGroup):
                 "If stream is set, accounts must have exactly one entry: the credentials of the account that owns the"
                 " stream. The connection of the module itself is for the system account."
             )
-        ((self._owner, self._login),) = logins.items()
+        self._owner, self._login = next(iter(logins.items()))
 
     def _matching(self, picture: Picture) -> tuple[Stream, ...]:
         key = (picture.accounts.get(self._owner, self._owner), self._params["stream"])

@@ -13,8 +13,8 @@ import os
 import typing as t
 
 from .._base.directories import directory as opened
-from .._base.directories import make_directories, remove_tree
-from .._base.files import UnreadableError
+from .._base.directories import remove_tree
+from .._base.files import UnreadableError, make_directories
 from .._base.lookup import is_dir, names_in
 from .._base.notes import Note
 from .._base.paths import LOCK_STREAM, is_probe

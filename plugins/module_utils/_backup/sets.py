@@ -12,7 +12,8 @@ import datetime
 import os
 import typing as t
 
-from .._base.directories import directory, make_directories, remove_path
+from .._base.directories import directory, remove_path
+from .._base.files import make_directories
 from .._base.lookup import is_link
 from .._base.notes import Note
 from .._base.threads import Worker

@@ -16,8 +16,18 @@ import stat
 import tempfile
 import typing as t
 
-from .files import ANY, AnyPath, FileError, Kind, copy_file, explained, make_directory, open_directory, sync
-from .files import make_directories as make_directories  # noqa: PLC0414  callers find it here
+from .files import (
+    ANY,
+    AnyPath,
+    FileError,
+    Kind,
+    copy_file,
+    explained,
+    make_directories,
+    make_directory,
+    open_directory,
+    sync,
+)
 from .lookup import nearest_existing, status
 from .text import size
 

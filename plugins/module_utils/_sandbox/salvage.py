@@ -14,8 +14,8 @@ import os
 import typing as t
 
 from .._backup.account import AccountBackup, AccountOptions
-from .._base.directories import copy_tree, lacking_room, make_directories, remove_path, temporary_directory
-from .._base.files import STORE_FILE, copy_file, read_bytes, read_optional, replace_file
+from .._base.directories import copy_tree, lacking_room, remove_path, temporary_directory
+from .._base.files import STORE_FILE, copy_file, make_directories, read_bytes, read_optional, replace_file
 from .._base.lookup import entries, exists, files_below, is_dir, is_regular
 from .._base.notes import Note
 from .._base.paths import account_directory_name

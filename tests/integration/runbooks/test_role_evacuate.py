@@ -101,7 +101,8 @@ def test_the_second_of_two_runs_takes_back_the_first(
     second = runbooks.run("evacuate", evacuate_server="n4", evacuate_confirm="n4")
     assert several.held(cluster, "n5") > 0
     assert second.report["sentence"] == (
-        "n4 is empty: safe to stop. But n5 was empty and has copies now: it is no longer safe to stop."
+        "n4 is empty: safe to stop. But n5 was empty and has copies now: it is no longer safe to stop. Not checked:"
+        " whether messages are missing (no backup and no saved cluster state)."
     ), second.output
     app.publish_to("BOTH")
     both = runbooks.paste(second.report["next"][-1])

@@ -19,7 +19,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._backup.account 
     clean_account_directory,
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._base import directories, files
-from ansible_collections.natsops.jetstream.plugins.module_utils._base.directories import make_directories
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.files import make_directories
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.errors import (
     InvalidBackupError,
     LockedError,

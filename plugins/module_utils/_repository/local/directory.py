@@ -16,8 +16,15 @@ import os
 import typing as t
 
 from ..._base import directories
-from ..._base.directories import make_directories
-from ..._base.files import FileError, UnreadableError, is_temporary, make_directory, open_directory, why
+from ..._base.files import (
+    FileError,
+    UnreadableError,
+    is_temporary,
+    make_directories,
+    make_directory,
+    open_directory,
+    why,
+)
 from ..._base.lookup import exists, is_dir, is_link, names_in, nearest_existing, status
 from ..._base.owners import who_denies
 from ..._base.paths import is_address, wrong_in_name

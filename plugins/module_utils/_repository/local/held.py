@@ -17,8 +17,7 @@ import os
 import typing as t
 
 from ..._base import files
-from ..._base.directories import make_directories
-from ..._base.files import MANIFEST_FILE, read_bytes
+from ..._base.files import MANIFEST_FILE, make_directories, read_bytes
 from ..._base.paths import child
 from ..._base.shapes import stamped
 from ..._base.times import now

@@ -19,8 +19,8 @@ import os
 import typing as t
 
 from ..._base import files, paths
-from ..._base.directories import lacking_room, make_directories
-from ..._base.files import SIDE_FILE, UnreadableError, read_optional
+from ..._base.directories import lacking_room
+from ..._base.files import SIDE_FILE, UnreadableError, make_directories, read_optional
 from ..._base.homes import require_private, state_directory
 from ..._base.lookup import entries, exists, is_dir, names_in
 from ..._base.shapes import stamped

@@ -12,8 +12,8 @@ import dataclasses
 import os
 import typing as t
 
-from ..._base.directories import directory, lacking_room, make_directories, remove_path, remove_tree, sync_directories
-from ..._base.files import bytes_in, make_directory, write_chunks
+from ..._base.directories import directory, lacking_room, remove_path, remove_tree, sync_directories
+from ..._base.files import bytes_in, make_directories, make_directory, write_chunks
 from ..._base.lookup import entries, is_dir, names_in
 from ..._base.notes import Note
 from ..._base.progress import meter

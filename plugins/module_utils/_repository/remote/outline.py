@@ -15,8 +15,8 @@ import secrets
 import typing as t
 from concurrent.futures import ThreadPoolExecutor
 
-from ..._base.directories import make_directories, temporary_directory
-from ..._base.files import make_directory, write_new
+from ..._base.directories import temporary_directory
+from ..._base.files import make_directories, make_directory, write_new
 from ..._store.place import StoreError
 from ..errors import BackupError
 from ..local.directory import Staging, interrupted_below, os_errors
