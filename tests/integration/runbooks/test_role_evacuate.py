@@ -14,6 +14,8 @@ from integration.cluster import kit
 from integration.cluster import test_evacuate_several as several
 from integration.runbook import Runbooks
 
+UNCHECKED = " Not checked: whether messages are missing (no backup and no saved cluster state)."
+
 
 def stocked(cluster: Any, apps: list[kit.App]) -> kit.App:
     """A replicated stream with a copy on n2, and one with its only copy there."""
@@ -101,13 +103,12 @@ def test_the_second_of_two_runs_takes_back_the_first(
     second = runbooks.run("evacuate", evacuate_server="n4", evacuate_confirm="n4")
     assert several.held(cluster, "n5") > 0
     assert second.report["sentence"] == (
-        "n4 is empty: safe to stop. But n5 was empty and has copies now: it is no longer safe to stop. Not checked:"
-        " whether messages are missing (no backup and no saved cluster state)."
+        "n4 is empty: safe to stop. But n5 was empty and has copies now: it is no longer safe to stop." + UNCHECKED
     ), second.output
     app.publish_to("BOTH")
     both = runbooks.paste(second.report["next"][-1])
     app.stop_publishing()
-    assert (both.code, both.report["sentence"]) == (0, "n4 and n5 are empty: safe to stop."), both.output
+    assert (both.code, both.report["sentence"]) == (0, "n4 and n5 are empty: safe to stop." + UNCHECKED), both.output
     assert several.held(cluster, "n4", "n5") == 0
     several.unchanged(app, "WORK", "BOTH", "STAYS")
 
@@ -148,7 +149,9 @@ def test_of_three_servers_only_the_only_copies_move(
     app.publish_to("A", "ONE")
     done = runbooks.paste(runbooks.run("evacuate", evacuate_server="n2").report["next"][0])
     app.stop_publishing()
-    assert done.report["sentence"] == "n2 leads nothing any more and holds nothing alone: safe to stop.", done.output
+    assert done.report["sentence"] == "n2 leads nothing any more and holds nothing alone: safe to stop." + UNCHECKED, (
+        done.output
+    )
     (home,) = kit.server_of(cluster, "ONE")
     assert any(one.startswith(f"{home} has the only copy of a stream now.") for one in done.report["warnings"])
     again = runbooks.run("evacuate", evacuate_server="n2", evacuate_confirm="n2")
