@@ -9,6 +9,9 @@ bugfixes:
     ``assess`` said "All is well" although the login of an account was refused. That is now the critical finding
     ``account_not_checked``, also of ``jetstream_cluster_info``.
   - Repair runbooks succeeded while a stream had no quorum or no leader. They now fail until it has both.
+  - >-
+    If the newest set was damaged, a restore took an older one without a word. It now warns, and ``verify`` fails. The
+    sets of jetstream_backup_info have ``damaged``.
   - Repair runbooks took a refused login or an unreadable directory for "nothing to restore".
   - >-
     ``restore``, ``cluster_loss``, ``state``, ``node_loss``, ``salvage`` and the runbooks that move streams between

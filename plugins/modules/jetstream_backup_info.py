@@ -185,6 +185,10 @@ sets:
     trouble:
       description: Why the set is not finished.
       type: str
+    damaged:
+      description: With C(trouble), whether the set was damaged afterwards. Otherwise a run was at work on it, or it cannot be read.
+      type: bool
+      version_added: 1.2.0
     bytes:
       description: Size of its data before encryption; in an object store.
       type: int

@@ -43,12 +43,12 @@ _PACKAGE = "ansible_collections.natsops.jetstream.plugins"
 _EMPTY = "natsops_empty"
 # A file in the playbook's directory must not pass for a part of Python's library.
 _SCRIPT = "import sys\nsys.path[:] = [one for one in sys.path if one not in ('', '.')]\nexec({!a})\nmain{!a}\n"
-_VERSION = tuple(int(part) for part in release.__version__.split(".")[:2])
+VERSION = tuple(int(part) for part in release.__version__.split(".")[:2])
 #: The oldest and the newest ansible-core of tests/tools/cores.py.
 TESTED_CORES = ((2, 16), (2, 22))
-TESTED = TESTED_CORES[0] <= _VERSION <= TESTED_CORES[1]
+TESTED = TESTED_CORES[0] <= VERSION <= TESTED_CORES[1]
 # From 2.19 on, a built module is a dataclass, and its arguments are written by a profile.
-_NEWER = _VERSION >= (2, 19)
+_NEWER = VERSION >= (2, 19)
 LOCAL = "ansible.plugins.connection.local"
 
 
@@ -134,7 +134,7 @@ class ModuleAction(ActionBase):  # type: ignore[misc]
 
 def _known_secrets(arguments: bytes) -> list[str]:
     """What Ansible would tell the module to keep out of the log of the host, such as the content of vaults."""
-    if _VERSION < (2, 22):
+    if VERSION < (2, 22):
         return []
     masker = vars(importlib.import_module("ansible.module_utils.secrets"))["_secret_masker"]
     return list(masker.secrets_in_json(arguments.decode()))

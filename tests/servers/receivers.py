@@ -4,6 +4,8 @@
 """Servers on loopback that receive notifications."""
 
 import contextlib
+import email
+import email.policy
 import http.server
 import json
 import socketserver
@@ -23,11 +25,39 @@ class Webhook(http.server.BaseHTTPRequestHandler):
         """Tests print nothing."""
 
 
+class Mail(socketserver.StreamRequestHandler):
+    """As much of SMTP as a client needs."""
+
+    def handle(self):
+        self.wfile.write(b"220 test\r\n")
+        for line in self.rfile:
+            word = line[:4].upper().strip()
+            if word == b"DATA":
+                self.wfile.write(b"354 go on\r\n")
+                content = b"".join(iter(self.rfile.readline, b".\r\n"))
+                self.server.taken.append(email.message_from_bytes(content, policy=email.policy.default))
+            answer = b"550 no such user" if b"<nobody@" in line else b"250 fine"
+            self.wfile.write(b"221 bye\r\n" if word == b"QUIT" else answer + b"\r\n")
+            if word == b"QUIT":
+                return
+
+
+def mail_options(server):
+    port = server.server_address[1]
+    return {
+        "mail_server": "127.0.0.1",
+        "mail_port": port,
+        "mail_from": "nats@example.net",
+        "mail_to": ["ops@example.net"],
+    }
+
+
 @contextlib.contextmanager
-def receiver(handler):
-    """A running server. What it has received is in `taken`."""
+def receiver(handler, tls=None):
+    """A running server. What it has received is in `taken`. `tls`: an SSLContext."""
     with socketserver.ThreadingTCPServer(("127.0.0.1", 0), handler) as server:
-        server.taken, server.url = [], f"http://127.0.0.1:{server.server_address[1]}"
+        server.socket = tls.wrap_socket(server.socket, server_side=True) if tls else server.socket
+        server.taken, server.url = [], f"http{'s' if tls else ''}://127.0.0.1:{server.server_address[1]}"
         threading.Thread(target=server.serve_forever, daemon=True).start()
         try:
             yield server

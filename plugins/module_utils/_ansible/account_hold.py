@@ -42,7 +42,7 @@ async def account_hold(context: Context) -> Outcome:
     return Outcome(
         any(one.changed for one in results),
         {"path": path, "account": account, "streams": streams},
-        warnings=(*selector.warnings("backup"), *warnings, *without),
+        warnings=(*backup.warnings, *warnings, *without),
         sentence=sentences.hold_sentence(streams),
     )
 

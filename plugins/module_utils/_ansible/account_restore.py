@@ -18,8 +18,9 @@ from .._nats.errors import OptionsError
 from .._nats.session import Session
 from .._repository.errors import CriticalWarningError, PathError, RestoreError
 from .._repository.local.as_of import AsOf, as_of
+from .._repository.local.damage import skipped_sets
 from .._repository.local.directory import normal_path
-from .._repository.local.sets import BackupSet, choose, holds_sets, listed_sets
+from .._repository.local.sets import LATEST, BackupSet, choose, holds_sets, listed_sets
 from .._repository.local.vanished import lacking
 from .._repository.local.wrong_path import account_path, check_account
 from .._repository.results import RestoreResult, restore_json, summary_of_failures
@@ -80,6 +81,8 @@ async def account_restore(context: Context) -> Outcome:
 async def _restore_account(context: Context, options: AccountRestoreOptions, directory: str) -> Outcome:
     params = context.params
     path, chosen, moment = chosen_set(directory, params)
+    by_age = params["before"] or params["set"] == LATEST
+    skipped = skipped_sets(listed_sets(directory), chosen, params["before"] or "") if chosen and by_age else []
     if moment is not None:
         options = dataclasses.replace(
             options, held=moment.held, until_ns=moment.time_ns, only_held=moment.chosen is None, carried=moment.carried
@@ -116,7 +119,7 @@ async def _restore_account(context: Context, options: AccountRestoreOptions, dir
             **(with_both_names({"set": chosen.name, "set_finished_at": chosen.finished_at}) if chosen else {}),
         },
         diff=restore_diff(results),
-        warnings=(*idle, *(warning for result in results for warning in result.warnings), *lost, *notes),
+        warnings=(*skipped, *idle, *(warning for result in results for warning in result.warnings), *lost, *notes),
         failure=_failure(results) or nothing_done(results, options.stream.selection),
         sentence=restore_sentence(results, context.took),
     )

@@ -12,7 +12,7 @@ import json
 import os
 import typing as t
 
-from ansible import constants, release
+from ansible import constants
 from ansible.module_utils.common import validation
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
 from ansible.utils.display import Display
@@ -23,7 +23,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.text impor
 from ansible_collections.natsops.jetstream.plugins.module_utils._store.place import Login, StoreError, parse_place
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.checked_action import CheckedAction
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.evidence import with_evidence
-from ansible_collections.natsops.jetstream.plugins.plugin_utils.installed import LOOKING
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.installed import LOOKING, VERSION
 
 from . import directories
 from .command_line import HIDDEN, without_logins
@@ -37,7 +37,7 @@ _GROUP = f"group/{_COLLECTION}jetstream"
 # The names of modules that connect to no server of the user begin with these.
 _OFFLINE = (f"{_COLLECTION}jetstream_backup_", f"{_COLLECTION}jetstream_salvage", f"{_COLLECTION}runbook_")
 # Whether Ansible has templated module_defaults before an action starts.
-_TEMPLATED_DEFAULTS = tuple(int(part) for part in release.__version__.split(".")[:2]) < (2, 19)
+_TEMPLATED_DEFAULTS = VERSION < (2, 19)
 _ALWAYS_THERE = (_COLLECTION, "ansible.builtin.")
 # Only accounts know what a dead server alone held.
 _NEED_ACCOUNTS = ("cluster_loss", "node_loss", "quorum_loss", "replace_disks", "salvage", "scale_down")

@@ -14,7 +14,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths impo
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 
 from .report import Draft, Step, result_entry, sentence_of, texts
-from .shared.facts import BaseDecision, BaseFacts
+from .shared.facts import BaseDecision, BaseFacts, Output
 from .shared.modules import Ask, has_failed, ran
 from .shared.repository import account_names, full_backups
 from .shared.results import Archive
@@ -74,6 +74,11 @@ def decide(facts: Facts) -> Decision:
     return {"plan": plan, "confirmed": True, "account": account}
 
 
+def outputs(own: Variables, decision: Decision) -> list[Output]:
+    """The directory of the account."""
+    return [Output(f"{own['repository']}/{account_directory_name(decision['account'])}", "repository")]
+
+
 def conclude(facts: Facts) -> Draft:
     """The report."""
     decision, done = facts.get("decision", {}), ran(facts.get("followed"))
@@ -101,4 +106,4 @@ def conclude(facts: Facts) -> Draft:
     return report
 
 
-RUNBOOK = Runbook(look, conclude, runs_in_check_mode=True, stats={"account": ""})
+RUNBOOK = Runbook(look, conclude, outputs=outputs, runs_in_check_mode=True, stats={"account": ""})

@@ -124,7 +124,7 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
         facts["unread"] = facts["backups"].get("error") != "set_not_found"
     if _holds_nothing(ask, own, facts["backups"]):
         facts["empty"] = own["repository"]
-    facts.update({"picture": comparison.picture_path(own), "saved_in": strays.place(own["repository"])})
+    facts.update({"picture": comparison.picture_path(own), "saved_in": strays.place(own)})
     options, facts["unchecked"] = comparison.known_before(ask, own, facts["picture"])
     if facts["backups"].get("backups"):
         options.update(comparison.backups_in(own))

@@ -164,9 +164,7 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
         seen = ask(CLUSTER_INFO, {"streams": False, "sample_interval": comparison.BRIEF}, own["system"])
         kept = {key: seen[key] for key in ("scope", "stray_copies", "failed", "error", "msg") if key in seen}
         facts["cluster"] = t.cast("Picture", kept)
-        facts.update(
-            {"streams": own["streams"], "exclude": own["exclude"], "saved_in": strays.place(own["repository"])}
-        )
+        facts.update({"streams": own["streams"], "exclude": own["exclude"], "saved_in": strays.place(own)})
     left_out = _excluded(facts)
     into = [[place, name] for place in (facts["repository"], *facts.get("others", ())) for name in names]
     return {**decision, "into": into, "exclude": {name: [*own["exclude"], *left_out.get(name, ())] for name in names}}

@@ -234,7 +234,7 @@ def conclude(facts: Facts) -> Draft:
             f"{len(failures)} of {text.count(len(report['results']), 'stream')} not restored. The others are"
             f" done. Correct this, and run again: {failures[0][0]}: {failures[0][1]}"
         )
-        return restoring.close(report, runs)
+        return restoring.close(report, facts, runs)
     number, merges = sum(row["status"] != "skipped" for row in rows), restoring.describe_merges(shown)
     count = text.count(number, "stream")
     if not plan and shown:
@@ -268,7 +268,9 @@ def conclude(facts: Facts) -> Draft:
         )
         report["outcome"] = "done" if report["changed"] else "nothing_to_do"
     report["sentence"] += restoring.describe_skipped(rows)
-    restoring.close(report, shown, [f"account {one} is not in cluster_loss_accounts" for one in _left_out(facts)])
+    restoring.close(
+        report, facts, shown, [f"account {one} is not in cluster_loss_accounts" for one in _left_out(facts)]
+    )
     return comparison.add_to_report(facts, report, again)
 
 

@@ -6,14 +6,15 @@
 
 from __future__ import annotations
 
-import os
 import typing as t
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
-from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import account_directory_name, is_address
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import is_address
 from ansible_collections.natsops.jetstream.plugins.plugin_utils import relative_paths
 
 from .report import Json
+from .shared import strays
+from .shared.facts import Output
 from .shared.modules import WRITE, Ask, checked
 
 #: Variables with a default that only root can create, each with its directory below ~/.local/state/natsops.
@@ -52,7 +53,9 @@ def usable_defaults(verb: str, own: Json, unset: t.Container[str], ask: Ask) -> 
         names["path"] = "salvage"
     elif own.get("path"):
         names.pop("repository", None)
-    if not is_address(str(own.get("repository"))):
+    if is_address(str(own.get("repository"))):
+        own, names = {**own, "strays_path": strays.DEFAULT_PATH}, {**names, "strays_path": "salvage"}
+    else:
         names.pop("fetch_path", None)
     # Only the reports can have an address here: their default follows `<verb>_path`.
     defaults = {fallback: _REPORTS if is_address(own[name]) else own[name] for name, fallback in names.items()}
@@ -60,48 +63,24 @@ def usable_defaults(verb: str, own: Json, unset: t.Container[str], ask: Ask) -> 
     return {name: chosen[fallback] for name, fallback in names.items()}
 
 
-def check_writable(ask: Ask, own: t.Mapping[str, t.Any], decision: t.Mapping[str, t.Any], *, reports: bool) -> None:
-    """Raise InputError unless the run can write to each directory that its plan needs.
+def check_writable(ask: Ask, own: t.Mapping[str, t.Any], outputs: t.Iterable[Output], *, reports: bool) -> None:
+    """Raise InputError unless the run can write to its `outputs`, and to the directory for backups that it fetches.
 
-    The modules that back up, restore and apply check their own directories, also in the check mode of the plan.
     `reports`: whether the run must be able to write its report.
     """
-    wanted = {**_written(own, decision), **({own["reports"]: "reports"} if reports else {})}
-    if not wanted:
-        return
-    for one in checked(ask(WRITE, {"directories": list(wanted)}))["unwritable"]:
-        name = wanted[one["directory"]]
-        # A full log partition must not hold up a repair, and a missing repository has nothing to hold streams for.
-        if (name, one["cause"]) == ("reports", "full") or (name == "held" and not one["exists"]):
+    fetches = own.get("fetch_path") and is_address(own["repository"])
+    outputs = [
+        *outputs,
+        *([Output(own["fetch_path"], "fetch_path")] if fetches else ()),
+        *([Output(own["reports"], "reports")] if reports else ()),
+    ]
+    wanted = {one.directory: one for one in outputs}
+    for one in checked(ask(WRITE, {"directories": list(wanted)}))["unwritable"] if wanted else ():
+        output = wanted[one["directory"]]
+        # A full log partition must not hold up a repair.
+        if (output.variable, one["cause"]) == ("reports", "full") or (output.if_exists and not one["exists"]):
             continue
-        variable = f"{own['verb']}_{'repository' if name == 'held' else name}"
         raise InputError(
-            f"Nothing was touched. The run has to write to {one['directory']}, but {one['reason']}. Correct that, or"
-            f" set {variable} to another directory."
+            f"Nothing was touched. The run has to write to {output.directory}, but {one['reason']}. Correct that, or"
+            f" set {own['verb']}_{output.variable} to another directory."
         )
-
-
-def _written(own: t.Mapping[str, t.Any], decision: t.Mapping[str, t.Any]) -> dict[str, str]:
-    """The directories that a plan writes to, each with its variable. `held`: the notes about held streams."""
-    verb, repository = own["verb"], str(own.get("repository") or "")
-    found = {own["fetch_path"]: "fetch_path"} if own.get("fetch_path") and is_address(repository) else {}
-    if verb == "archive":
-        found[f"{repository}/{account_directory_name(decision['account'])}"] = "repository"
-    if verb == "drill":
-        found.update({own["temp_path"]: "temp_path"} if own["temp_path"] else {})
-        found.update({os.path.dirname(own["page"]) or ".": "page"} if own["page"] else {})
-    if verb in ("site_switch", "site_failback") and own["safety_path"]:
-        found[own["safety_path"]] = "safety_path"
-    if verb == "salvage":
-        found[f"{own['path']}/{decision['server']}"] = "path"
-    if verb == "quorum_loss":
-        found.update({f"{own['save_path']}/{_account(one['account'])}": "save_path" for one in decision["save"]})
-    # Without a leader, nobody knows yet whether quorum_loss will hold a stream.
-    unknown = verb == "quorum_loss" and decision.get("action") != "restore"
-    if unknown or (verb == "node_loss" and any(step["step"] == "hold" for step in decision["plan"])):
-        found.update({f"{repository}/{_account(one['name'])}": "held" for one in own["accounts"]})
-    return found
-
-
-def _account(name: object) -> str:
-    return account_directory_name(str(name))

@@ -18,7 +18,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sele
 
 from .report import Draft, Json, Step
 from .shared import verdict
-from .shared.facts import BaseDecision, BaseFacts
+from .shared.facts import BaseDecision, BaseFacts, Output
 from .shared.modules import BACKUP_INFO, Ask, checked, ran
 from .shared.repository import store_options
 from .shared.results import Backups, Drill, DrilledStream, DrillSummary
@@ -55,6 +55,7 @@ class Variables(BaseVariables, total=False):
     set: str
     sample: str
     page: str
+    temp_path: str
     rto: float
     rpo: float
 
@@ -147,6 +148,12 @@ def label(one: DrilledStream, repository: str) -> str:
     if account == one.get("set"):
         account = account_of(os.path.basename(repository))
     return f"{account} > {one['stream']}" if account else str(one["stream"])
+
+
+def outputs(own: Variables, _decision: Decision) -> list[Output]:
+    """The directories of the private server and of the page, if the user has chosen them."""
+    chosen = {"temp_path": own["temp_path"], "page": own["page"] and (os.path.dirname(own["page"]) or ".")}
+    return [Output(directory, name) for name, directory in chosen.items() if directory]
 
 
 def conclude(facts: Facts) -> Draft:
@@ -245,4 +252,4 @@ def _next(bad: t.Sequence[DrilledStream], repository: str) -> list[str]:
     return [f"{again}   # a fresh backup of {text.listing(damaged, 3)}"] if damaged else [again]
 
 
-RUNBOOK = Runbook(look, conclude, stats={"passed": False, "summary": {}})
+RUNBOOK = Runbook(look, conclude, outputs=outputs, stats={"passed": False, "summary": {}})

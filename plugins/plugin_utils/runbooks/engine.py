@@ -107,7 +107,8 @@ def plan(verb: str, own: BaseVariables, ask: Ask, *, check_mode: bool) -> Plan:
         decision = {"refusal": "", **runbook.look(ask, own, facts)}
         acts = _has_work(decision) and bool(decision["confirmed"]) and (runbook.runs_in_check_mode or not check_mode)
         if _has_work(decision):
-            directories.check_writable(ask, own, decision, reports=verb not in HARMLESS)
+            outputs = runbook.outputs(own, decision) if runbook.outputs else ()
+            directories.check_writable(ask, own, outputs, reports=verb not in HARMLESS)
         if acts and "sets" in decision:
             fetch(ask, own, facts, decision["sets"])
     except InputError as exc:

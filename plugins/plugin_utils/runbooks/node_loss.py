@@ -21,7 +21,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import 
 
 from .report import Draft, ResultEntry, Step, result_entry
 from .shared import cluster, comparison, given_up, loss, pods
-from .shared.facts import BaseDecision, PodSet, draft_of
+from .shared.facts import BaseDecision, Output, PodSet, draft_of
 from .shared.loss import LossFacts
 from .shared.modules import (
     ACCOUNT_HOLD,
@@ -566,6 +566,11 @@ def look_again(ask: Ask, own: Variables, facts: Facts) -> None:
     comparison.compare(ask, own, facts)
 
 
+def outputs(own: Variables, decision: Decision) -> list[Output]:
+    """The notes about held streams."""
+    return loss.held_notes(own) if any(step["step"] == "hold" for step in decision["plan"]) else []
+
+
 def conclude(facts: Facts) -> Draft:
     """The report."""
     decision = facts.get("decision", {})
@@ -699,4 +704,12 @@ def _done(facts: Facts, server: str, action: str, report: Draft) -> Draft:
     return {"sentence": f"{server} {what}; {health}{loss.describe(lost)}"}
 
 
-RUNBOOK = Runbook(look, conclude, act=act, take_results=loss.take_results, look_again=look_again, stats={"server": ""})
+RUNBOOK = Runbook(
+    look,
+    conclude,
+    outputs=outputs,
+    act=act,
+    take_results=loss.take_results,
+    look_again=look_again,
+    stats={"server": ""},
+)

@@ -9,12 +9,13 @@ from __future__ import annotations
 import typing as t
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import account_directory_name
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import count, listing
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 
 from .report import Draft, Json, ResultEntry, Step, result_entry, sentence_of
 from .shared import cluster, comparison, given_up, loss, pods, routes, verdict
-from .shared.facts import BaseDecision, draft_of
+from .shared.facts import BaseDecision, Output, draft_of
 from .shared.loss import LossFacts
 from .shared.modules import (
     ACCOUNT_RECOVER,
@@ -67,6 +68,7 @@ class Removals(t.TypedDict, total=False):
 
 
 class Variables(ClusterVariables, total=False):
+    save_path: str
     dead: list[str]
     confirm_dead: list[str]
     accept_stale: bool
@@ -480,6 +482,14 @@ def _report_sourcing(picture: Picture, report: Draft) -> None:
     report["next"] = [*report.get("next", []), *remedies, commands.run("assess", {})]
 
 
+def outputs(own: Variables, decision: Decision) -> list[Output]:
+    """The safety backups, and the notes about held streams. Without a leader, nobody knows yet if any is held."""
+    saves = [
+        Output(f"{own['save_path']}/{account_directory_name(one['account'])}", "save_path") for one in decision["save"]
+    ]
+    return saves if decision["action"] == "restore" else [*saves, *loss.held_notes(own)]
+
+
 def conclude(facts: Facts) -> Draft:
     """The report."""
     decision = facts.get("decision", {})
@@ -657,4 +667,4 @@ def _done(facts: Facts, report: Draft) -> str:
     return text + loss.describe(report.get("lost") or [])
 
 
-RUNBOOK = Runbook(look, conclude, act=act, look_again=look_again, stats={"dead": []})
+RUNBOOK = Runbook(look, conclude, outputs=outputs, act=act, look_again=look_again, stats={"dead": []})

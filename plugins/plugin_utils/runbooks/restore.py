@@ -55,7 +55,7 @@ def look(ask: Ask, own: Variables, facts: Facts) -> RestoreDecision:
     if own["safety_path"]:
         # An empty value would hide the environment variable of the module.
         options["safety_path"] = own["safety_path"]
-    facts["saved_in"] = strays.place(own["repository"])
+    facts["saved_in"] = strays.place(own)
     return restoring.preview(ask, own, facts, decide, {**options, **own["options"]})
 
 
@@ -182,7 +182,7 @@ def conclude(facts: Facts) -> Draft:
             f"{len(failures)} of {count(len(report['results']), 'stream')} not restored; the others are done."
             f" {failures[0][0]}: {failures[0][1]}"
         )
-        return restoring.close(report, runs)
+        return restoring.close(report, facts, runs)
     if not plan:
         report.update({"outcome": "nothing_to_do", "changed": False, "sentence": _nothing_to_restore(facts, rows)})
     elif not decision.get("confirmed"):
@@ -211,7 +211,7 @@ def conclude(facts: Facts) -> Draft:
         report["sentence"] += restoring.describe_merges(runs)
     if plan:
         report["sentence"] += restoring.describe_lacking(restoring.lacking(shown)) + restoring.describe_skipped(rows)
-    return restoring.close(report, shown)
+    return restoring.close(report, facts, shown)
 
 
 def _nothing_to_restore(facts: Facts, rows: t.Sequence[Row]) -> str:

@@ -19,7 +19,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import 
 
 from .report import Draft, Json, ResultEntry, Step, result_entry
 from .shared import cluster, comparison, given_up, loss, verdict
-from .shared.facts import BaseDecision, draft_of
+from .shared.facts import BaseDecision, Output, draft_of
 from .shared.loss import LossFacts
 from .shared.modules import (
     ACCOUNT_RECOVER,
@@ -199,6 +199,11 @@ def look_again(ask: Ask, own: Variables, facts: Facts) -> None:
     comparison.compare(ask, own, facts)
 
 
+def outputs(own: Variables, decision: Decision) -> list[Output]:
+    """The directory for the streams of the disk."""
+    return [Output(f"{own['path']}/{decision['server']}", "path")]
+
+
 def conclude(facts: Facts) -> Draft:
     """The report."""
     decision = facts.get("decision", {})
@@ -284,4 +289,6 @@ def _done(facts: Facts, server: str, decision: Decision, recovered: t.Sequence[R
     }
 
 
-RUNBOOK = Runbook(look, conclude, take_results=loss.take_results, look_again=look_again, stats={"server": ""})
+RUNBOOK = Runbook(
+    look, conclude, outputs=outputs, take_results=loss.take_results, look_again=look_again, stats={"server": ""}
+)

@@ -19,7 +19,7 @@ from .shared.facts import BaseDecision
 from .shared.modules import SITE_REJOIN, Ask, has_failed, ran
 from .shared.results import Rejoin, Takeover
 from .shared.runbook import Runbook
-from .shared.sites import SiteFacts, SiteVariables
+from .shared.sites import DemotionVariables, SiteFacts
 
 if t.TYPE_CHECKING:
     from typing_extensions import ReadOnly
@@ -29,11 +29,10 @@ if t.TYPE_CHECKING:
 _SHOWN, _LISTED = 10, 200
 
 
-class Variables(SiteVariables, total=False):
+class Variables(DemotionVariables, total=False):
     confirm: str
     switch: bool
     republish_to: str
-    safety_path: str
 
 
 class Decision(BaseDecision, total=False):
@@ -206,4 +205,4 @@ def _rejoined(facts: Facts, done: Rejoin) -> list[ResultEntry]:
     return found
 
 
-RUNBOOK = Runbook(look, conclude, stats={"there": ""})
+RUNBOOK = Runbook(look, conclude, outputs=sites.safety_output, stats={"there": ""})

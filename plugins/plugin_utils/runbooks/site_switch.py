@@ -13,12 +13,11 @@ from .shared import cluster, sites, verdict
 from .shared.modules import SITE_INFO, SITE_SWITCH, Ask, ran
 from .shared.results import SiteInfo, Takeover
 from .shared.runbook import Runbook
-from .shared.sites import SiteVariables, TakeoverDecision, TakeoverFacts
+from .shared.sites import DemotionVariables, TakeoverDecision, TakeoverFacts
 
 
-class Variables(SiteVariables, total=False):
+class Variables(DemotionVariables, total=False):
     confirm: str
-    safety_path: str
 
 
 class Facts(TakeoverFacts, total=False):
@@ -92,15 +91,10 @@ def conclude(facts: Facts) -> Draft:
 
 def _close(report: Draft, facts: Facts, seen: Takeover) -> Draft:
     findings = ran(facts.get("mirrors")).get("findings") or ()
-    bare = [
-        sites.label(facts, name) for one in findings if one["id"] == "stream_not_mirrored" for name in one["objects"]
-    ]
+    bare = [name for one in findings if one["id"] == "stream_not_mirrored" for name in one["objects"]]
     why = sites.why_unseen(facts.get("mirrors"))
-    return verdict.close(
-        sites.close(report, facts, seen),
-        broken=[verdict.named("stream_not_mirrored", bare)] if bare else [],
-        unchecked=[verdict.because("whether every stream has a mirror", why)] if why else [],
-    )
+    unchecked = [verdict.because("whether every stream has a mirror", why)] if why else []
+    return sites.close(report, facts, seen, unmirrored=bare, unchecked=unchecked)
 
 
-RUNBOOK = Runbook(look, conclude, stats={"there": ""})
+RUNBOOK = Runbook(look, conclude, outputs=sites.safety_output, stats={"there": ""})

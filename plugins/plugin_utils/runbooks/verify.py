@@ -17,7 +17,7 @@ from .report import Draft, ResultEntry, Step, result_entry, sentence_of
 from .shared import verdict
 from .shared.facts import BaseDecision, BaseFacts
 from .shared.modules import BACKUP_INFO, Ask, checked, has_failed, ran
-from .shared.repository import store_options
+from .shared.repository import damaged_newer_sets, store_options
 from .shared.results import Backups
 from .shared.runbook import Runbook
 from .shared.variables import BaseVariables
@@ -84,6 +84,7 @@ def conclude(facts: Facts) -> Draft:
             bad.append(f"{account}: there is no finished set")
             results.append(result_entry("check", account, "failed", "there is no finished set", found))
             continue
+        bad += damaged_newer_sets(found)
         missing = sorted(n for n, one in (newest[0].get("streams") or {}).items() if one.get("status") != "current")
         if not newest[0].get("complete"):
             bad.append(f"{account}: the set {newest[0]['set']} is not complete: {listing(missing, 5)}")

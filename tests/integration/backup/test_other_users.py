@@ -138,6 +138,14 @@ def test_an_unreadable_newest_backup_is_refused(scene: Scene, task: str, what: s
     assert rounds.messages(scene.server, "ORDERS") == 20
 
 
+@pytest.mark.parametrize("task", ["restore", "restore_before", "recover", "hold"])
+@pytest.mark.parametrize("damage", [Path.unlink, lambda path: path.write_text("{")], ids=["missing", "corrupt"])
+def test_an_older_set_is_not_silently_taken_for_a_damaged_one(scene, other, task, damage):
+    damage(scene.account / f"{scene.new}.json")
+    (warning,) = [str(one) for one in scene.works(task, **other.connection())["warnings"] if scene.new in str(one)]
+    assert f"so this run uses {scene.old}" in warning
+
+
 def test_a_readable_set_can_be_restored_by_its_name(scene: Scene, other: Server) -> None:
     with denied(scene.account / scene.new, scene.account / f"{scene.new}.json"):
         checked = scene.works("verify", set=scene.old)

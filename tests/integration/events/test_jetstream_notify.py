@@ -5,11 +5,8 @@
 
 from __future__ import annotations
 
-import email
-import email.policy
 import json
 import re
-import socketserver
 import subprocess
 import sys
 from collections.abc import Iterator
@@ -22,7 +19,7 @@ from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report 
 
 from servers import PASSWORD, Options, Server
 from servers.ansible import playbook_environment, run_module
-from servers.receivers import Webhook, receiver
+from servers.receivers import Mail, Webhook, mail_options, receiver
 from servers.samples import make_streams
 
 TOKEN = "t0ken-in-the-address"
@@ -37,38 +34,11 @@ FINDING = {
 }
 
 
-class Mail(socketserver.StreamRequestHandler):
-    """As much of SMTP as a client needs."""
-
-    def handle(self) -> None:
-        self.wfile.write(b"220 test\r\n")
-        for line in self.rfile:
-            word = line[:4].upper().strip()
-            if word == b"DATA":
-                self.wfile.write(b"354 go on\r\n")
-                content = b"".join(iter(self.rfile.readline, b".\r\n"))
-                self.server.taken.append(email.message_from_bytes(content, policy=email.policy.default))  # type: ignore[attr-defined]
-            answer = b"550 no such user" if b"<nobody@" in line else b"250 fine"
-            self.wfile.write(b"221 bye\r\n" if word == b"QUIT" else answer + b"\r\n")
-            if word == b"QUIT":
-                return
-
-
 @pytest.fixture
 def servers() -> Iterator[tuple[Any, Any]]:
     """An HTTP server and an SMTP server; what they got is in `taken`."""
     with receiver(Webhook) as hook, receiver(Mail) as mail:
         yield hook, mail
-
-
-def mail_options(server: Any) -> dict[str, Any]:
-    port = server.server_address[1]
-    return {
-        "mail_server": "127.0.0.1",
-        "mail_port": port,
-        "mail_from": "nats@example.net",
-        "mail_to": ["ops@example.net"],
-    }
 
 
 def test_a_finding_reaches_a_chat_and_a_mailbox(servers: tuple[Any, Any]) -> None:

@@ -9,9 +9,10 @@ import json
 
 import pytest
 
+from integration import rounds
 from integration.cluster import kit
 from integration.runbook import Runbooks
-from servers import wait_for
+from servers import oracle, wait_for
 
 
 def test_assess_names_what_it_could_not_check(make_cluster, apps, tmp_path):
@@ -28,6 +29,22 @@ def test_assess_names_what_it_could_not_check(make_cluster, apps, tmp_path):
     ran = runbooks.run("assess", jetstream_accounts=accounts)
     assert ran.code == 0, ran.output
     assert ran.report["sentence"].startswith("1 critical finding. Worst: account not checked (OTHER)."), ran.output
+
+
+def test_a_damaged_newest_set_is_named(make_server, tmp_path):
+    server = make_server()
+    runbooks = Runbooks(server, tmp_path, jetstream_accounts=[{"name": "APP", **server.connection("app")}])
+    rounds.create_stream(server, "ORDERS", subjects=["orders"])
+    for _set in range(2):
+        rounds.publish(server, "orders", *[b"order"] * 10)
+        newest = rounds.backup_account(server, runbooks.repository / "APP", sets=True)["set"]
+    (runbooks.repository / "APP" / f"{newest}.json").write_text("{")
+    oracle.ask(server, "STREAM.DELETE.ORDERS")
+    for verb, code in (("verify", 2), ("restore", 0)):
+        ran = runbooks.run(verb)
+        assert ran.code == code, ran.output
+        assert f"the newer set {newest} of APP cannot be used" in ran.report["sentence"]
+    assert rounds.messages(server, "ORDERS") == 10
 
 
 @pytest.mark.slow

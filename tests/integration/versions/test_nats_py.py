@@ -8,6 +8,7 @@ from __future__ import annotations
 import json
 import os
 import shutil
+import ssl
 import subprocess
 import sys
 from collections.abc import Iterator
@@ -21,6 +22,7 @@ from integration.expect import delete_stream, make_stream
 from servers import PASSWORD, Options, Server, oracle, process
 from servers.ansible import collections_path
 from servers.binaries import nats_cli
+from servers.receivers import Mail, Webhook, mail_options, receiver
 from tools import cores
 
 pytestmark = pytest.mark.timeout(900)
@@ -204,3 +206,19 @@ def test_the_nats_cli_judges_these_certificates_alike(
     login = [f"--server=tls://app:{PASSWORD}@127.0.0.1:{ports[name]}", f"--tlsca={files}/{authority}.pem"]
     done = subprocess.run([nats_cli(), "--no-context", *login, "stream", "ls"], capture_output=True, check=False)
     assert (done.returncode == 0) is accepted, done.stderr
+
+
+@pytest.mark.parametrize(("authority", "received"), [("ca", 1), ("other", 0)])
+def test_notifications_trust_the_same_certificates(authority, received, files):
+    tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    tls.load_cert_chain(files / "server.pem", files / "server.key")
+    with receiver(Webhook, tls) as hook, receiver(Mail, tls) as mail:
+        args = {
+            "about": {"finding": "member_dead"},
+            "ca_cert": f"{files}/{authority}.pem",
+            "webhook": f"{hook.url}/200",
+        }
+        args |= {**mail_options(mail), "mail_security": "tls"}
+        result = run("notify", args, files, cores.environment(cores.OLDEST_AND_NEWEST[1]))
+    assert (len(hook.taken), len(mail.taken)) == (received, received), result
+    assert str(result.get("warnings")).count("not signed by the authority") == 2 - 2 * received

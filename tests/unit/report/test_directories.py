@@ -9,7 +9,8 @@ import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible import runbook_write
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.module import Context
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
-from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import directories
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import directories, engine
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared import strays
 
 from unit.report.playing import Host, variables
 
@@ -20,7 +21,12 @@ def real_write(options):
 
 
 HOST = Host(runbook_write=real_write)
-DECISION = {"plan": [{"step": "restore"}], "save": [{"account": "APP"}], "server": "n2", "account": "APP"}
+DECISION = {"action": "rescue", "save": [{"account": "APP"}], "server": "n2", "account": "APP"}
+
+
+def check_writable(own):
+    outputs = engine.runbook_of(own["verb"]).outputs
+    directories.check_writable(HOST, own, outputs(own, DECISION) if outputs else (), reports=True)
 
 
 @pytest.fixture
@@ -39,16 +45,18 @@ def blocked(tmp_path):
         ("archive", "repository", {}),
         ("drill", "temp_path", {}),
         ("drill", "page", {}),
+        ("site_switch", "safety_path", {}),
+        ("site_failback", "safety_path", {}),
         ("restore", "fetch_path", {"repository": "s3://bucket"}),
     ],
 )
 def test_a_directory_that_cannot_be_written(tmp_path, blocked, verb, name, more):
     usable = {one: str(tmp_path / one) for one in ("repository", "reports", "save_path", "path", "fetch_path")}
     own = {**variables(verb), **usable, **more, "verb": verb}
-    directories.check_writable(HOST, own, DECISION, reports=True)
+    check_writable(own)
     assert [path.name for path in tmp_path.iterdir()] == ["file"]
     with pytest.raises(InputError, match=f"Nothing was touched.*{tmp_path}/file.* set {verb}_{name} to"):
-        directories.check_writable(HOST, {**own, name: blocked}, DECISION, reports=True)
+        check_writable({**own, name: blocked})
 
 
 def test_only_an_unusable_default_is_replaced(tmp_path, blocked, monkeypatch):
@@ -56,6 +64,13 @@ def test_only_an_unusable_default_is_replaced(tmp_path, blocked, monkeypatch):
     own = {"repository": blocked, "reports": str(tmp_path / "new"), "save_path": blocked}
     found = directories.usable_defaults("quorum_loss", own, ["repository", "reports"], HOST)
     assert found == {"repository": "/state/natsops/backups", "reports": str(tmp_path / "new")}
+
+
+def test_stray_copies_of_an_object_store_go_where_the_user_can_write(blocked, monkeypatch):
+    monkeypatch.setenv("XDG_STATE_HOME", "/state")
+    monkeypatch.setattr(strays, "DEFAULT_PATH", blocked)
+    own = {"repository": "s3://bucket"}
+    assert strays.place({**own, **directories.usable_defaults("assess", own, [], HOST)}) == "/state/natsops/salvage"
 
 
 def test_an_existing_repository_is_never_replaced(tmp_path, monkeypatch):

@@ -138,6 +138,13 @@ def test_a_damaged_file_is_told(account: Path) -> None:
     assert "is damaged" in damaged.trouble
 
 
+def test_a_set_that_a_run_is_publishing_is_not_damaged(account):
+    (account / f"{DAYS[2]}.json").unlink()
+    assert [one.damaged for one in sets_of(str(account))] == [False, False, True]
+    (account / f".{DAYS[2]}.natsops-unfinished").touch()
+    assert not any(one.damaged for one in sets_of(str(account)))
+
+
 def test_names_rise_whatever_the_clock_says() -> None:
     moment = datetime.datetime(2026, 11, 21, 2, 0, 0, tzinfo=datetime.timezone.utc)
     assert set_name(moment, []) == DAYS[1]

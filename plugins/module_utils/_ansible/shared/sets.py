@@ -131,7 +131,7 @@ def _set_json(account: str, one: BackupSet, first: bool, now: datetime.datetime)
         "newest": first,
     }
     if one.about is None:
-        return {**answer, "trouble": one.trouble or "its file is missing"}
+        return {**answer, "trouble": one.trouble or "its file is missing", "damaged": one.damaged}
     about = one.about
     answer.update(
         consistent=about.consistent,

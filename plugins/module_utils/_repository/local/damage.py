@@ -21,7 +21,7 @@ from ..checks.backup import Backup
 from ..errors import InvalidBackupError
 from .directory import os_errors
 from .set_file import SetFile, load
-from .sets import LATEST, BackupSet, Unread
+from .sets import LATEST, BackupSet, Unread, parse_moment
 
 REASON = "the directory is empty, because the nats command line does not back up memory streams"
 
@@ -86,6 +86,19 @@ def loss_warnings(sets: t.Iterable[BackupSet]) -> list[Note]:
                 )
             )
     return warnings
+
+
+def skipped_sets(sets: t.Iterable[BackupSet], used: BackupSet, before: str = "") -> list[Note]:
+    """A warning for each damaged set that would have been used in place of `used`. `before`: the point in time."""
+    return [
+        Note(
+            "repository_damaged",
+            f"The newer set {one.path} cannot be used ({one.trouble.rstrip('.') or 'its file is missing'}), so this run"
+            f" uses {used.name}. Newer messages may be missing.",
+        )
+        for one in sets
+        if one.damaged and one.name > used.name and not (before and parse_moment(one.name) > parse_moment(before))
+    ]
 
 
 # ------------------------------------------------------------

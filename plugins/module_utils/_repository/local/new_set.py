@@ -19,13 +19,7 @@ from ..._base.lookup import is_regular, require_readable
 from ..checks.backup import inspect
 from .directory import STREAM_FILES, os_errors
 from .set_file import SetFile, set_path, store
-from .sets import LATEST, is_set_name
-
-_MARK = "natsops-unfinished"
-
-
-def _mark(name: str) -> str:
-    return f".{name}.{_MARK}"
+from .sets import LATEST, MARK, is_set_name, mark_of
 
 
 def clear_unfinished(path: str) -> list[str]:
@@ -36,7 +30,7 @@ def clear_unfinished(path: str) -> list[str]:
     cleared = []
     with os_errors(path), directory(path, follow=False) as account:
         for entry in sorted(os.listdir(account)):
-            name, tag, rest = entry[1:].partition(f".{_MARK}")
+            name, tag, rest = entry[1:].partition(f".{MARK}")
             if entry.startswith(".") and tag and not rest and is_set_name(name):
                 # If the set has its file, it is finished: only the mark has to go.
                 if not is_regular(set_path(os.path.join(path, name))):
@@ -89,12 +83,12 @@ def publish_set(path: str, stage: str, name: str, about: SetFile) -> str:
         with directory(stage, follow=False) as staged:
             sync_directories([entry.path for entry in os.scandir(stage)])
             os.fsync(staged)
-        write_new(_mark(name), b"", within=account)
+        write_new(mark_of(name), b"", within=account)
         os.fsync(account)
         os.rename(stage, name, dst_dir_fd=account)
         store(final, about, within=account)
         _point(account, name)
-        os.unlink(_mark(name), dir_fd=account)
+        os.unlink(mark_of(name), dir_fd=account)
         os.fsync(account)
         require_same(path, account)
     return final
@@ -127,11 +121,11 @@ def remove_set(path: str, name: str) -> None:
 def removing(path: str, name: str) -> t.Iterator[None]:
     """Remove a set at the end of the block. Its file goes first, so that a half removed set never looks finished."""
     with os_errors(os.path.join(path, name)), directory(path, follow=False) as account:
-        write_new(_mark(name), b"", within=account)
+        write_new(mark_of(name), b"", within=account)
         os.fsync(account)
         with contextlib.suppress(FileNotFoundError):
             os.unlink(set_path(name), dir_fd=account)
         yield
         remove_tree(name, account)
-        os.unlink(_mark(name), dir_fd=account)
+        os.unlink(mark_of(name), dir_fd=account)
         os.fsync(account)

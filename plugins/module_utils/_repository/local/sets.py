@@ -33,6 +33,7 @@ from .set_file import STREAMS, Member, SetFile, load, parse, set_path
 #: The newest sets are read whole, until they have listed so many streams.
 READ_WHOLE = 500
 LATEST = "latest"
+MARK = "natsops-unfinished"
 _NAME = re.compile(r"[0-8]\d{7}T\d{6}Z")
 _EPOCH = datetime.datetime(1970, 1, 1, tzinfo=datetime.timezone.utc)
 _FORMAT = "%Y%m%dT%H%M%SZ"
@@ -44,6 +45,7 @@ class BackupSet:
 
     `gone`: the directory is missing, and only the file is left. `newer`: a newer version wrote the file.
     `unreadable`: why this user cannot read the file or the directory. Then the set may well be finished.
+    `marked`: it lacks its file because a run is creating or removing it, or was killed at that.
     """
 
     name: str
@@ -53,6 +55,12 @@ class BackupSet:
     gone: bool = False
     newer: bool = False
     unreadable: UnreadableError | None = None
+    marked: bool = False
+
+    @property
+    def damaged(self) -> bool:
+        """Whether it has lost its directory or its file, or the file is corrupt."""
+        return not (self.whole or self.newer or self.unreadable or self.marked)
 
     @property
     def whole(self) -> bool:
@@ -89,6 +97,11 @@ def is_set_name(name: str) -> bool:
         return False
 
 
+def mark_of(name: str) -> str:
+    """The file that exists while a set is created or removed."""
+    return f".{name}.{MARK}"
+
+
 def set_name(moment: datetime.datetime, taken: t.Collection[str]) -> str:
     """The name of a new set: the time `moment`, or one second after the newest of `taken` if that is later."""
     newest = max((name for name in taken if is_set_name(name)), default="")
@@ -122,7 +135,8 @@ def listed_sets(path: str) -> list[BackupSet]:
             continue
         try:
             require_readable(directory)
-            found.append(BackupSet(name, directory, load(directory) if listed < READ_WHOLE else load_head(directory)))
+            about = load(directory) if listed < READ_WHOLE else load_head(directory)
+            found.append(BackupSet(name, directory, about, marked=not about and mark_of(name) in there))
             listed += 0 if found[-1].unread else len(found[-1].streams)
         except InvalidBackupError as exc:
             found.append(BackupSet(name, directory, trouble=exc.message, newer=isinstance(exc, NewerBackupError)))

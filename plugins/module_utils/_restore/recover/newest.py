@@ -14,6 +14,7 @@ import typing as t
 from ..._base.lookup import is_dir, names_in
 from ..._repository.errors import InvalidBackupError
 from ..._repository.local import set_file as setfile
+from ..._repository.local.damage import skipped_sets
 from ..._repository.local.directory import looks_like_backup
 from ..._repository.local.sets import listed_sets
 from ..._repository.local.sets import newest as newest_set
@@ -28,11 +29,13 @@ class Newest:
     """`path`: the directory with the streams. `selector`: what the user chose among its backups and the older ones.
 
     `older`: for the chosen streams that lost messages before the newest set, the directory of the set that has them.
+    `warnings`: about the selection, and about newer sets that are damaged.
     """
 
     path: str
     selector: Selector
     older: t.Mapping[str, str]
+    warnings: tuple[str, ...]
 
     def before_losses(self) -> dict[str, tuple[str, Manifest]]:
         """Each of `older` with the stream's manifest there."""
@@ -48,11 +51,13 @@ def newest(path: str, streams: t.Sequence[str]) -> Newest:
     """The newest set if `path` has sets, else `path`. Raises PathError."""
     if not is_dir(path) or kind(path) in (STREAM, REPOSITORY, ABOVE):
         raise wrong_path_error(path, (STREAMS, SETS), "the backup of an account")
-    whole = newest_set(listed_sets(path))
+    sets = listed_sets(path)
+    whole = newest_set(sets)
     directory, lost = whole.path if whole else path, unconfirmed(whole)
     selector = Selector({*names_in(directory), *lost}, streams)
     older = {name: os.path.join(path, one.set) for name, one in lost.items() if name in selector}
-    return Newest(directory, selector, older)
+    skipped = skipped_sets(sets, whole) if whole else ()
+    return Newest(directory, selector, older, (*skipped, *selector.warnings("backup")))
 
 
 def manifests(path: str, streams: tuple[str, ...] = ("*",)) -> tuple[dict[str, Manifest], list[str]]:

@@ -118,7 +118,7 @@ def compare(ask: Ask, own: ClusterVariables, facts: ClusterFacts) -> None:
         options["last_picture"] = None
         result = poll(lambda: ask(CLUSTER_INFO, options), whole, tries)
     facts["compared"] = {"look": result, "sources": bool(options["last_picture"] or backups), "warnings": warnings}
-    facts["compared"].update({"unchecked": unchecked, "saved_in": strays.place(own["repository"])})
+    facts["compared"].update({"unchecked": unchecked, "saved_in": strays.place(own)})
 
 
 def poll(look: t.Callable[[], Picture], good: t.Callable[[Picture], bool], tries: int) -> Picture:

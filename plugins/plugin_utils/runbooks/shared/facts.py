@@ -21,6 +21,14 @@ if t.TYPE_CHECKING:
     from typing_extensions import ReadOnly
 
 
+class Output(t.NamedTuple):
+    """A directory that a run writes to, and its variable. `if_exists`: without the directory, it writes nothing."""
+
+    directory: str
+    variable: str
+    if_exists: bool = False
+
+
 class BaseDecision(t.TypedDict, total=False):
     """The tasks of the role run if there is a `plan`, it is `confirmed`, and `action` is not none or manual."""
 

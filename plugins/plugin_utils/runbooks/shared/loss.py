@@ -17,7 +17,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._render.report i
 from ..report import Json, Loss, ResultEntry, Step, result_entry, sentence_of
 from . import files
 from .cluster import whole_again
-from .facts import ClusterFacts, Recoveries
+from .facts import ClusterFacts, Output, Recoveries
 from .modules import Ask, has_failed, ran, status_of
 from .results import Backup, Command, Holding, RecoveredConsumer, RecoveredStream, Recovery, Removal, Result
 from .variables import ClusterVariables
@@ -57,6 +57,12 @@ def recovery_options(own: ClusterVariables) -> t.Callable[[str], Json]:
         "path": f"{own['repository']}/{account_directory_name(name)}",
         "placement": own["placement"] or None,
     }
+
+
+def held_notes(own: ClusterVariables) -> list[Output]:
+    """Where the notes about held streams go. An account without backups has nothing to hold streams for."""
+    names = (account_directory_name(str(one["name"])) for one in own["accounts"])
+    return [Output(f"{own['repository']}/{name}", "repository", if_exists=True) for name in names]
 
 
 def has_report(ask: Ask, own: ClusterVariables, verb: str, contains: str) -> bool:

@@ -92,6 +92,17 @@ def remove_copy(ask: Ask, copy: FetchedCopy, report: Report) -> None:
         report["evidence"].append(f"This run used {what}, and removed it.")
 
 
+def damaged_newer_sets(info: Backups) -> list[str]:
+    """A phrase for each damaged set of one account that is newer than its newest finished one."""
+    sets = info.get("sets") or ()
+    newest = max((one["set"] for one in sets if one.get("newest")), default="")
+    return [
+        f"the newer set {one['set']} of {one['account']} cannot be used ({one['trouble'].rstrip('.')})"
+        for one in sets
+        if one.get("damaged") and one["set"] > newest
+    ]
+
+
 def account_names(ask: Ask, own: BaseVariables, variable: str) -> list[str]:
     """The names of the accounts. Without a list, the server says to which account the connection belongs."""
     if not own["accounts"]:

@@ -20,7 +20,7 @@ from ..report import Draft, Json, ResultEntry, Step, result_entry, sentence_of, 
 from . import files, given_up, verdict
 from .facts import BaseDecision, ClusterFacts, RestoreRun, Source
 from .modules import ACCOUNT_RESTORE, BACKUP_INFO, STREAM_RESTORE, Ask, checked, has_failed
-from .repository import fetch, store_options
+from .repository import damaged_newer_sets, fetch, store_options
 from .results import Backup, Backups, Merge, Moment, Restore, RestoredStream
 from .variables import ClusterVariables, connection_of
 
@@ -375,8 +375,13 @@ def describe_lacking(names: t.Sequence[str]) -> str:
     return f" Messages of the backup are gone from {text.listing(names, 4)}: see the warnings." if names else ""
 
 
-def close(report: Draft, runs: t.Sequence[RestoreRun], broken: t.Iterable[str] = ()) -> Draft:
-    """Name the streams that these restores cannot restore, have not compared in full, or leave without all replicas."""
+def close(report: Draft, facts: RestoreFacts, runs: t.Sequence[RestoreRun], broken: t.Iterable[str] = ()) -> Draft:
+    """Name the streams that these restores cannot restore, have not compared in full, or leave without all replicas.
+
+    Also name the damaged sets that would have been the newest.
+    """
+    if runs and facts.get("set", "") in ("", "latest") and not facts.get("before"):
+        broken = [*(one for info in facts["infos"]["results"] for one in damaged_newer_sets(info)), *broken]
     streams = {label(run, one): one for run in runs for one in streams_of(run)}
 
     def having(kind: str) -> list[str]:

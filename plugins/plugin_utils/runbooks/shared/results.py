@@ -331,6 +331,8 @@ class BackupSet(OfAccount, total=False):
     complete: bool
     consistent: bool
     newest: bool
+    damaged: bool
+    trouble: str
     finished_at: str
     checked: str
     age: float | None

@@ -10,7 +10,7 @@ import dataclasses
 import typing as t
 
 from ..report import Draft
-from .facts import BaseDecision, BaseFacts
+from .facts import BaseDecision, BaseFacts, Output
 from .modules import Ask
 from .steps import StepRunner
 from .variables import BaseVariables
@@ -28,6 +28,8 @@ class Runbook(t.Generic[V, F, D]):
     conclude: t.Callable[[F], Draft]
     #: The parts with hooks of their own that a plan does without.
     needless_parts: t.Callable[[F, D], list[str]] | None = None
+    #: Where a plan writes, beside the report. Modules that have checked that in the plan's check mode are left out.
+    outputs: t.Callable[[V, D], t.Iterable[Output]] | None = None
     act: t.Callable[[StepRunner[t.Any, D]], None] | None = None
     #: Without it, what the tasks registered becomes facts as it is.
     take_results: t.Callable[[F, t.Any], None] | None = None

@@ -16,7 +16,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._render.report i
 
 from ..report import Draft, Json, Loss, ResultEntry, Step, result_entry, sentence_of, texts
 from . import verdict
-from .facts import BaseDecision, BaseFacts
+from .facts import BaseDecision, BaseFacts, Output
 from .modules import INFO, Ask, checked, has_failed, ran
 from .results import Info, Missing, MovedStream, PromotedStream, Result, Takeover
 from .variables import BaseVariables
@@ -34,6 +34,10 @@ class SiteVariables(BaseVariables, total=False):
     site: Json
     origin: Json
     options: Json
+
+
+class DemotionVariables(SiteVariables, total=False):
+    safety_path: str
 
 
 class SiteFacts(BaseFacts, total=False):
@@ -91,6 +95,11 @@ def _apart(one: Info, other: Info) -> bool:
     return bool(one["server"]["cluster"] != other["server"]["cluster"])
 
 
+def safety_output(own: DemotionVariables, _decision: BaseDecision) -> list[Output]:
+    """The directory of the safety backups, if the user has chosen one."""
+    return [Output(own["safety_path"], "safety_path")] if own["safety_path"] else []
+
+
 def why_unseen(back: Result | None) -> str:
     """Why a module could not see the mirrors on the other site; empty if it could, or there are none."""
     result = ran(back)
@@ -129,7 +138,14 @@ def with_refused(facts: TakeoverFacts) -> Takeover:
     return {**done, **failure, "streams": [*done.get("streams", ()), *refused]}
 
 
-def close(report: Draft, facts: SiteFacts, seen: Takeover) -> Draft:
+def close(
+    report: Draft,
+    facts: SiteFacts,
+    seen: Takeover,
+    *,
+    unmirrored: t.Sequence[str] = (),
+    unchecked: t.Iterable[str] = (),
+) -> Draft:
     """Name the streams that a takeover leaves behind, and the consumers that it could not create."""
     streams = seen.get("streams") or ()
     behind = [label(facts, one["stream"]) for one in streams if one["action"] in _LEFT_OUT]
@@ -142,8 +158,10 @@ def close(report: Draft, facts: SiteFacts, seen: Takeover) -> Draft:
             for each in one.get("consumers") or ()
             if each["failed"]
         ],
+        "stream_not_mirrored": [label(facts, name) for name in unmirrored],
     }
-    return verdict.close(report, broken=[verdict.named(word, names) for word, names in left.items() if names])
+    broken = [verdict.named(word, names) for word, names in left.items() if names]
+    return verdict.close(report, broken=broken, unchecked=unchecked)
 
 
 def promotions(facts: SiteFacts, streams: t.Iterable[PromotedStream]) -> list[Step]:

@@ -11,18 +11,20 @@ import shlex
 import time
 import typing as t
 
-from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import account_directory_name, is_address
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import account_directory_name
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 
 from .results import StrayCopy
+from .variables import BaseVariables
 
 #: The findings about such copies.
 STRAYS = ("stream_copy_ahead", "stream_left_over")
+DEFAULT_PATH = "/var/backups/nats-salvage"
 
 
-def place(repository: str) -> str:
+def place(own: BaseVariables) -> str:
     """Where copies are saved: beside the repository, because it holds only sets."""
-    return f"{'/var/backups/nats' if is_address(repository) else repository.rstrip('/')}-salvage"
+    return own.get("strays_path") or f"{own['repository'].rstrip('/')}-salvage"
 
 
 def steps(strays: t.Iterable[StrayCopy], saved_in: str) -> list[str]:
