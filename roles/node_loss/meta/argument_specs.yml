@@ -33,6 +33,7 @@ argument_specs:
       node_loss_commands:
         description:
           - Commands for each server name, which run on the play's host. Each is a list of words.
+          - A command has no terminal, and is killed after O(node_loss_wait_timeout), at the earliest after a minute.
           - C(stop) fences a server that the run removes, such as C([ssh, n2, sudo, systemctl, disable, --now,
             nats-server]). C(start) starts a server whose disk is intact.
         type: raw

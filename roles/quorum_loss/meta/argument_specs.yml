@@ -33,8 +33,10 @@ argument_specs:
       quorum_loss_commands:
         description:
           - Commands for each server name, which run on the play's host. Each is a list of words.
+          - A command has no terminal, and is killed after O(quorum_loss_wait_timeout), at the earliest after a minute.
           - C(stop) fences a dead server before the rescue. C(start) starts it again, on versions without a rescue.
-            C(copy) copies the store directory of a survivor to a safe place, before the run changes anything.
+            C(copy) copies the store directory of a survivor to a safe place, before the run changes anything. It gets at
+            least 6 hours.
         type: raw
         default: "{{ jetstream_commands | default({}) }}"
       quorum_loss_wait_leader:

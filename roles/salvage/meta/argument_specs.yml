@@ -52,8 +52,9 @@ argument_specs:
       salvage_commands:
         description:
           - Commands for each server name, which run on the play's host. Each is a list of words.
+          - A command has no terminal, and is killed after O(salvage_wait_timeout), at the earliest after a minute.
           - C(stop) fences the server. C(fetch) brings a copy of its store to O(salvage_store), such as C([rsync, -a,
-            --delete, "n2:/var/lib/nats/", /var/tmp/n2/]).
+            --delete, "n2:/var/lib/nats/", /var/tmp/n2/]). It gets at least 6 hours.
         type: raw
         default: "{{ jetstream_commands | default({}) }}"
       salvage_wait_timeout:

@@ -175,7 +175,9 @@ def test_streams_are_compared_with_a_place(make_server: MakeServer, s3: ObjectSt
     # The run without the key has saved no picture that hides the loss.
     assert lost(runbooks.run("assess", **scene.there)) == {"APP > PLAIN": "stream_recreated"}
     assert follow(runbooks, later, "restore").report["outcome"] == "done"
-    assert oracle.dump(scene.server, "PLAIN") == before
+    # The command merges the backup with the new message.
+    *restored, kept = oracle.dump(scene.server, "PLAIN")
+    assert (restored, kept.size) == (before, len(b"new"))
 
 
 @pytest.mark.slow

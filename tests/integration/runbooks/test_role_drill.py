@@ -38,7 +38,7 @@ def books(server_version: str, tmp_path_factory: pytest.TempPathFactory) -> Runb
     return books
 
 
-def test_a_drill_of_a_whole_repository_and_one_that_is_damaged(books: Runbooks) -> None:
+def test_a_drill_of_a_whole_repository_and_one_that_is_damaged(books: Runbooks, tmp_path: Path) -> None:
     done = books.run("drill", drill_page=str(books.reports / "page.html"))
     assert done.code == 0, done.output
     assert (done.recap["changed"], done.recap["failed"]) == (0, 0)
@@ -47,20 +47,20 @@ def test_a_drill_of_a_whole_repository_and_one_that_is_damaged(books: Runbooks) 
     assert done.report["details"]["drill"]["passed"] is True
     assert "HEADERS" in (books.reports / "page.html").read_text(encoding="utf-8")
 
-    newest = (books.repository / "APP" / "latest").resolve()
+    # A failed drill leaves its record, which the other tests must not see.
+    damaged = shutil.copytree(books.repository, tmp_path / "damaged", symlinks=True)
+    newest = (damaged / "APP" / "latest").resolve()
     (data,) = (newest / "HEADERS").glob("stream.*")
-    whole = data.read_bytes()
-    data.write_bytes(whole[:-9])
-    before = rounds.tree(books.repository)
-    failed = books.run("drill", drill_streams=["HEADERS", "PLAIN"])
-    data.write_bytes(whole)
+    data.write_bytes(data.read_bytes()[:-9])
+    before = rounds.tree(damaged)
+    failed = books.run("drill", drill_streams=["HEADERS", "PLAIN"], drill_repository=str(damaged))
     assert failed.code != 0
     assert failed.report["outcome"] == "failed"
     assert failed.report["sentence"].startswith("1 of 4 backups did not come back identical. APP > HEADERS is damaged")
     assert [one["object"] for one in failed.report["results"] if one["status"] == "invalid"] == ["APP > HEADERS"]
     assert sum(one["status"] == "identical" for one in failed.report["results"]) == 3
-    changed = {name for name, content in rounds.tree(books.repository).items() if before.get(name) != content}
-    assert {Path(name).name for name in changed} <= {"drill.json", data.name}
+    changed = {name for name, content in rounds.tree(damaged).items() if before.get(name) != content}
+    assert {Path(name).name for name in changed} <= {"drill.json"}
     assert list((books.home / "temp").iterdir()) == []
 
 
