@@ -48,8 +48,8 @@ def ansible(python, home, *words):
 def written(form, python, home):
     """The password as an inventory has it."""
     if form == "vault":
-        encrypted = ansible(python, home, "vault", "encrypt_string", SECRET)[1]
-        return "\n".join(line for line in encrypted.splitlines() if "Encryption successful" not in line)
+        ansible(python, home, "vault", "encrypt_string", "--output", "encrypted", SECRET)
+        return (home / "encrypted").read_text()
     return {"unsafe": f"!unsafe {json.dumps(SECRET)}", "lookup": "\"{{ lookup('env', 'ODD') }}\""}.get(
         form, f"'{SECRET}'"
     )
