@@ -22,7 +22,9 @@
         store: "{{ jetstream_store | default(omit, true) }}"
         identity_file: "{{ jetstream_identity_file | default(omit, true) }}"
         identity_command: "{{ jetstream_identity_command | default(omit, true) }}"
-        dest: "{{ report_page | default((jetstream_reports | default(report_usable.defaults.reports)) ~ '/backups.html') }}"
+        dest: >-
+          {{ report_page if report_page is defined
+             else (jetstream_reports | default(report_usable.defaults.reports)) ~ '/backups.html' }}
         title: "{{ report_title | default('JetStream backups') }}"
         max_age: "{{ report_max_age | default(omit) }}"
       register: report_written

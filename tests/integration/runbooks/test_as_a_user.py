@@ -128,6 +128,8 @@ def test_the_defaults_need_no_root(user, work, stocked):
     assert "1 stream restored" in play(user, work, "restore", **login(stocked))
     play(user, work, "report")
     assert "PLAIN" in (state / "reports/backups.html").read_text()
+    play(user, work, "report", f"jetstream_repository={state}/backups", "report_page=page.html")
+    assert "PLAIN" in (work / "page.html").read_text()
 
 
 def test_over_ssh_with_become(user, work, stocked, tmp_path):
