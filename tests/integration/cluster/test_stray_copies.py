@@ -88,6 +88,7 @@ def paste(books: Runbooks, cluster: Supervised, commands: list[str]) -> None:
         line = f"PATH={shlex.quote(f'{programs}:{Path(sys.executable).parent}')}:$PATH; {step}"
         done = subprocess.run(
             ["bash", "-c", line],
+            cwd=books.home,
             env=playbook_environment(books.home),
             stdin=subprocess.DEVNULL,
             capture_output=True,
