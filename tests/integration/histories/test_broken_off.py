@@ -50,20 +50,20 @@ def content(path: Path) -> list[oracle.Message]:
 def test_a_run_that_is_killed(server: Server, tmp_path: Path) -> None:
     """The run is a copy of this process, so that starting it takes no time."""
     rng, path = Random(5), tmp_path / "backup"
-    make_stream(server, "KILLED", messages=20, size=2 * KIB)
-    back_up(server, "KILLED", path)
-    faults.publish(server, "KILLED".lower(), 1, 10)
-    back_up(server, "KILLED", path)
-    live = oracle.dump(server, "KILLED")
+    make_stream(server, "BROKEN_OFF", messages=20, size=2 * KIB)
+    back_up(server, "BROKEN_OFF", path)
+    faults.publish(server, "broken_off", 1, 10)
+    back_up(server, "BROKEN_OFF", path)
+    live = oracle.dump(server, "BROKEN_OFF")
     whole = ended = 0
     for number in range(25):
         before = live
-        faults.publish(server, "KILLED".lower(), 3, 20 * KIB, str(number))
-        live = oracle.dump(server, "KILLED")
+        faults.publish(server, "broken_off", 3, 20 * KIB, str(number))
+        live = oracle.dump(server, "BROKEN_OFF")
         child = os.fork()
         if not child:
             try:
-                back_up(server, "KILLED", path)
+                back_up(server, "BROKEN_OFF", path)
             finally:
                 os._exit(0)
         time.sleep(rng.random() * 0.06)
@@ -74,7 +74,7 @@ def test_a_run_that_is_killed(server: Server, tmp_path: Path) -> None:
         assert found in (before, live)
         whole += found == live
         if number % 5 == 4:
-            assert back_up(server, "KILLED", path).new_messages in (None, 3, 6, 9, 12, 15)
+            assert back_up(server, "BROKEN_OFF", path).new_messages in (None, 3, 6, 9, 12, 15)
             assert content(path) == live
             assert faults.hidden(tmp_path) == []
         else:
