@@ -57,9 +57,8 @@ class ActionModule(RunbookAction):
         unheard = cut_values(verb, typed) or misplaced_hosts(task_vars) or unknown.refusal
         wrong = unheard or refusal(verb, given, args["options"]) or wrong_hooks
         run, hosts = shared_run(task_vars), list(task_vars["groups"]["all"])
-        as_given = self.own(task_vars)
-        paths, misplaced, unresolved = self.resolve_paths(as_given, task_vars)
-        own = t.cast("ClusterVariables", {**as_given, **paths, "hosts": hosts, "run": run})
+        paths, misplaced, unresolved = self.resolve_paths(self.own(task_vars), task_vars)
+        own: ClusterVariables = {**self.own(task_vars, paths), "hosts": hosts, "run": run}
         if wrong or unresolved:
             plan: engine.Plan = {"facts": {}, "decision": engine.refused(verb, wrong or unresolved), "act": False}
         else:

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from integration.guides.test_quick_start import CORE, quick_start, scratch  # noqa: F401  a fixture
+from integration.guides.test_quick_start import CORE, quick_start, scratch  # noqa: F401  a fixture  # pylint: disable=unused-import
 from tools import cores
 
 

@@ -13,7 +13,7 @@ import pytest
 
 from integration.expect import account, delete_stream, make_stream
 from integration.modules import test_progress as progress
-from integration.modules.test_progress import release, stocked  # noqa: F401  fixtures
+from integration.modules.test_progress import release, stocked  # noqa: F401  fixtures  # pylint: disable=unused-import
 from integration.versions.controller import Controller, Json, task
 from servers import PASSWORD, Server
 from servers.sshd import Sshd
