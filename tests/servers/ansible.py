@@ -29,6 +29,14 @@ def collections_path() -> Path:
     return link_collection()
 
 
+_EACH_FILE = """
+import runpy, sys
+files, sys.argv[1:] = sys.argv[1:], []
+for path in files:
+    runpy.run_path(path, run_name="__main__")
+"""
+
+
 def _environment(extra: dict[str, str] | None = None) -> dict[str, str]:
     kept = {key: value for key, value in os.environ.items() if not key.startswith(("NATS_", "ANSIBLE_"))}
     return {**kept, "PYTHONPATH": f"{KEPT}{os.pathsep}{collections_path()}", **(extra or {})}
@@ -63,8 +71,12 @@ class ModuleProcess:
             json.dump({"ANSIBLE_MODULE_ARGS": args}, stdin)
             stdin.seek(0)
             forked = None if preexec else warm.start(name, stdin, environment)
+            # As the forked process does, run the file in NATSOPS_PRELUDE first.
+            prelude = (
+                ["-P", "-c", _EACH_FILE, environment["NATSOPS_PRELUDE"]] if "NATSOPS_PRELUDE" in environment else []
+            )
             self.process: subprocess.Popen[str] = forked or subprocess.Popen(
-                [sys.executable, str(CHECKOUT / "plugins" / "modules" / f"{name}.py")],
+                [sys.executable, *prelude, str(CHECKOUT / "plugins" / "modules" / f"{name}.py")],
                 stdin=stdin,
                 stdout=subprocess.PIPE,
                 stderr=subprocess.PIPE,

@@ -51,7 +51,7 @@ recover_elsewhere restore.dead_leader.delete_unanswered:STREAM.DELETE#1 kill
 recover_elsewhere restore.send.publish:chunk#1 kill
 recover_elsewhere restore.send.send:chunk#1 kill
 recover_unheld restore.delete.delete_if_there:STREAM.DELETE.answer#1 kill
-recover_unheld restore.execute.send:STREAM.RESTORE#1 timeout
+recover_unheld restore.execute.announce:STREAM.RESTORE#1 timeout
 """
 
 
