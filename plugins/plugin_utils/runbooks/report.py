@@ -80,6 +80,9 @@ class Draft(_Parts, total=False):
 
     failure: str
     acted: bool
+    #: The phrases that `verdict.close` has put into the message.
+    broken: list[str]
+    unchecked: list[str]
 
 
 class Report(_Parts, total=False):
@@ -118,7 +121,7 @@ def make_report(parts: t.Mapping[str, t.Any], finished_at: str = "") -> Report:
     Needed: `verb`, `started_at`. `failure`: the sentence of a run that failed; `acted` says whether it had begun to
     change anything, which tells `failed` from `refused`. Raises ReportError for a field or an entry that is none.
     """
-    given = plain(parts)
+    given = {name: one for name, one in plain(parts).items() if name not in ("broken", "unchecked")}
     failure, acted = str(given.pop("failure", "") or ""), bool(given.pop("acted", False))
     finished_at = finished_at or now()
     report: Json = {

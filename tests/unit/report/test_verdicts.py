@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import pytest
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import drill, engine, quorum_loss, salvage
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared import verdict
 
 from unit.report import test_backups as backups
 from unit.report import test_drills as drills
@@ -283,3 +284,9 @@ def test_a_switch_that_was_killed_before_the_demotion_is_not_done():
 def test_a_switch_names_the_streams_that_stay_behind(mirrors, ending):
     host = two(site_switch=result(promoted()), site_info=mirrors)
     assert play("site_switch", host, {"done": result(promoted())}, confirm="A", **SITES)["sentence"].endswith(ending)
+
+
+def test_a_message_has_one_ending():
+    report = verdict.close({"sentence": "Done."}, broken=["a"], unchecked=["b"])
+    report["sentence"] += " But more."
+    assert verdict.close(report, broken=["c"])["sentence"] == "Done. But more. Still broken: a; c. Not checked: b."

@@ -54,11 +54,20 @@ def close(
         elif one.get("severity") == "critical" or one["id"] in _BROKEN:
             by_id.setdefault(one["id"], []).extend(one["objects"])
     faults = [named(word, objects) for word, objects in by_id.items()]
-    ending = _sentence("Still broken", [*broken, *faults]) + _sentence("Not checked", [*unchecked, *of_findings])
+    # A later call extends the sentences of an earlier one.
+    earlier = _ending(report).strip()
+    report["broken"] = [*report.get("broken", ()), *broken, *faults]
+    report["unchecked"] = [*report.get("unchecked", ()), *unchecked, *of_findings]
     key: t.Literal["failure", "sentence"] = "failure" if report.get("failure") else "sentence"
-    if ending:
-        report[key] = f"{report.get(key) or ''}{ending}".strip()
+    if ending := _ending(report):
+        before, _earlier, after = (report.get(key) or "").partition(earlier or ending)
+        report[key] = f"{before.rstrip()}{after}{ending}".strip()
     return report
+
+
+def _ending(report: Draft) -> str:
+    broken, unchecked = report.get("broken", ()), report.get("unchecked", ())
+    return _sentence("Still broken", broken) + _sentence("Not checked", unchecked)
 
 
 def named(word: str, objects: t.Iterable[str]) -> str:
