@@ -36,6 +36,7 @@ sys.path.insert(0, str(checkout.link_collection()))
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.backup_report import read_overview
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.shared.sets import below, describe
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors import NatsError
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.model import StreamState
 from ansible_collections.natsops.jetstream.plugins.module_utils._render.overview import Limits
 from ansible_collections.natsops.jetstream.plugins.module_utils._render.repository_page import markdown, page
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.backup import Backup, inspect
@@ -122,7 +123,7 @@ def _manifest(stream: Path, data: str, kind: str, body: dict[str, Any]) -> Manif
         format=kind,
         files=files,
         config=body["config"],
-        state=body["state"],
+        state=StreamState(body["state"]),
         exact=True,
         created="2026-11-01T00:00:00Z",
         consumers=(),

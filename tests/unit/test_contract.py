@@ -438,3 +438,16 @@ def test_no_file_has_unwanted_text() -> None:
             found += [f"{path}:{number}: {name}" for name, pattern in UNWANTED.items() if pattern.search(line)]
     assert not found
     assert read > 50
+
+
+def test_the_state_of_a_stream_is_read_through_its_type():
+    """Only the code that decodes and validates snapshots sees a state that is not known to be well-formed."""
+    by_key = re.compile(r"state(\.get\(|\[)[\"'](messages|bytes|(first|last)_(seq|ts)|num_deleted|consumer_count)")
+    decoders = tuple(MODULE_UTILS / "_snapshot" / folder for folder in ("v1", "v2", "check"))
+    found = [
+        f"{path.relative_to(MODULE_UTILS)}: {line.strip()}"
+        for path in MODULE_UTILS.rglob("*.py")
+        for line in path.read_text(encoding="utf-8").splitlines()
+        if path.parent not in decoders and by_key.search(line)
+    ]
+    assert found == []

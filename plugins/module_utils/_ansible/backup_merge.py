@@ -17,7 +17,7 @@ from .._base.lookup import is_dir
 from .._base.progress import meter
 from .._base.threads import in_thread
 from .._nats.errors import OptionsError
-from .._nats.model import Json
+from .._nats.model import Json, StreamState
 from .._repository.checks.backup import Backup, inspect
 from .._repository.errors import PathError
 from .._repository.local.as_of import as_of, begins_at
@@ -171,10 +171,10 @@ def _json(
     name: str, directory: str, status: str, one: Wanted, done: Merged | None, backup: Backup | None = None
 ) -> Json:
     now = inspect(directory, "none") if status == "unchanged" else backup
-    state = done.state if done else now.state if now else {}
+    state = done.state if done else now.state if now else StreamState()
     answer: Json = {"stream": name, "status": status, "source": one.source, "path": directory}
     answer["format"] = done.form if done else now.format if now else None
-    answer.update({key: int(state.get(key) or 0) for key in ("messages", "bytes", "first_seq", "last_seq")})
+    answer.update(messages=state.messages, bytes=state.bytes, first_seq=state.first_seq, last_seq=state.last_seq)
     if done and done.moment:
         answer["moment"] = {key: done.moment[key] for key in ("from", "to", "exact")}
     return answer

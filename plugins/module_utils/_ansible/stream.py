@@ -15,7 +15,7 @@ from .._declared.declaration import parsed, wanted_stream
 from .._declared.fields import STREAM_FIELDS
 from .._declared.normal import declared_words, difference, normal_stream
 from .._nats.api import JetStream
-from .._nats.model import Json
+from .._nats.model import Json, StreamState
 from .._nats.release_lines import Line
 from .._nats.session import Session
 from .argspec import PROGRESS, ArgumentSpec
@@ -79,7 +79,7 @@ def outcome(plan: StreamPlan, done: Applied, line: Line, *, check: bool) -> Outc
     """What the module returns about a plan, carried out or not."""
     status = DONE[plan.action][check]
     config = plan.wanted if check or done.info is None else normal_stream(done.info.config, line)
-    state = done.info.state if done.info else {}
+    state = done.info.state if done.info else StreamState()
     defaults = wanted_stream(plan.name, {}, None, line)
     values: Json = {
         "stream": plan.name,
@@ -87,8 +87,8 @@ def outcome(plan: StreamPlan, done: Applied, line: Line, *, check: bool) -> Outc
         "config": declared_words(config, STREAM_FIELDS, defaults) if config else {},
         "changed_fields": [one.name for one in plan.changes],
         "lost": [lost_json(loss) for loss in plan.losses],
-        "messages": int(state.get("messages") or 0),
-        "consumers": int(state.get("consumer_count") or 0),
+        "messages": state.messages,
+        "consumers": state.consumer_count,
     }
     if done.backup:
         values["backup"] = done.backup

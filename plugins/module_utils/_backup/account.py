@@ -238,7 +238,7 @@ class AccountBackup:
 
     def _asks_positions(self, info: StreamInfo) -> bool:
         """Whether a consistent run has to read the consumers of a stream."""
-        return bool(info.state.get("consumer_count")) and (self._options.stream.consumers or is_queue(info.config))
+        return bool(info.state.consumer_count) and (self._options.stream.consumers or is_queue(info.config))
 
     def _positions(self, info: StreamInfo) -> Positions | None:
         return self._order.positions(info) if self._order else None
@@ -248,7 +248,7 @@ class AccountBackup:
         if not self._options.consistent:
             return []
         infos = {info.name: info for info in listing.items}
-        if not any(info.state.get("consumer_count") or is_queue(info.config) for info in infos.values()) and not any(
+        if not any(info.state.consumer_count or is_queue(info.config) for info in infos.values()) and not any(
             result.status == "failed" or (result.manifest and result.manifest.consumers) for result in results
         ):
             return []  # nothing counts as acknowledged

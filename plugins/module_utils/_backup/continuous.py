@@ -24,7 +24,7 @@ from .._base.threads import Worker
 from .._base.times import now
 from .._base.waiting import within
 from .._nats.errors import NatsError
-from .._nats.model import ConsumerInfo, Json, Listing, StreamInfo
+from .._nats.model import ConsumerInfo, Json, Listing, StreamInfo, StreamState
 from .._nats.options import Options, split_servers
 from .._nats.session import Session
 from .._repository.checks.compare import MARKER, went_back
@@ -207,11 +207,11 @@ class Follow:
         """Each stream, with what came in during the run, and how far its backup is behind."""
         moment, found = time.monotonic(), []
         for name, track in sorted(self.known.tracks.items()):
-            state = track.manifest.state if track.manifest else {}
+            state = track.manifest.state if track.manifest else StreamState()
             one: Json = {
                 "stream": name,
                 "messages": track.messages,
-                "last_seq": int(state.get("last_seq") or 0),
+                "last_seq": state.last_seq,
                 "behind": round(moment - track.current, 3) if track.current else None,
                 "behind_messages": track.behind,
             }
@@ -322,7 +322,7 @@ class Interval(SetBackup):
             return super()._positions(info)
         # It was idle when the positions were read. Those of its last backup are older still.
         manifest = self._known.track(info.name).manifest
-        records = manifest.consumers if manifest and info.state.get("consumer_count") else ()
+        records = manifest.consumers if manifest and info.state.consumer_count else ()
         return self._order.positions(info, tuple(ConsumerInfo.parse(one.dump()) for one in records))
 
     def _missing(self, listing: Listing[StreamInfo]) -> dict[str, str]:
@@ -378,7 +378,7 @@ class Interval(SetBackup):
             reason = "it waits for its next full backup"
             return StreamResult(info.name, "unchanged", self._place(info.name), track.manifest, reason=reason)
         first = not track.looked
-        if self._same and track.manifest and track.manifest.state.get("last_seq") != info.state.get("last_seq"):
+        if self._same and track.manifest and track.manifest.state.last_seq != info.state.last_seq:
             # A thread costs more than this look. The manifest is parsed only if its file has other bytes now.
             self._glanced[info.name] = glance(self._place(info.name), info.name, known=track.manifest)
         result = await super()._back_up(info, slots, staging, committer, writer)
@@ -497,7 +497,7 @@ class Track:
     """
 
     manifest: Manifest | None = None
-    seen: tuple[str, Json, Json] | None = None
+    seen: tuple[str, Json, StreamState] | None = None
     current: float = 0.0
     looked: float = 0.0
     rests: float = 0.0
@@ -510,15 +510,15 @@ class Track:
         """Whether nothing has changed since the newest backup, as far as the list of streams shows it."""
         if self.manifest is None or self.seen != (info.created, info.config, info.state):
             return False
-        return not info.state.get("consumer_count") or now - self.looked < CONSUMERS_EVERY
+        return not info.state.consumer_count or now - self.looked < CONSUMERS_EVERY
 
     def waits(self, now: float) -> bool:
         """Whether its next backup is put off."""
         return self.manifest is not None and now < self.rests
 
-    def ahead(self, state: Json) -> int:
+    def ahead(self, state: StreamState) -> int:
         """How many sequences a state of the stream is ahead of its newest backup; 0 without one."""
-        return max(0, int(state["last_seq"]) - int(self.manifest.state["last_seq"])) if self.manifest else 0
+        return max(0, state.last_seq - self.manifest.state.last_seq) if self.manifest else 0
 
 
 class Known:
@@ -550,7 +550,7 @@ class Known:
     def went_back(self, info: StreamInfo) -> bool:
         """Whether a stream lacks messages that the archive has."""
         track = self.track(info.name)
-        if track.seen and track.seen[0] == info.created and info.state["last_seq"] >= track.seen[2]["last_seq"]:
+        if track.seen and track.seen[0] == info.created and info.state.last_seq >= track.seen[2].last_seq:
             return False
         manifest = self.manifest(info.name)
         return manifest is not None and went_back(manifest, info.state, info.config)
@@ -615,7 +615,7 @@ def continues(before: Manifest | None, after: Manifest | None) -> bool:
     if _base(before) != _base(after):
         return False
     if before.chain is None:
-        return int(before.state["last_seq"]) == int(after.chain["after"])
+        return before.state.last_seq == int(after.chain["after"])
     same = all(before.chain[key] == after.chain[key] for key in ("after", "since"))
     return same and int(before.chain["moments"]) <= int(after.chain["moments"])
 

@@ -20,7 +20,7 @@ from .._nats.api import JetStream
 from .._nats.errors import TooLargeError
 from .._nats.hops import is_far
 from .._nats.listing import is_only_a_name
-from .._nats.model import ConsumerInfo, Json, StreamInfo
+from .._nats.model import ConsumerInfo, Json, StreamInfo, StreamState
 from .._nats.release_lines import ServerText
 from .._repository.checks import suspect
 from .._repository.checks.backup import problems_json
@@ -89,7 +89,7 @@ async def _transfer(
         return _write_manifest(js, source, options, stage, snapshot, report, judgement, started, notes, sources)
 
     # For a small stream, each change of the thread costs as much as a step.
-    small = snapshot.writer.in_memory and int(state.get("bytes") or 0) < _SMALL and options.verify != "full"
+    small = snapshot.writer.in_memory and state.bytes < _SMALL and options.verify != "full"
     return conclude() if small else await worker.call(conclude)
 
 
@@ -140,7 +140,7 @@ def _remove(path: str) -> None:
 def _checked(source: Source, options: BackupOptions, data: str, snapshot: Received) -> SnapshotReport:
     """Check the received data. Raises VerificationError if it is damaged or incomplete."""
     content: Json = {"config": options.config or snapshot.config, "state": snapshot.state}
-    known = int(snapshot.state.get("bytes") or 0)
+    known = snapshot.state.bytes
     written = snapshot.writer.finish()
     if source.held and (written.valid or options.verify == "none") and written.format is not None:
         written = hold_positions(data, written, source, known)
@@ -161,12 +161,12 @@ def _checked(source: Source, options: BackupOptions, data: str, snapshot: Receiv
     return report
 
 
-def _with_consumers(source: Source, state: Json, report: SnapshotReport) -> Json:
+def _with_consumers(source: Source, state: StreamState, report: SnapshotReport) -> StreamState:
     """The state of a snapshot. With held positions, it does not count the consumers that came later."""
     if not source.held:
         return state
     names = {one.name for one in report.consumers} | {one.name for one in _recorded(source, report)}
-    return {**state, "consumer_count": len(names)}
+    return state.replace(consumer_count=len(names))
 
 
 def _recorded(source: Source, report: SnapshotReport) -> list[ConsumerInfo]:
@@ -176,13 +176,12 @@ def _recorded(source: Source, report: SnapshotReport) -> list[ConsumerInfo]:
     return [one for one in consumers if not source.held or one.name in archived or keeps_position(one.config)]
 
 
-def _exact(report: SnapshotReport, state: Json, after: Json) -> bool:
+def _exact(report: SnapshotReport, state: StreamState, after: StreamState) -> bool:
     """Whether the archive certainly holds every message that `state` counts. `after`: the state afterwards."""
     if report.complete:
-        return report.messages == int(state.get("messages") or 0)
-    keys = ("messages", "first_seq", "last_seq")
-    own = (report.state or {}) if report.format == "V1" else after
-    return all(int(own.get(key) or 0) == int(state.get(key) or 0) for key in keys)
+        return report.messages == state.messages
+    own = StreamState(report.state or {}) if report.format == "V1" else after
+    return own.extent == state.extent
 
 
 def _write_manifest(
@@ -253,7 +252,7 @@ def _write_manifest(
 class Judgement:
     """`after`: the stream's state after the snapshot. `kept_all`: no message went away during the snapshot."""
 
-    after: Json
+    after: StreamState
     kept_all: bool
     suspicion: Suspicion | None
 
@@ -266,22 +265,24 @@ class Judgement:
         return pairs if len(pairs) <= _FEW_DELETED else None
 
 
-def needs_report(state: Json) -> bool:
+def needs_report(state: StreamState) -> bool:
     """Whether the question of `ask_again` depends on what the archive holds. `state`: the snapshot's own."""
-    return _FEW_DELETED < int(state.get("num_deleted") or 0) <= _MOST_DELETED
+    return _FEW_DELETED < state.num_deleted <= _MOST_DELETED
 
 
-async def ask_again(js: JetStream, name: str, state: Json, report: SnapshotReport | None) -> StreamInfo:
+async def ask_again(js: JetStream, name: str, state: StreamState, report: SnapshotReport | None) -> StreamInfo:
     """The stream after its snapshot. `report` may be `None` unless `needs_report` says otherwise."""
     fewer = report is not None and suspect.missing_count(state, report)
-    deleted = int(state.get("num_deleted") or 0)
+    deleted = state.num_deleted
     try:
         return await js.stream_info(name, deleted=deleted <= (_MOST_DELETED if fewer else _FEW_DELETED))
     except TooLargeError:
         return await js.stream_info(name)
 
 
-def counted_if_short(config: Json, state: Json, after: Json, report: SnapshotReport, data: str) -> SnapshotReport:
+def counted_if_short(
+    config: Json, state: StreamState, after: StreamState, report: SnapshotReport, data: str
+) -> SnapshotReport:
     """The report, with the number of messages in the file `data` if that is too short for all of them.
 
     A quick check does not decode a large archive, but it knows the decoded size. That costs nothing. It shows a loss
@@ -295,32 +296,32 @@ def counted_if_short(config: Json, state: Json, after: Json, report: SnapshotRep
     return dataclasses.replace(report, complete=True, messages=messages)
 
 
-def _least_size(state: Json) -> int:
+def _least_size(state: StreamState) -> int:
     """No V2 archive with all messages of this state decodes to fewer bytes."""
-    messages, size, first = (int(state.get(key) or 0) for key in ("messages", "bytes", "first_seq"))
+    messages, size, first = state.messages, state.bytes, state.first_seq
     # A sequence takes one more byte from each power of 128 on.
     longer = sum(min(max(first + messages - (1 << 7 * power), 0), messages) for power in range(1, 10))
     return size + messages * (_LEAST_IN_SNAPSHOT - _MOST_IN_STORE) + longer
 
 
 def judge_completeness(
-    before: StreamInfo, info: StreamInfo, config: Json, state: Json, report: SnapshotReport, data: str
+    before: StreamInfo, info: StreamInfo, config: Json, state: StreamState, report: SnapshotReport, data: str
 ) -> Judgement:
     """Compare a snapshot with its stream `before` it, and `info` after it. It may read the file `data`."""
     fewer = suspect.missing_count(state, report)
     after = info.state
     kept = info.created == before.created and suspect.kept_all(config, state, after)
     missing: tuple[str, ...] = ()
-    if fewer and kept and "deleted" in after:
+    if fewer and kept and after.deleted is not None:
         missing = _missing(state, after, fewer, data)
     suspicion = suspect.find_suspicion(config, state, report, kept=kept, lost=after.get("lost"), missing=missing)
     return Judgement(after, kept, suspicion)
 
 
-def _missing(state: Json, after: Json, fewer: int, data: str) -> tuple[str, ...]:
+def _missing(state: StreamState, after: StreamState, fewer: int, data: str) -> tuple[str, ...]:
     """The sequences that are in the stream and not in the archive; empty if they are not certain."""
-    first, last = int(state.get("first_seq") or 0), int(state.get("last_seq") or 0)
-    deleted = {int(sequence) for sequence in after.get("deleted") or ()}
+    first, last = state.first_seq, state.last_seq
+    deleted = {int(sequence) for sequence in after.deleted or ()}
     entries = read_entries(data, headers=False, payloads=False)
     sequences = (entry.sequence for entry, _order in entries if entry.sequence)
     found = suspect.missing_sequences(sequences, first, last, deleted, _MOST_LOOKED_AT)

@@ -24,7 +24,7 @@ from .._base.times import format_ns, now
 from .._nats.api import JetStream
 from .._nats.errors import ApiError, PermissionDeniedError, RequestTimeoutError
 from .._nats.hops import is_far
-from .._nats.model import ConsumerInfo, Json, StreamInfo
+from .._nats.model import ConsumerInfo, Json, StreamInfo, StreamState
 from .._repository.checks.backup import Backup, inspect
 from .._repository.checks.compare import keeps_position
 from .._repository.errors import SnapshotError
@@ -51,7 +51,7 @@ from .tail.read import read_tail
 _CLOCK = 600_000_000_000
 # A busy queue has a moment now and then whose messages all wait long enough.
 _PATIENT = dataclasses.replace(AT_ANY_COST, patience=2.0)
-_EMPTY = {"messages": 0, "bytes": 0, "first_seq": 0, "last_seq": 0, "consumer_count": 0}
+_EMPTY = StreamState(messages=0, bytes=0, first_seq=0, last_seq=0, consumer_count=0)
 # Bytes of a stream. For a larger one, each increment would cost too much.
 _SMALL = 8 << 20
 _COPY = 1 << 20
@@ -96,11 +96,11 @@ async def take_increment(
         consumers, state = head.consumers.items if head.consumers else (), head.info.state
         if source.held:
             consumers = source.consumers or ()
-            state = {**state, "consumer_count": len(consumers)}
+            state = state.replace(consumer_count=len(consumers))
         records = await with_given_up(js, head.info, [_record(c, head.info.config) for c in consumers], stage, worker)
         moment = Moment(
             time_ns=_later(head, last),
-            after=int(manifest.state["last_seq"]),
+            after=manifest.state.last_seq,
             messages=writer.count,
             config=config or head.info.config,
             state=state,
@@ -289,7 +289,7 @@ async def with_given_up(
 def _unclear(info: StreamInfo, records: t.Sequence[ConsumerRecord]) -> set[str]:
     """The consumers that may have given up a message which another one still needs."""
     retention = info.config.get("retention", "limits")
-    if retention == "limits" or not info.state.get("messages"):
+    if retention == "limits" or not info.state.messages:
         return set()
     # The workers of a work queue share no subject.
     others = [one for one in records if retention == "interest" or one.config.get("sourcing")]
@@ -299,7 +299,7 @@ def _unclear(info: StreamInfo, records: t.Sequence[ConsumerRecord]) -> set[str]:
         for one in records
         # With one delivery, servers do not count them.
         if (one.num_redelivered or one.config.get("max_deliver") == 1)
-        and one.position["stream_seq"] > max(slowest, int(info.state["first_seq"]) - 1)
+        and one.position["stream_seq"] > max(slowest, info.state.first_seq - 1)
     }
 
 
@@ -437,7 +437,7 @@ class IncrementWriter:
 
 def _new_chain(base: Manifest) -> Json:
     """The chain behind a full backup. It keeps what only the manifest of that backup has."""
-    chain: Json = {"after": int(base.state["last_seq"]), "since": base.started_at, "moments": 0}
+    chain: Json = {"after": base.state.last_seq, "since": base.started_at, "moments": 0}
     more = {
         "consumers": [one.dump() for one in base.consumers if not one.in_archive],
         "sources": [vars(one) for one in base.sources],

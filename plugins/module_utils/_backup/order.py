@@ -25,7 +25,7 @@ from .._base.notes import Note
 from .._base.text import listing
 from .._nats.api import JetStream
 from .._nats.errors import ConnectionLostError, NatsError
-from .._nats.model import ConsumerInfo, Json, StreamInfo, is_queue
+from .._nats.model import ConsumerInfo, Json, StreamInfo, StreamState, is_queue
 from .._nats.session import Session
 from .._repository.checks.compare import keeps_position
 from .._repository.manifest import Manifest
@@ -54,8 +54,8 @@ class Count(t.NamedTuple):
     removed: int
 
     @classmethod
-    def of(cls, created: str, state: Json) -> Count:
-        first, last, messages = (int(state.get(key) or 0) for key in ("first_seq", "last_seq", "messages"))
+    def of(cls, created: str, state: StreamState) -> Count:
+        first, last, messages = state.first_seq, state.last_seq, state.messages
         return cls(created, first, last, last - messages)
 
     def has_more(self, earlier: Count) -> bool:
@@ -115,7 +115,7 @@ class Rounds:
         chosen = [info for info in waiting if ranks[info.name] == lowest or len(self.lists) == _MOST]
         self._tried.update(info.name for info in chosen)
         # Where limits remove messages already, they are the first to reach those that were pending.
-        return sorted(chosen, key=lambda info: not (info.state.get("consumer_count") and info.state["first_seq"] > 1))
+        return sorted(chosen, key=lambda info: not (info.state.consumer_count and info.state.first_seq > 1))
 
     def needs_list(self, infos: t.Sequence[StreamInfo]) -> bool:
         """After a round: whether the streams have to be listed again. `infos`: the list before it."""
@@ -160,7 +160,7 @@ def _ranks(infos: t.Sequence[StreamInfo]) -> dict[str, int]:
     copies = [(str(one.get("name")), info.name) for info in infos for one in _origins(info.config) if _is_here(one)]
     copied = {origin for origin, _copy in copies}
     ranks = {
-        info.name: int(not (is_queue(info.config) and (info.state.get("consumer_count") or info.name in copied)))
+        info.name: int(not (is_queue(info.config) and (info.state.consumer_count or info.name in copied)))
         for info in infos
     }
     for _level in range(_LEVELS):
@@ -237,7 +237,7 @@ class Order:
     def positions(self, info: StreamInfo, earlier: Positions = ()) -> Positions | None:
         """The consumers for the backup of a stream; `None` if they are not known. `earlier`: if none were read."""
         first = self._first.get(info.name)
-        if first is None and info.name in self._existed and info.state.get("consumer_count"):
+        if first is None and info.name in self._existed and info.state.consumer_count:
             return None  # the stream did not answer then
         return self._positions.get(info.name, earlier) if first and first.created == info.created else ()
 

@@ -124,8 +124,8 @@ async def torn_stream(js: JetStream, source: Source, manifest: Manifest) -> Stre
     if manifest.exact or manifest.kept_all:
         return None
     config, state, info = manifest.config, manifest.state, await js.stream_info(source.info.name)
-    new, first = info.last_seq - int(state["last_seq"]), int(info.state["first_seq"])
-    removed = int(state["messages"]) + new - int(info.state["messages"])
+    new, first = info.last_seq - state.last_seq, info.state.first_seq
+    removed = state.messages + new - info.state.messages
     if is_queue(config):
         # The index of V1 is written last. A job that only the index has would look finished.
         torn = new > 0 and (removed > 0 or manifest.format == "V1")
@@ -136,5 +136,5 @@ async def torn_stream(js: JetStream, source: Source, manifest: Manifest) -> Stre
     ):
         torn = True
     else:
-        torn = first > max(int(state["first_seq"]), 1) and await is_overtaken(js, manifest, first)
+        torn = first > max(state.first_seq, 1) and await is_overtaken(js, manifest, first)
     return info if torn else None

@@ -75,7 +75,7 @@ async def read_stream(
         return Source(info, None, account, held=positions is not None)
     if positions is not None:
         return Source(info, await _held(js, info, positions), account, held=True)
-    if not info.state.get("consumer_count"):
+    if not info.state.consumer_count:
         return Source(info, (), account)
     listing = await js.consumers(info.name)
     notes = [
@@ -90,7 +90,7 @@ async def read_stream(
 
 async def _held(js: JetStream, info: StreamInfo, positions: tuple[ConsumerInfo, ...]) -> tuple[ConsumerInfo, ...]:
     """The earlier consumers. A queue also needs its new ones to keep its messages: they have acknowledged nothing."""
-    if not is_queue(info.config) or len(positions) == int(info.state.get("consumer_count") or 0):
+    if not is_queue(info.config) or len(positions) == info.state.consumer_count:
         return positions
     listing, earlier = await js.consumers(info.name), {one.name: one for one in positions}
     start = {"consumer_seq": 0, "stream_seq": 0}

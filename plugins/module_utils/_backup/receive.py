@@ -32,7 +32,7 @@ from .._nats.errors import (
 )
 from .._nats.flow import MOST, USUAL
 from .._nats.hops import chunk_size, first_patience, is_far, suspicion, unheard
-from .._nats.model import Json, StreamInfo
+from .._nats.model import Json, StreamInfo, StreamState
 from .._nats.release_lines import ServerText
 from .._nats.window import open_window
 from .._repository.errors import SnapshotError, StalledError
@@ -95,7 +95,7 @@ class Received:
     """A received snapshot: what the server said, and the writer. The caller has to call `finish` of the writer."""
 
     config: Json
-    state: Json
+    state: StreamState
     writer: DataWriter
 
 
@@ -135,7 +135,7 @@ class Receiver:
         subscription = await subscribe(inbox, self._on_chunk)
         try:
             answer = await self._request(inbox, consumers, health_check)
-            self._order.most = most_bytes(answer["state"])
+            self._order.most = most_bytes(StreamState(answer["state"]))
             await self._wait()
         except BaseException:
             self._writer.abandon()
@@ -146,7 +146,7 @@ class Receiver:
                 self._done.exception()  # marks it as seen: asyncio warns about errors that nobody read
             await connection.unsubscribe(subscription)
         writer, self._writer = self._writer, None  # they refer to each other, which would keep both in memory
-        return Received(answer["config"], answer["state"], writer)
+        return Received(answer["config"], StreamState(answer["state"]), writer)
 
     async def _request(self, inbox: str, consumers: bool, health_check: bool) -> Json:
         request: Json = {
@@ -309,9 +309,9 @@ class Receiver:
             self._acknowledge(self._held.popleft()[0])
 
 
-def most_bytes(state: Json) -> int:
+def most_bytes(state: StreamState) -> int:
     """The largest possible size of a snapshot, in bytes, with ample room for deleted messages."""
-    messages, size, consumers = (int(state.get(key) or 0) for key in ("messages", "bytes", "consumer_count"))
+    messages, size, consumers = state.messages, state.bytes, state.consumer_count
     deleted = _OF_DELETED * min(messages, _MOST_BLOCKS)
     return _GIB + 8 * size + deleted + _OF_CONSUMER * min(consumers, _MOST_CONSUMERS)
 

@@ -186,7 +186,7 @@ class PlaceBackup(SetBackup):
 
     def _require_same_streams(self, listing: Listing[StreamInfo]) -> None:
         """Refuse the sets of another cluster. A host without a disk knows its own only by their streams."""
-        held = {name: one for name, one in self._manifests.items() if one.state.get("messages")}
+        held = {name: one for name, one in self._manifests.items() if one.state.messages}
         if not (self._closed or held) or self._heir.gives_up_all:
             return
         name, take_over = self._there[-1], self._copies.take_over

@@ -20,7 +20,7 @@ from .._base.threads import Worker
 from .._base.times import now
 from .._nats.errors import NatsError
 from .._nats.metadata import last_merge
-from .._nats.model import Json, Listing, StreamInfo
+from .._nats.model import Listing, StreamInfo, StreamState
 from .._nats.session import Session
 from .._repository.checks.compare import advised, went_back
 from .._repository.local.damage import loss_warnings, move_latest_aside
@@ -208,7 +208,7 @@ class SetBackup(AccountBackup):
         gone = sorted(kept_before - existing)
         self._require_streams(existing, f"its newest set {self._newest()}", len(gone))
         self.changed |= bool(gone)
-        live: dict[str, Json | None] = dict.fromkeys(existing)
+        live: dict[str, StreamState | None] = dict.fromkeys(existing)
         listed = self._listed(listing)
         live.update({name: info.state for name, info in listed.items()})
         # A stream that is as it was has not gone back. So its backup need not be read for that.
@@ -330,7 +330,7 @@ async def recovered_streams(
                 continue
             info, merge = existing[name], last_merge(existing[name].config)
             merged = merge.time_ns > time_ns(gone.since)
-            if merged and merge.whole_ns < time_ns(manifest.state.get("last_ts")):
+            if merged and merge.whole_ns < time_ns(manifest.state.last_ts):
                 continue  # only a part has returned
             if_gone = merged and not went_back(manifest, info.state, info.config)
             if await _has_last(session, name, manifest.state, if_gone=if_gone):
@@ -338,8 +338,8 @@ async def recovered_streams(
     return found
 
 
-async def _has_last(session: Session, name: str, lost: Json, *, if_gone: bool) -> bool:
-    if not lost.get("messages"):
+async def _has_last(session: Session, name: str, lost: StreamState, *, if_gone: bool) -> bool:
+    if not lost.messages:
         return True
-    message = await session.run(lambda js: js.message(name, int(lost["last_seq"]), payload=False))
-    return if_gone if message is None else time_ns(message.time) == time_ns(lost.get("last_ts"))
+    message = await session.run(lambda js: js.message(name, lost.last_seq, payload=False))
+    return if_gone if message is None else time_ns(message.time) == time_ns(lost.last_ts)

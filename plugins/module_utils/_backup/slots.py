@@ -37,7 +37,7 @@ class Slots:
 
     def of(self, info: StreamInfo, before: Manifest | None) -> tuple[Slot, Slot]:
         """The slot of a stream, and one more for the time of its snapshot. `before`: what an increment would follow."""
-        if self._small is not None and int(info.state.get("consumer_count") or 0) <= _CONSUMERS:
+        if self._small is not None and info.state.consumer_count <= _CONSUMERS:
             if self._has_small_snapshot(info):
                 return self._small, no_slot()
             if before is not None and self._has_small_increment(info, before):
@@ -46,16 +46,16 @@ class Slots:
 
     def _has_small_snapshot(self, info: StreamInfo) -> bool:
         # Before 2.15, it also has the deleted messages of each block.
-        return info.bytes < _BYTES and (self._js.line.writes_v2 or info.state.get("messages") == info.last_seq)
+        return info.bytes < _BYTES and (self._js.line.writes_v2 or info.state.messages == info.last_seq)
 
     def _has_small_increment(self, info: StreamInfo, before: Manifest) -> bool:
         if is_queue(info.config) or self._js.imported:
             return False  # each message may take a request
-        new = info.last_seq - int(before.state.get("last_seq") or 0)
-        average = info.bytes // max(int(info.state.get("messages") or 0), 1)
-        grown = info.bytes - int(before.state.get("bytes") or 0)
+        new = info.last_seq - before.state.last_seq
+        average = info.bytes // max(info.state.messages, 1)
+        grown = info.bytes - before.state.bytes
         # An increment lists the deleted sequences, too.
-        return max(new * average, grown) + 8 * int(info.state.get("num_deleted") or 0) < _BYTES
+        return max(new * average, grown) + 8 * info.state.num_deleted < _BYTES
 
 
 def no_slot() -> Slot:

@@ -165,7 +165,7 @@ def _compared(source: Source, before: Manifest, path: str, options: BackupOption
         if options.replaces and not options.force:
             raise BackupError(
                 f"stream {name} went back: its backup {path} has messages that it no longer has, up to sequence"
-                f" {before.state['last_seq']}. The backup is kept. Restore it, or back up into another directory. If"
+                f" {before.state.last_seq}. The backup is kept. Restore it, or back up into another directory. If"
                 " nobody needs its messages, set force.",
                 error="stream_went_back",
             )
@@ -424,7 +424,7 @@ def why_full(source: Source, before: Backup | None, why: Reason, mode: str) -> s
     info = source.info
     if info.bytes < SMALL:
         return "the stream is small"
-    if _new(source, manifest) > MOST_SHARE * int(info.state.get("messages") or 0):
+    if _new(source, manifest) > MOST_SHARE * info.state.messages:
         return "more than half of its messages are new"
     return ""
 
@@ -453,13 +453,13 @@ def needs_merge(manifest: Manifest, chain_max: int, chain_bytes: int) -> bool:
 def expected_size(source: Source, before: Backup) -> int:
     """About how many bytes of messages came into a stream since its backup."""
     new = _new(source, t.cast("Manifest", before.manifest))
-    messages = max(1, int(source.info.state.get("messages") or 0))
+    messages = max(1, source.info.state.messages)
     return source.info.bytes * max(0, min(new, messages)) // messages
 
 
 def _new(source: Source, before: Manifest) -> int:
     """How many sequences came into a stream since its backup."""
-    return int(source.info.state.get("last_seq") or 0) - int(before.state.get("last_seq") or 0)
+    return source.info.state.last_seq - before.state.last_seq
 
 
 # ------------------------------------------------------------

@@ -91,7 +91,7 @@ class Allowance:
         if info is None or self._is_file(info) != self._file:
             return 0
         replicas = replicas_of(info.config)
-        return 0 if self._tiers and replicas != self.replicas else int(info.state.get("bytes") or 0) * replicas
+        return 0 if self._tiers and replicas != self.replicas else info.state.bytes * replicas
 
     def _number(self, name: str) -> int:
         """Return a limit, or -1 if there is no limit."""

@@ -247,11 +247,13 @@ class JetStream:
         counted = await self.link.deleted(name) if deleted else None
         if counted is not None:
             info, gone = counted
-            return dataclasses.replace(info, state={**info.state, "deleted": gone.tolist()})
+            return dataclasses.replace(info, state=info.state.replace(deleted=gone.tolist()))
         request = {"deleted_details": True} if deleted else None
         info = StreamInfo.parse(await self.call(f"STREAM.INFO.{name}", request, what=f"stream {name}"))
         self._created[name] = info.created
-        return dataclasses.replace(info, state={"deleted": [], **info.state}) if deleted else info
+        return (
+            dataclasses.replace(info, state=info.state.replace(deleted=info.state.deleted or [])) if deleted else info
+        )
 
     async def find_stream(self, name: str) -> StreamInfo | None:
         """Return one stream, or `None` if it does not exist."""

@@ -97,7 +97,7 @@ class _Known:
 
 def largest(info: StreamInfo) -> int:
     """No message of this stream has more bytes of headers and payload."""
-    most = max(info.bytes - _RECORD * int(info.state.get("messages") or 0), 0)
+    most = max(info.bytes - _RECORD * info.state.messages, 0)
     # A lower max_msg_size does not remove older messages, but a work queue has no other bound.
     allowed = int(info.config.get("max_msg_size") or 0)
     return min(most, allowed) if allowed > NO_ROOM and is_queue(info.config) else most
@@ -200,7 +200,7 @@ class Link:
                 return None
             return await self._js.ask_message(stream, sequence, last_of, next_of)
         if not subject:
-            if not int(info.state.get("first_seq") or 0) <= sequence <= info.last_seq:
+            if not info.state.first_seq <= sequence <= info.last_seq:
                 return None
             seen = await self._sized(known, info, sequence)
             return seen and await self._read(info, seen, payload=payload)
@@ -215,7 +215,7 @@ class Link:
 
     async def _sized(self, known: _Known, info: StreamInfo, sequence: int) -> Delivered | None:
         """The size of a message; `None` if it is deleted. Its neighbours on both sides are often wanted next."""
-        average = info.bytes // max(int(info.state.get("messages") or 0), 1)
+        average = info.bytes // max(info.state.messages, 1)
         most = max(1, min(_LOOK_MESSAGES, _LOOK_BYTES // (average + 1)))
         async with known.lock:
             start = max(sequence - sequence % most, 1)
@@ -263,16 +263,16 @@ class Link:
         what = "the list of its deleted messages"
         for _try in range(_TRIES):
             info = await self._js.stream_info(stream)
-            size = int(info.state.get("num_deleted") or 0) * (len(str(info.last_seq)) + 1)
+            size = info.state.num_deleted * (len(str(info.last_seq)) + 1)
             if not size or not self._crosses(info) or size + _json_size(info.config) + _FRAME <= self._list_limit:
                 return None
             gone, present = array("Q"), 0
-            following = max(int(info.state.get("first_seq") or 0), 1)
+            following = max(info.state.first_seq, 1)
             async for one in self._every(info, what, following):
                 gone.extend(range(following, one.message.sequence))
                 following, present = one.message.sequence + 1, present + 1
             gone.extend(range(following, info.last_seq + 1))
-            if not exact or present == int(info.state.get("messages") or 0):
+            if not exact or present == info.state.messages:
                 return info, gone
         raise self._too_large(stream, what, " More were deleted each time that the others were counted.")
 

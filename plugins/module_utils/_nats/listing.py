@@ -29,7 +29,7 @@ async def with_consumers(
 
     async def one(info: StreamInfo) -> Listing[ConsumerInfo] | None:
         # The list of streams counts all consumers, also those on dead servers.
-        if info.state.get("consumer_count") == 0:
+        if info.state.consumer_count == 0:
             return Listing(())
         async with slots:
             try:

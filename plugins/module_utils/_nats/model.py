@@ -26,12 +26,74 @@ def is_queue(config: t.Mapping[str, t.Any]) -> bool:
     return config.get("retention") in ("interest", "workqueue")
 
 
+class StreamState(dict[str, t.Any]):
+    """The `state` of a stream. A missing number is 0, and a missing time is empty.
+
+    It remains the server's JSON: backups store it, and restores send it back with fields that only the server knows.
+    """
+
+    __slots__ = ()
+
+    def replace(self, **fields: t.Any) -> StreamState:
+        """A copy with these fields changed."""
+        return StreamState({**self, **fields})
+
+    def _number(self, key: str) -> int:
+        return int(self.get(key) or 0)
+
+    @property
+    def messages(self) -> int:
+        return self._number("messages")
+
+    @property
+    def bytes(self) -> int:
+        return self._number("bytes")
+
+    @property
+    def first_seq(self) -> int:
+        return self._number("first_seq")
+
+    @property
+    def last_seq(self) -> int:
+        return self._number("last_seq")
+
+    @property
+    def num_deleted(self) -> int:
+        return self._number("num_deleted")
+
+    @property
+    def num_subjects(self) -> int:
+        return self._number("num_subjects")
+
+    @property
+    def consumer_count(self) -> int:
+        return self._number("consumer_count")
+
+    @property
+    def first_ts(self) -> str:
+        return str(self.get("first_ts") or "")
+
+    @property
+    def last_ts(self) -> str:
+        return str(self.get("last_ts") or "")
+
+    @property
+    def extent(self) -> tuple[int, int, int]:
+        """The number of messages, and the first and last sequence."""
+        return self.messages, self.first_seq, self.last_seq
+
+    @property
+    def deleted(self) -> list[int] | None:
+        """The deleted sequences; `None` if they were not requested."""
+        return self["deleted"] or [] if "deleted" in self else None
+
+
 @dataclasses.dataclass(frozen=True)
 class StreamInfo:
     """A stream as in STREAM.INFO and STREAM.LIST. Times are RFC 3339 texts, sizes are in bytes."""
 
     config: Json
-    state: Json
+    state: StreamState
     created: str
     cluster: Json | None = None
     mirror: Json | None = None
@@ -42,7 +104,7 @@ class StreamInfo:
     def parse(cls, raw: Json) -> StreamInfo:
         return cls(
             config=raw["config"],
-            state=raw.get("state") or {},
+            state=StreamState(raw.get("state") or {}),
             created=raw.get("created", ""),
             cluster=raw.get("cluster"),
             mirror=raw.get("mirror"),
@@ -65,12 +127,12 @@ class StreamInfo:
     @property
     def last_seq(self) -> int:
         """The last sequence that the stream ever had. 0 if it never had a message."""
-        return int(self.state.get("last_seq") or 0)
+        return self.state.last_seq
 
     @property
     def bytes(self) -> int:
         """Size of the messages in bytes, as the leader reports it."""
-        return int(self.state.get("bytes") or 0)
+        return self.state.bytes
 
 
 @dataclasses.dataclass(frozen=True)

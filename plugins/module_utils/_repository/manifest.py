@@ -16,7 +16,7 @@ import typing as t
 from .._base.files import DATA, MANIFEST_FILE, UnreadableError, read_bytes, read_pieces
 from .._base.shapes import check, one_of, record, too_new
 from .._base.times import SECOND, with_both_names, with_long_names
-from .._nats.model import SILENT_ORIGIN, ConsumerInfo, Json, StreamInfo
+from .._nats.model import SILENT_ORIGIN, ConsumerInfo, Json, StreamInfo, StreamState
 from . import formats
 from .checks.suspect import Suspicion
 from .errors import InvalidBackupError, NewerBackupError
@@ -147,7 +147,7 @@ class Manifest:
     format: str
     files: tuple[FileDigest, ...]
     config: Json
-    state: Json
+    state: StreamState
     exact: bool
     created: str
     consumers: tuple[ConsumerRecord, ...]
@@ -216,6 +216,7 @@ class Manifest:
             body["files"] = tuple(FileDigest(**entry) for entry in body["files"])
             body["consumers"] = tuple(ConsumerRecord(**entry) for entry in body["consumers"])
             body["sources"] = tuple(SourceRecord(**entry) for entry in body.get("sources", ()))
+            body["state"] = StreamState(body["state"])
             body["suspect"] = Suspicion.load(body.get("suspect"))
             manifest = cls(**body)
             vars(manifest).update({"digest": digest, _READ_FROM: hashlib.sha256(content).digest()})

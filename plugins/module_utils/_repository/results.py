@@ -13,7 +13,7 @@ import typing as t
 from .._base.notes import Note, kinds
 from .._base.text import and_more
 from .._base.times import with_both_names
-from .._nats.model import Json
+from .._nats.model import Json, StreamState
 from .manifest import Manifest
 
 
@@ -65,8 +65,8 @@ class RestoreResult:
     status: str
     path: str
     reason: str = ""
-    state: Json = dataclasses.field(default_factory=dict)
-    backup_state: Json = dataclasses.field(default_factory=dict)
+    state: StreamState = dataclasses.field(default_factory=StreamState)
+    backup_state: StreamState = dataclasses.field(default_factory=StreamState)
     consumers: int = 0
     consumers_created: tuple[str, ...] = ()
     would_lose: Json | None = None
@@ -139,9 +139,9 @@ def manifest_json(manifest: Manifest) -> Json:
     """What modules return of a manifest."""
     return {
         "format": manifest.format,
-        "messages": manifest.state.get("messages", 0),
-        "first_seq": manifest.state.get("first_seq", 0),
-        "last_seq": manifest.state.get("last_seq", 0),
+        "messages": manifest.state.messages,
+        "first_seq": manifest.state.first_seq,
+        "last_seq": manifest.state.last_seq,
         "consumers": len(manifest.consumers),
         **with_both_names({"started_at": manifest.started_at, "finished_at": manifest.finished_at}),
         "verified": manifest.verified,
@@ -159,9 +159,9 @@ def restore_json(result: RestoreResult) -> Json:
         "stream": result.stream,
         "status": result.status,
         "path": result.path,
-        "messages": int(result.state.get("messages") or 0),
-        "first_seq": int(result.state.get("first_seq") or 0),
-        "last_seq": int(result.state.get("last_seq") or 0),
+        "messages": result.state.messages,
+        "first_seq": result.state.first_seq,
+        "last_seq": result.state.last_seq,
         "consumers": result.consumers,
         "consumers_created": list(result.consumers_created),
     }

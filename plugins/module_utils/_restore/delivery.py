@@ -137,7 +137,7 @@ class Delivery:
     async def drop_finished_jobs(self, info: StreamInfo) -> None:
         """Delete the jobs that waited only for a copy which is gone. A single server of 2.14 would keep them."""
         # The oldest may have expired during the restore.
-        finished = self._finished[bisect.bisect_left(self._finished, int(info.state.get("first_seq") or 0)) :]
+        finished = self._finished[bisect.bisect_left(self._finished, info.state.first_seq) :]
         for done, sequence in enumerate(finished):
             try:
                 await self._js.delete_message(self._name, sequence)
@@ -171,7 +171,7 @@ class Delivery:
     def _place_consumers(self, snapshot: Snapshot, fates: t.Mapping[str, Fate], stop: Stop) -> None:
         inside, outside = states.completed(snapshot, self.backup, stop)
         self.notes += notes_on_doubts(self._name, (*inside, *outside))
-        first_seq = int(snapshot.state.get("first_seq") or 0)
+        first_seq = snapshot.state.first_seq
         if self._js.line.writes_v2:
             inside = tuple(states.from_first(one, first_seq) for one in inside)
         if is_queue(self.config):
@@ -289,7 +289,7 @@ class Delivery:
             self.notes += _notes_on_position(self._name, one)
             if one.kept is None:
                 # Without a message to go by, a server starts at the beginning, or at the time of the last message.
-                by_time = int(backup.state.get("first_seq") or 0) > 1 and not one.source.get("opt_start_time")
+                by_time = backup.state.first_seq > 1 and not one.source.get("opt_start_time")
                 if one.seq or (one.known and by_time):
                     starts[one.key] = one.seq + 1
                 continue

@@ -18,7 +18,7 @@ from .._base.times import parse_ns
 from .._nats.account_limits import replicas_of
 from .._nats.api import JetStream
 from .._nats.errors import ApiError, ConnectionLostError, MisdirectedError, NatsError, RequestTimeoutError
-from .._nats.model import Json, StreamInfo
+from .._nats.model import Json, StreamInfo, StreamState
 from .._nats.release_lines import ServerText
 from .._nats.shapes import STREAM, read_answer
 from .._repository.checks import compare
@@ -123,7 +123,7 @@ class Execution:
             result = dataclasses.replace(
                 result, safety_backup=replaced.summary(), would_lose=replaced.lost or result.would_lose
             )
-        before = plan.existing.state if plan.existing and plan.action == "replace" else {}
+        before = plan.existing.state if plan.existing and plan.action == "replace" else StreamState()
         self._warnings += await continue_after_restore(self._js, info, job.backup.up_to, before, followers)
         self._warnings += notes_on_lead(self._js, info, job.backup.up_to, job.target.gone_back)
         self._warnings += notes_on_loss(job.backup, relaxed.wanted)
@@ -133,7 +133,7 @@ class Execution:
             result,
             status=status,
             state=info.state,
-            consumers=int(info.state.get("consumer_count") or 0),
+            consumers=info.state.consumer_count,
             consumers_created=finished.created,
             after=info.config,
             relaxed=(*result.relaxed, *finished.relaxed),
@@ -415,12 +415,12 @@ def _seconds_since(text: str) -> float:
         return float("inf")
 
 
-def _removed_within(state: Json, config: Json, window: float) -> bool:
+def _removed_within(state: StreamState, config: Json, window: float) -> bool:
     """Whether the stream may have removed a message of the last `window` seconds. Servers forget its id."""
-    messages, first, last = (int(state.get(key) or 0) for key in ("messages", "first_seq", "last_seq"))
+    messages, first, last = state.messages, state.first_seq, state.last_seq
     if last - max(int(config.get("first_seq") or 0), 1) + 1 <= messages:
         return False
-    return not messages or last - first + 1 > messages or _seconds_since(str(state.get("first_ts", ""))) < window
+    return not messages or last - first + 1 > messages or _seconds_since(state.first_ts) < window
 
 
 def notes_on_loss(backup: Backup, config: Json) -> list[Note]:
@@ -428,12 +428,12 @@ def notes_on_loss(backup: Backup, config: Json) -> list[Note]:
     notes = []
     name = config["name"]
     window = int(config.get("duplicate_window") or 0) / 1e9
-    newest = str(backup.state.get("last_ts", ""))
+    newest = backup.state.last_ts
     if backup.derived and backup.manifest and _seconds_since(newest) > time.time() - 1:
         # A moment without messages does not know when its last one came.
         newest = backup.manifest.finished_at
     recent = _seconds_since(newest) < window
-    if backup.format == "V2" and recent and backup.state.get("messages"):
+    if backup.format == "V2" and recent and backup.state.messages:
         notes.append(
             Note(
                 "duplicates_possible",

@@ -103,14 +103,14 @@ async def _examine(js: JetStream, job: RestoreJob, plan: Plan, existing: StreamI
     backup, replace = job.backup, job.options.replaces(existing)
     existing, of_state, notes = await compare_live_stream(js, backup, existing, job.target.gone_back, replace=replace)
     listing: Listing[ConsumerInfo] = Listing(())
-    if existing.state.get("consumer_count"):
+    if existing.state.consumer_count:
         listing = await wait_for_consumers(js, plan.name, (), _PATIENCE)
     silent = {*listing.missing, *listing.offline}
     of_config = compare.config_differences(same_but_starts(plan.config, existing.config), existing.config)
     of_consumers, absent = compare.consumer_differences(
         [record for record in expected_consumers(backup, js) if record.name not in silent],
         listing.items,
-        int(existing.state.get("first_seq") or 0),
+        existing.state.first_seq,
         str(existing.config.get("retention") or "limits"),
     )
     plan = dataclasses.replace(

@@ -24,7 +24,6 @@ from .live.delete import delete_if_there
 from .live.marker import marker_of
 from .model import RestoreOptions
 from .plan import look_at_target
-from .recover.recreated import last_seq
 from .run import run_job
 from .safety_backup import ReplacedStream
 
@@ -86,8 +85,8 @@ class _FailedReplacement:
         if marker_of(found):
             return NEW if replaced.arrived and not isinstance(self._failure, VerificationError) else PARTIAL
         if not replaced.arrived:
-            return OTHER if found.state.get("messages") or found.state.get("consumer_count") else EMPTY
-        unused = last_seq(found.state) <= replaced.backup.up_to
+            return OTHER if found.state.messages or found.state.consumer_count else EMPTY
+        unused = found.state.last_seq <= replaced.backup.up_to
         return PARTIAL if isinstance(self._failure, VerificationError) and unused else NEW
 
     async def _lift(self, js: JetStream) -> None:
@@ -97,7 +96,7 @@ class _FailedReplacement:
     async def _put_back(self, now: str) -> str:
         replaced = self._replaced
         if not replaced.path and not (
-            replaced.old is not None and replaced.old.config and not last_seq(replaced.old.state)
+            replaced.old is not None and replaced.old.config and not replaced.old.state.last_seq
         ):
             return now
         for attempt in range(_ATTEMPTS):
@@ -111,7 +110,7 @@ class _FailedReplacement:
             found = await self._find()
         except (NatsError, OSError):
             return UNKNOWN
-        return MISSING if found is None else EMPTY if not last_seq(found.state) else PARTIAL
+        return MISSING if found is None else EMPTY if not found.state.last_seq else PARTIAL
 
     async def _restore_old(self, js: JetStream) -> None:
         replaced = self._replaced

@@ -222,7 +222,7 @@ def _conflict(result: RestoreResult, backup: Backup, options: RestoreOptions, pl
             " it to skip, or restore the backup under another name.",
             values={"differences": list(plan.differences), "ends_at": backup.up_to},
         )
-    lose = {key: plan.existing.state.get(key, 0) for key in ("messages", "last_seq")} if plan.existing else {}
+    lose = {"messages": plan.existing.state.messages, "last_seq": plan.existing.last_seq} if plan.existing else {}
     return dataclasses.replace(
         result,
         reason=f"it differs: {text}",
@@ -239,7 +239,7 @@ def application_notes(plan: Plan, backup: Backup) -> tuple[Note, ...]:
     if plan.existing is None:
         return ()
     found = []
-    last, now = int(backup.state.get("last_seq") or 0), int(plan.existing.state.get("last_seq") or 0)
+    last, now = backup.state.last_seq, plan.existing.state.last_seq
     if now > last:
         found.append(
             Note(

@@ -24,7 +24,7 @@ from .._base.threads import in_thread
 from .._base.waiting import Deadline
 from .._nats.api import JetStream
 from .._nats.errors import ConnectionLostError, NatsError
-from .._nats.model import ConsumerInfo, Json, StreamInfo
+from .._nats.model import ConsumerInfo, Json, StreamInfo, StreamState
 from .._nats.session import Session
 from .._repository.checks import compare
 from .._repository.checks.backup import Backup, inspect
@@ -35,7 +35,7 @@ from .._snapshot.errors import FormatError
 from .live.fence import give_subjects_back, take_subjects, wait_until_quiet
 from .live.reservation import Reservation
 from .model import Plan, RestoreOptions
-from .recover.recreated import held_subjects, last_seq
+from .recover.recreated import held_subjects
 
 _LOOKS = 3
 # Seconds to take the subjects away again and again, if an application gives them back.
@@ -92,7 +92,7 @@ class ReplacedStream:
 
     def _wanted(self, info: StreamInfo) -> bool:
         """Whether the stream needs a safety backup. A merge also needs the consumers of one without messages."""
-        return self.merges or (self.options.safety_backup and last_seq(info.state) > 0)
+        return self.merges or (self.options.safety_backup and info.state.last_seq > 0)
 
     def needs_snapshot(self, js: JetStream, plan: Plan) -> bool:
         """Whether the plan takes a safety backup, and the server makes its snapshot."""
@@ -107,7 +107,7 @@ class ReplacedStream:
         info = plan.existing
         if info is None or not self._wanted(info):
             return {}
-        size = int(info.state.get("bytes") or 0)
+        size = info.state.bytes
         try:
             safety.check_root(self.directory.root, self.backup.path)
             # Messages that are read one by one are on the disk twice for a moment.
@@ -117,8 +117,8 @@ class ReplacedStream:
             raise self._not_replaced(exc) from exc  # pylint: disable=bad-exception-cause
         return {
             "path": self.directory.directory,
-            "messages": int(info.state.get("messages") or 0),
-            "last_seq": last_seq(info.state),
+            "messages": info.state.messages,
+            "last_seq": info.state.last_seq,
             "bytes": size,
         }
 
@@ -148,7 +148,7 @@ class ReplacedStream:
             raise
         except (NatsError, FormatError, OSError) as exc:
             raise self._not_replaced(exc) from exc
-        self.path, self._up_to, self._exact = found.path, last_seq(found.state), found.exact
+        self.path, self._up_to, self._exact = found.path, found.state.last_seq, found.exact
 
     def _current(self, info: StreamInfo) -> Backup | None:
         """The newest safety backup of an earlier run, if the stream has not changed since."""
@@ -239,18 +239,18 @@ class ReplacedStream:
             info = await self._closed(js, new, fenced=fenced)
             if info is None:
                 return
-            self.lost = {"messages": int(info.state.get("messages") or 0), "last_seq": last_seq(info.state)}
+            self.lost = {"messages": info.state.messages, "last_seq": info.state.last_seq}
             self.lost["consumers"] = [consumer.name for consumer in self.consumers]
-            if self.options.on_conflict == "replace_empty" and last_seq(info.state):
+            if self.options.on_conflict == "replace_empty" and info.state.last_seq:
                 raise ConflictError(
                     f"stream {self.stream} is no longer empty: publishers have written up to sequence"
-                    f" {last_seq(info.state)} since this run began. The stream is untouched. To keep these messages,"
+                    f" {info.state.last_seq} since this run began. The stream is untouched. To keep these messages,"
                     " run again with on_conflict: merge. To replace it all the same, use on_conflict: replace.",
                     values={"now": "old stream"},
                 )
             if not self._wanted(info):
                 return
-            if last_seq(info.state) <= self._up_to and (self._exact or look):
+            if info.state.last_seq <= self._up_to and (self._exact or look):
                 self._note(js, safety.DELETING)
                 return
             await self._back_up(info)
@@ -301,7 +301,7 @@ class ReplacedStream:
                     self.directory.end(note, safety.KEPT)
             return False
         self.path, self.gone, self.lost = note.path, True, note.lost
-        self.old = StreamInfo({}, {}, note.created) if self.old is None else self.old
+        self.old = StreamInfo({}, StreamState(), note.created) if self.old is None else self.old
         return True
 
     def forget(self) -> None:
@@ -320,7 +320,7 @@ class ReplacedStream:
         found = inspect(self.path, "none")
         return {
             "path": self.path,
-            "messages": int(found.state.get("messages") or 0),
-            "last_seq": last_seq(found.state),
+            "messages": found.state.messages,
+            "last_seq": found.state.last_seq,
             "bytes": found.size,
         }

@@ -231,7 +231,7 @@ def selected_backup(
         report=report,
         derived=True,
         fitted=backup.fitted if backup.manifest else _with_absent(snapshot, rewritten),
-        copied=backup.copied if backup.manifest else up_to((), rewritten.copied, rewritten.state["last_seq"]),
+        copied=backup.copied if backup.manifest else up_to((), rewritten.copied, rewritten.state.last_seq),
     )
 
 
@@ -249,10 +249,10 @@ def _with_absent(snapshot: Snapshot, rewritten: Rewritten) -> tuple[ConsumerReco
 def summary(snapshot: Snapshot, rewritten: Rewritten) -> Json:
     """What was selected, for results."""
     return {
-        "messages": rewritten.state["messages"],
-        "first_seq": rewritten.state["first_seq"],
-        "last_seq": rewritten.state["last_seq"],
-        "of_messages": int(snapshot.state.get("messages") or 0),
+        "messages": rewritten.state.messages,
+        "first_seq": rewritten.state.first_seq,
+        "last_seq": rewritten.state.last_seq,
+        "of_messages": snapshot.state.messages,
         "converted": rewritten.format != snapshot.format,
         "consumers_moved": list(rewritten.moved),
         "consumers_left_out": list(rewritten.left_out),
@@ -277,7 +277,7 @@ def notes_on_moment(stream: str, lies: Json | None) -> list[Note]:
 def notes_on_consumers(stream: str, rewritten: Rewritten) -> list[Note]:
     """Warnings about consumers that were ahead of the selected part."""
     notes = []
-    last = rewritten.state["last_seq"]
+    last = rewritten.state.last_seq
     if rewritten.moved:
         notes.append(
             Note(

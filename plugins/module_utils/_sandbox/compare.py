@@ -9,7 +9,7 @@ from __future__ import annotations
 import dataclasses
 import typing as t
 
-from .._nats.model import ConsumerInfo, Json, StreamInfo
+from .._nats.model import ConsumerInfo, StreamInfo, StreamState
 from .._repository.checks import compare
 from .._repository.checks.backup import Backup
 from .._repository.checks.records import last_check, why_suspect
@@ -139,14 +139,14 @@ class _Differences:
 
 
 def consumer_differences(
-    backup: Backup, expected: t.Sequence[ConsumerRecord], found: t.Sequence[ConsumerInfo], state: Json
+    backup: Backup, expected: t.Sequence[ConsumerRecord], found: t.Sequence[ConsumerInfo], state: StreamState
 ) -> list[str]:
     """Return one sentence for each difference between the restored consumers and the backup.
 
     Consumers in the snapshot are compared with the snapshot, because a cluster does not snapshot all that the manifest
     has.
     """
-    differences, absent = compare.consumer_differences(expected, found, int(state.get("first_seq") or 0))
+    differences, absent = compare.consumer_differences(expected, found, state.first_seq)
     differences += [f"consumer {record.name}: not restored" for record in absent]
     present = {consumer.name: consumer for consumer in found}
     for archived in backup.report.consumers if backup.report else ():
@@ -175,6 +175,6 @@ def doubts(backup: Backup, reading: Reading) -> list[str]:
     known = why_suspect(backup, last_check(backup))
     if known or backup.manifest is None or not backup.manifest.kept_all:
         return [f"messages: {known}"] if known else []
-    said = int(backup.state.get("messages") or 0)
+    said = backup.state.messages
     fewer = said - reading.messages - reading.gone - reading.count
     return [f"messages: {Suspicion('missing', fewer, said).text}"] if fewer > 0 else []

@@ -16,7 +16,7 @@ import typing as t
 
 from .._base.times import parse_ns
 from .._nats.errors import ApiError, AuthenticationError, ConnectionLostError, NatsError, RequestTimeoutError, api_error
-from .._nats.model import Json
+from .._nats.model import Json, StreamState
 from .._nats.subjects import require_sendable
 
 _VISITED = re.compile(rb"Nats-Last-Stream: *(\d+)")
@@ -51,14 +51,14 @@ class Readback:
         self._early: list[Frame] = []
         wire.subscribe(self._answers + ".*")
 
-    def messages(self, config: Json, state: Json) -> t.Iterator[Stored]:
+    def messages(self, config: Json, state: StreamState) -> t.Iterator[Stored]:
         """Return every message of the stream with that configuration and state, by rising sequence.
 
         It uses a new consumer if that is allowed and changes nothing. Otherwise it asks for each sequence. Raises
         ApiError, RequestTimeoutError and ConnectionLostError.
         """
         stream = str(config["name"])
-        if not state.get("messages"):
+        if not state.messages:
             return
         if config.get("retention", "limits") == "limits":
             inbox, name = f"{self._inbox}.{secrets.token_hex(4)}", f"natsops_{secrets.token_hex(6)}"
@@ -69,7 +69,7 @@ class Readback:
                 self._wire.unsubscribe(number)
             else:
                 if created.get("num_pending"):
-                    yield from self._delivered(inbox, int(state["last_seq"]))
+                    yield from self._delivered(inbox, state.last_seq)
                 self._ask(f"CONSUMER.DELETE.{stream}.{name}", {})
                 self._wire.unsubscribe(number)
                 self._early.clear()
@@ -120,11 +120,11 @@ class Readback:
         if answer_to:
             self._wire.publish((answer_to.decode(), "", b""))
 
-    def _fetched(self, stream: str, state: Json) -> t.Iterator[Stored]:
+    def _fetched(self, stream: str, state: StreamState) -> t.Iterator[Stored]:
         """Ask for each sequence, with many requests at once. Over a gap, ask for the next message."""
-        count, last = int(state["messages"]), int(state["last_seq"])
-        sequence = max(1, int(state["first_seq"]))
-        window = max(1, min(_WINDOW, _BYTES // (int(state.get("bytes") or 0) // count + 1)))
+        count, last = state.messages, state.last_seq
+        sequence = max(1, state.first_seq)
+        window = max(1, min(_WINDOW, _BYTES // (state.bytes // count + 1)))
         while sequence <= last:
             wanted = range(sequence, min(sequence + window, last + 1))
             found = [one for one in self._get(stream, [{"seq": each} for each in wanted]) if one is not None]

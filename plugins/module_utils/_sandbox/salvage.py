@@ -241,7 +241,7 @@ def without_index(result: StreamResult, one: Stored) -> StreamResult:
     limited = [key for key in _DELETING if config.get(key) not in (None, 0, -1, False)]
     if config.get("retention", "limits") != "limits":
         limited.append("retention")
-    if not limited and not state.get("num_deleted") and int(state.get("first_seq") or 0) <= 1:
+    if not limited and not state.num_deleted and state.first_seq <= 1:
         return result
     why = f"it deletes messages ({', '.join(limited)})" if limited else "some of its messages were deleted"
     text = Note(

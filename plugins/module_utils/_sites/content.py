@@ -18,7 +18,7 @@ from .._nats.api import JetStream
 from .._nats.deleted import stream_and_deleted
 from .._nats.errors import ApiError, PermissionDeniedError, TooLargeError
 from .._nats.fence import noted_positions, unfenced_config
-from .._nats.model import Json, StoredMessage, StreamInfo
+from .._nats.model import Json, StoredMessage, StreamInfo, StreamState
 from .._repository.manifest import reported_sources, source_key
 from .._restore.origins.followers import last_copied_live
 from .._snapshot.ranges import Ranges
@@ -73,9 +73,10 @@ class Content:
             message = await self.js.message(self.info.name, sequence, payload=False)
         except TooLargeError:
             # A stream's state has the times of its two ends.
-            for end in ("first", "last"):
-                if self.info.state.get(f"{end}_seq") == sequence and self.info.state.get(f"{end}_ts"):
-                    return str(self.info.state[f"{end}_ts"])
+            state = self.info.state
+            for end, time in ((state.first_seq, state.first_ts), (state.last_seq, state.last_ts)):
+                if end == sequence and time:
+                    return time
             raise
         return message.time if message else ""
 
@@ -83,8 +84,8 @@ class Content:
 async def content_of(js: JetStream, name: str) -> Content:
     """Ask for a stream and its messages. Raises the errors of `api.JetStream`."""
     info, deleted = await stream_and_deleted(js, name, exact=False)
-    first, last = (int(info.state.get(key) or 0) for key in ("first_seq", "last_seq"))
-    if not info.state.get("messages"):
+    first, last = info.state.first_seq, info.state.last_seq
+    if not info.state.messages:
         return Content(js, info, Ranges())  # after some purges, servers list only a part of what is deleted
     return Content(js, info, Ranges([(max(first, 1), last)]).without(Ranges.of(deleted)))
 
@@ -135,7 +136,7 @@ class Comparison:
         """Whether the shorter stream ends with a message of the other. Then they never went different ways."""
         end = min(self._one.last_seq, self._other.last_seq)
         times = {
-            str(content.info.state.get("last_ts") or "") if content.last_seq == end else await content.time_of(end)
+            content.info.state.last_ts if content.last_seq == end else await content.time_of(end)
             for content in (self._one, self._other)
         }
         return "" not in times and len({parse_ns(one) for one in times}) == 1
@@ -222,7 +223,7 @@ async def _same_history(origin: Content, mirror: Content, sequence: int) -> bool
     comparison = Comparison(origin, mirror, origin.last_seq)
     if comparison.both:
         return await comparison.equal(comparison.both.first)
-    return time_ns(origin.info.state.get("last_ts")) == time_ns(await mirror.time_of(origin.last_seq))
+    return time_ns(origin.info.state.last_ts) == time_ns(await mirror.time_of(origin.last_seq))
 
 
 async def delete(mirror: Content, gone: Ranges) -> int:
@@ -356,13 +357,13 @@ def expires(message: StoredMessage, stream: StreamInfo) -> bool:
 # A mirror has no limits for all its messages: see `settings`. So somebody has to delete for it.
 
 
-def surplus(here: Json, first_there: int, limits: Json) -> int:
+def surplus(here: StreamState, first_there: int, limits: Json) -> int:
     """The last sequence that the limits have deleted at the origin, 0 for none.
 
     `here`: the state of the mirror. `first_there`: the first sequence of the origin. `limits`: its configuration.
     The mirror keeps as much as the limits allow. So it does not follow when somebody purges the origin by mistake.
     """
-    messages, size, first, last = (int(here.get(key) or 0) for key in ("messages", "bytes", "first_seq", "last_seq"))
+    messages, size, first, last = here.messages, here.bytes, here.first_seq, here.last_seq
     most, most_bytes = (int(limits.get(key) or 0) for key in ("max_msgs", "max_bytes"))
     over = messages - most if most > 0 else 0
     if 0 < most_bytes < size:
@@ -392,7 +393,7 @@ def has_all(info: StreamInfo, source: Json, origin: StreamInfo) -> bool:
     # A full stream refuses a copy, and shows no lag for it.
     if source.get("lag") or source.get("error") or active < 0 or (config.get("discard") == "new" and limited):
         return False
-    return time_ns(info.answered_at) - active > time_ns(origin.state.get("last_ts")) + _IDLE
+    return time_ns(info.answered_at) - active > time_ns(origin.state.last_ts) + _IDLE
 
 
 async def reported(js: JetStream, info: StreamInfo) -> dict[str, int]:
@@ -425,7 +426,7 @@ async def last_copies(mirror: Content, keys: t.AbstractSet[str], most: int = 0) 
     if not (keys and mirror.present):
         return {}, True
     first = max(mirror.present.first, mirror.present.last - most + 1 if most else 0)
-    state = {**mirror.info.state, "first_seq": first, "last_seq": mirror.present.last}
+    state = mirror.info.state.replace(first_seq=first, last_seq=mirror.present.last)
     return await last_copied_live(mirror.js, dataclasses.replace(mirror.info, state=state), keys)
 
 

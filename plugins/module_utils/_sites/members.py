@@ -269,9 +269,9 @@ def origin_of(js: JetStream, info: StreamInfo) -> Origin:
         domain=js.domain,
         created=info.created,
         config=info.config,
-        first_seq=int(state.get("first_seq") or 0),
+        first_seq=state.first_seq,
         last_seq=info.last_seq,
-        last_ts=str(state.get("last_ts") or ZERO),
+        last_ts=state.last_ts or ZERO,
         # In a super-cluster, any server answers for the streams of both sites.
         site=js.domain or str((info.cluster or {}).get("name") or "") or site_of(js),
     )
@@ -294,7 +294,7 @@ async def look_at_origin(js: JetStream, info: StreamInfo, mirror: str, known: St
 
     A consumer that does not answer keeps its position of the earlier look `known`.
     """
-    listing = await js.consumers(info.name) if info.state.get("consumer_count") else None
+    listing = await js.consumers(info.name) if info.state.consumer_count else None
     kept = [one for one in (listing.items if listing else ()) if keeps_position(one.config)]
     silent = tuple(sorted({*listing.missing, *listing.offline})) if listing else ()
     earlier = known.consumers if known and known.origin.created == info.created else ()

@@ -10,6 +10,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 from typing import Any
 
+from .._nats.model import StreamState
 from .codec.s2 import Decode, Path, Stop, decode_frame, frames_of
 from .data import MOST_CONFIG, Allowance, Metadata, allowance, too_large
 from .errors import FormatError
@@ -57,7 +58,7 @@ class Snapshot:
 
     path: Path
     format: str
-    state: dict[str, Any]
+    state: StreamState
     consumers: tuple[Consumer, ...]
     config: dict[str, Any] | None = None
     index: StreamIndex | None = None
@@ -71,7 +72,7 @@ class Snapshot:
     @property
     def end_for_consumers(self) -> int:
         """The last sequence of the stream when the states of its consumers were taken."""
-        return int(self.state.get("last_seq") or 0)
+        return self.state.last_seq
 
     def messages(self, payloads: bool = True, stop: Stop = None) -> Iterator[Message]:
         """Return every message by rising sequence.
@@ -111,7 +112,7 @@ def _open_v2(path: Path, known: int) -> Snapshot:
                     raise too_large(f"the state of the consumer {one.name[:200]!r} is too long", entry.place)
                 consumers.append(Consumer(one.name, content["config"], content["state"]))
             break
-    return Snapshot(path, "V2", state, tuple(consumers), known=known)
+    return Snapshot(path, "V2", StreamState(state), tuple(consumers), known=known)
 
 
 def _open_v1(path: Path, stop: Stop, known: int) -> Snapshot:
@@ -145,7 +146,9 @@ def _open_v1(path: Path, stop: Stop, known: int) -> Snapshot:
         raise FormatError("meta_invalid", f"the stream's configuration cannot be read: {error}", "meta.inf") from None
     consumers = tuple(_v1_consumers(found))
     state = {**state, "consumer_count": len(consumers)}
-    return Snapshot(path, "V1", state, consumers, config, index, tombstones, known, index is not None or ours)
+    return Snapshot(
+        path, "V1", StreamState(state), consumers, config, index, tombstones, known, index is not None or ours
+    )
 
 
 def _v1_consumers(found: dict[str, bytes]) -> Iterator[Consumer]:

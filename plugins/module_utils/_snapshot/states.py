@@ -15,7 +15,7 @@ import typing as t
 
 from .._base.times import parse_ns
 from .._nats.metadata import merged_at
-from .._nats.model import Json, is_queue
+from .._nats.model import Json, StreamState, is_queue
 
 #: Clocks of servers that led a stream one after the other may differ by this much.
 CLOCKS_NS = 2_000_000_000
@@ -73,7 +73,7 @@ def time_ns(text: t.Any) -> int:
 def of_backup(
     account: str,
     stream: str,
-    state: t.Mapping[str, t.Any],
+    state: StreamState,
     consumers: t.Mapping[str, int],
     created: str = "",
     config: Json | None = None,
@@ -82,11 +82,11 @@ def of_backup(
     return State(
         account,
         stream,
-        int(state.get("messages") or 0),
-        int(state.get("first_seq") or 0),
-        int(state.get("last_seq") or 0),
-        time_ns(state.get("first_ts")),
-        time_ns(state.get("last_ts")),
+        state.messages,
+        state.first_seq,
+        state.last_seq,
+        time_ns(state.first_ts),
+        time_ns(state.last_ts),
         consumers,
         time_ns(created),
         traits_of(config or {}),

@@ -23,6 +23,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._declared.declar
 from ansible_collections.natsops.jetstream.plugins.module_utils._declared.fields import CONSUMER_FIELDS
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.api import JetStream
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors import OptionsError
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.model import StreamState
 
 from integration.state.consumer_kit import make, plan
 from integration.state.reader import Reader
@@ -175,7 +176,7 @@ async def test_a_pause_begins_changes_and_ends(js: JetStream, reader: Reader) ->
 
 async def test_a_stream_that_does_not_exist_yet(js: JetStream, reader: Reader, streams: None) -> None:
     """A plan for a whole account asks before the stream is there."""
-    later = dataclasses.replace(await js.stream_info("LIMITS"), created="", state={})
+    later = dataclasses.replace(await js.stream_info("LIMITS"), created="", state=StreamState())
     later = dataclasses.replace(later, config={**later.config, "name": "LATER", "subjects": ["LATER"]})
     first = await plan_consumer(js, later, "c", {"max_deliver": 4}, Rules())
     assert first.action == "create"

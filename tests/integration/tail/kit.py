@@ -14,6 +14,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._backup.tail.mod
 from ansible_collections.natsops.jetstream.plugins.module_utils._backup.tail.read import read_tail
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.api import JetStream
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.connect import connect
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.model import StreamState
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.options import make_options
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.ranges import Ranges
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.v2.reader import Message
@@ -39,7 +40,7 @@ def record(endpoint: Endpoint, name: str, **options: Any) -> tuple[Before, list[
     info = oracle.stream_info(endpoint, name, **options)
     state = info["state"]
     gone = Ranges.of(state.pop("deleted", None) or [])
-    return Before(info["created"], state, gone), oracle.dump(endpoint, name, **options)
+    return Before(info["created"], StreamState(state), gone), oracle.dump(endpoint, name, **options)
 
 
 def seen(message: Message) -> oracle.Message:

@@ -117,8 +117,8 @@ async def test_a_stream_that_was_created_again_or_has_more_than_before(make_serv
         for wrong, reason in (
             (old, "created again"),
             (dataclasses.replace(before, gone=Ranges(((4, 4),))), "4 was deleted before its last backup"),
-            (Before(before.created, {**before.state, "messages": 4}), "more messages than"),
-            (Before(before.created, {**before.state, "first_seq": 3}), "first message went back from sequence 3 to 1"),
+            (Before(before.created, before.state.replace(messages=4)), "more messages than"),
+            (Before(before.created, before.state.replace(first_seq=3)), "first message went back from sequence 3 to 1"),
         ):
             with pytest.raises(TailError, match=reason):
                 await kit.read(js, "S", wrong)

@@ -20,6 +20,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.site_fa
     promoted_sentence,
     switched_sentence,
 )
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.model import StreamState
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.results import RestoreResult
 from ansible_collections.natsops.jetstream.plugins.module_utils._sites.promotion.plan import Lost
 from ansible_collections.natsops.jetstream.plugins.module_utils._sites.promotion.result import Promoted
@@ -60,7 +61,7 @@ def test_backups(given: list[dict[str, Any]], text: str) -> None:
 
 
 def test_restores() -> None:
-    state = {"messages": 1000, "bytes": 2048}
+    state = StreamState(messages=1000, bytes=2048)
     done = [
         RestoreResult("A", "created", "", state=state),
         RestoreResult("B", "replaced", "", state=state),

@@ -12,6 +12,7 @@ from typing import Any
 
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.times import format_ns
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.model import StreamState
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.codec.s2 import (
     decode_frame,
     encode_stored,
@@ -80,7 +81,9 @@ class Stream:
         gone = Ranges.of(number for number in range(first, self.last + 1) if number not in self.messages)
         self.clock += 1
         consumer = {"name": "c", "config": {"durable_name": "c"}, "ack_floor": {"consumer_seq": 1, "stream_seq": 1}}
-        return Moment(self.clock, after, count, {"name": "S"}, self.state, ({**consumer, "in_archive": True},), gone)
+        return Moment(
+            self.clock, after, count, {"name": "S"}, StreamState(self.state), ({**consumer, "in_archive": True},), gone
+        )
 
 
 def base(stream: Stream, path: Path) -> None:
@@ -161,7 +164,7 @@ def test_a_moment_keeps_the_time_of_a_last_message_that_is_gone(tmp_path: Path, 
         stream.clock += 1
         moment = stream.moment(after, 0)
         with (tmp_path / str(after)).open("wb") as file:
-            TailWriter(file).finish(dataclasses.replace(moment, state={**moment.state, "last_ts": times[stream.last]}))
+            TailWriter(file).finish(dataclasses.replace(moment, state=moment.state.replace(last_ts=times[stream.last])))
     archive = open_chain(tmp_path / "base", 1, [tmp_path / "1", tmp_path / "3"], until_ns=until_ns).at(until_ns)
     state = rewrite(archive, Selection(until_ns=until_ns), "move", None, 1).state
     assert (state["last_seq"], state["last_ts"]) == (last, times[last])

@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.model import ConsumerInfo, StreamInfo
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.model import ConsumerInfo, StreamInfo, StreamState
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.backup import Backup, inspect
 from ansible_collections.natsops.jetstream.plugins.module_utils._sandbox.compare import (
     Reading,
@@ -119,7 +119,7 @@ def test_what_the_stream_no_longer_claims_is_counted_apart(backup: Backup, archi
     held = {one[0] for one in archived[2:]}
     deleted = [one for one in range(min(held), backup.state["last_seq"] + 1) if one not in held]
     state = {**backup.state, "first_seq": min(held), "messages": len(held), "deleted": deleted}
-    found = compared(dataclasses.replace(backup, state=state), archived[3:])
+    found = compared(dataclasses.replace(backup, state=StreamState(state)), archived[3:])
     assert (found.gone, found.differences) == (2, (f"message {archived[2][0]}: not restored",))
 
 
@@ -172,6 +172,6 @@ def consumer(**changes: Any) -> ConsumerInfo:
 )
 def test_consumers(backup: Backup, changes: dict[str, Any], text: str) -> None:
     own = with_consumer(backup, 4)
-    found = consumer_differences(own, own.consumers, [consumer(**changes)], {"first_seq": 1})
+    found = consumer_differences(own, own.consumers, [consumer(**changes)], StreamState(first_seq=1))
     assert len(found) == (1 if text else 0), found
     assert text in "".join(found)

@@ -11,7 +11,7 @@ from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import Any
 
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.model import ConsumerInfo, StreamInfo
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.model import ConsumerInfo, StreamInfo, StreamState
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.backup import Backup
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.set_file import (
     Member,
@@ -25,19 +25,25 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._repository.mani
     Manifest,
 )
 
-STATE = {
-    "messages": 10,
-    "bytes": 1000,
-    "first_seq": 1,
-    "last_seq": 10,
-    "first_ts": "2026-01-01T00:00:00Z",
-    "last_ts": "2026-01-01T00:00:09Z",
-}
+STATE = StreamState(
+    {
+        "messages": 10,
+        "bytes": 1000,
+        "first_seq": 1,
+        "last_seq": 10,
+        "first_ts": "2026-01-01T00:00:00Z",
+        "last_ts": "2026-01-01T00:00:09Z",
+    }
+)
 CONFIG = {"name": "ORDERS", "subjects": ["orders.>"], "retention": "limits", "storage": "file", "num_replicas": 1}
 
 
+def _typed(values):
+    return {**values, "state": StreamState(values["state"])}
+
+
 def stream(config: dict[str, Any] | None = None, **state: Any) -> StreamInfo:
-    return StreamInfo({**CONFIG, **(config or {})}, {**STATE, **state}, "2026-01-01T00:00:00Z")
+    return StreamInfo({**CONFIG, **(config or {})}, StreamState({**STATE, **state}), "2026-01-01T00:00:00Z")
 
 
 def consumer(name: str = "worker", *, floor: int = 3, **config: Any) -> ConsumerInfo:
@@ -76,7 +82,7 @@ def manifest(**changes: Any) -> Manifest:
         "verified": "quick",
         "max_payload": 1 << 20,
     }
-    return Manifest(**{**values, **changes})
+    return Manifest(**_typed({**values, **changes}))
 
 
 def backup(**changes: Any) -> Backup:
@@ -88,7 +94,7 @@ def backup(**changes: Any) -> Backup:
         "state": STATE,
         "manifest": manifest(),
     }
-    return Backup(**{**values, **changes})
+    return Backup(**_typed({**values, **changes}))
 
 
 def write_set(

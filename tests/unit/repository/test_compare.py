@@ -8,6 +8,7 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.model import StreamState
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.compare import (
     config_differences,
     consumer_differences,
@@ -86,9 +87,9 @@ def test_a_stream_that_changed_while_it_was_backed_up() -> None:
 
 def test_an_empty_stream() -> None:
     empty: dict[str, Any] = {"messages": 0, "bytes": 0, "first_seq": 0, "last_seq": 0, "first_ts": "0", "last_ts": "0"}
-    assert state_differences(empty, stream(**empty)) == []
-    assert state_differences(empty, stream(**{**empty, "first_ts": "later"})) == []
-    assert state_differences(empty, stream()) != []
+    assert state_differences(StreamState(empty), stream(**empty)) == []
+    assert state_differences(StreamState(empty), stream(**{**empty, "first_ts": "later"})) == []
+    assert state_differences(StreamState(empty), stream()) != []
     assert state_differences(STATE, stream(**empty)) != []
 
 
@@ -118,7 +119,7 @@ def test_a_stream_made_anew_is_another_one() -> None:
 
 
 def test_deleted_messages_count() -> None:
-    made = manifest(state={**STATE, "num_deleted": 2})
+    made = manifest(state=StreamState({**STATE, "num_deleted": 2}))
     assert not unchanged_since(made, stream(), [consumer()])
     assert unchanged_since(made, stream(num_deleted=2), [consumer()])
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 from typing import Any
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._backup.order import Count, Rounds, Taken
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.model import StreamInfo, is_queue
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.model import StreamInfo, StreamState, is_queue
 
 
 class Stream:
@@ -20,7 +20,7 @@ class Stream:
     def info(self, step: int) -> StreamInfo:
         last, removed = 1000 + step * self.gets, step * self.loses
         state = {"first_seq": removed + 1, "last_seq": last, "messages": last - removed, "bytes": self.size}
-        return StreamInfo({"name": self.name, **self.config}, {**state, "consumer_count": 1}, "created")
+        return StreamInfo({"name": self.name, **self.config}, StreamState({**state, "consumer_count": 1}), "created")
 
 
 def queue(name: str, gets: int = 0, loses: int = 0, size: int = 0) -> Stream:

@@ -9,10 +9,11 @@ import dataclasses
 from typing import Any
 
 import pytest
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.model import StreamState
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks import suspect
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.report import SnapshotReport
 
-BEFORE = {"messages": 300, "first_seq": 1, "last_seq": 300, "first_ts": "2026-11-27T10:00:00Z"}
+BEFORE = StreamState({"messages": 300, "first_seq": 1, "last_seq": 300, "first_ts": "2026-11-27T10:00:00Z"})
 NOW = 1795777200.0  # 2026-11-27T11:00:00Z
 COUNTED = SnapshotReport("V2", 1, "", 1, complete=True, messages=298)
 
@@ -37,7 +38,7 @@ COUNTED = SnapshotReport("V2", 1, "", 1, complete=True, messages=298)
     ],
 )
 def test_what_proves_that_none_went(config: dict[str, Any], after: dict[str, Any], proven: bool) -> None:
-    assert suspect.kept_all(config, BEFORE, {**BEFORE, **after}, NOW) is proven
+    assert suspect.kept_all(config, BEFORE, StreamState({**BEFORE, **after}), NOW) is proven
 
 
 def test_kinds() -> None:
@@ -52,7 +53,7 @@ def test_kinds() -> None:
         "lost", 3, 300, ("4-6",)
     )
     assert suspect.find_suspicion({"num_replicas": 3}, BEFORE, whole, kept=True, lost=lost) is None
-    high = {**BEFORE, "last_seq": 1 << 62}
+    high = StreamState({**BEFORE, "last_seq": 1 << 62})
     assert (suspect.find_suspicion({}, high, whole, kept=False) or found).kind == "sequences"
     for one in (found, suspect.Suspicion("lost")):
         assert suspect.Suspicion.load(one.dump()) == one

@@ -9,7 +9,7 @@ import dataclasses
 from typing import Any
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.model import is_queue
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.model import StreamState, is_queue
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.backup import Backup
 from ansible_collections.natsops.jetstream.plugins.module_utils._restore.verify.counts import (
     held_sequences,
@@ -48,11 +48,11 @@ def test_publishers_went_on(config: dict[str, Any], state: dict[str, Any], found
 
 
 def test_counts() -> None:
-    assert kept_messages(STATE, {**MORE, "messages": 13, "first_seq": 1}) is None
-    assert kept_messages(STATE, {**MORE, "messages": 12, "first_seq": 1, "deleted": [3, 12]}) == 9
-    assert kept_messages(STATE, {**MORE, "messages": 3, "first_seq": 12}) == 0
-    assert new_messages(STATE, {**MORE, "deleted": [3, 12]}) == 3
-    assert new_messages(STATE, MORE, up_to=13) == 1
+    assert kept_messages(STATE, StreamState({**MORE, "messages": 13, "first_seq": 1})) is None
+    assert kept_messages(STATE, StreamState({**MORE, "messages": 12, "first_seq": 1, "deleted": [3, 12]})) == 9
+    assert kept_messages(STATE, StreamState({**MORE, "messages": 3, "first_seq": 12})) == 0
+    assert new_messages(STATE, StreamState({**MORE, "deleted": [3, 12]})) == 3
+    assert new_messages(STATE, StreamState(MORE), up_to=13) == 1
 
 
 @pytest.mark.parametrize(
@@ -77,12 +77,15 @@ def test_whether_a_stream_is_the_one_that_was_backed_up(created: str, form: str,
     ("state", "kept", "new"),
     [
         ({"messages": 9}, 9, 0),
-        ({**MORE, "first_seq": 10, "messages": 5}, 1, 4),
-        ({**MORE, "messages": 13, "deleted": [10]}, 9, 4),
+        (StreamState({**MORE, "first_seq": 10, "messages": 5}), 1, 4),
+        (StreamState({**MORE, "messages": 13, "deleted": [10]}), 9, 4),
     ],
 )
 def test_the_last_message_of_the_backup_is_not_a_new_one(state: dict[str, Any], kept: int, new: int) -> None:
-    assert (kept_messages(STATE, {**STATE, **state}), new_messages(STATE, {**STATE, **state})) == (kept, new)
+    assert (
+        kept_messages(STATE, StreamState({**STATE, **state})),
+        new_messages(STATE, StreamState({**STATE, **state})),
+    ) == (kept, new)
 
 
 def test_the_same_counts_with_another_last_message() -> None:
@@ -92,23 +95,23 @@ def test_the_same_counts_with_another_last_message() -> None:
 
 
 def test_what_counts_alone_prove() -> None:
-    assert state_differences({**STATE, "first_seq": 2}, stream()) == ["first_seq: backup 2, stream 1"]
+    assert state_differences(StreamState({**STATE, "first_seq": 2}), stream()) == ["first_seq: backup 2, stream 1"]
     assert fields({}, {"messages": 9, "first_seq": 2, "first_ts": "later"}) == []
     # The server may show the time of another message if the last one is deleted.
-    assert state_differences({**STATE, "messages": 9}, stream(messages=9, last_ts="other")) == []
+    assert state_differences(StreamState({**STATE, "messages": 9}), stream(messages=9, last_ts="other")) == []
     assert fields({}, {"last_seq": 14}, others=False) == ["last_seq"]
     assert fields({}, MORE, others=False, up_to=14) == []
     assert fields({}, {"messages": 0, "first_seq": 1, "first_ts": "none"}) == []
     # After some deletions, a server still names a first message that is gone.
-    assert kept_messages(STATE, {**MORE, "messages": 13, "first_seq": 1, "deleted": [1]}) == 9
+    assert kept_messages(STATE, StreamState({**MORE, "messages": 13, "first_seq": 1, "deleted": [1]})) == 9
 
 
 def test_the_sequences_that_a_stream_has():
     assert held_sequences(STATE).pairs == ((1, 10),)
-    assert held_sequences({**STATE, "messages": 0}).pairs == ()
-    assert held_sequences({**STATE, "messages": 9}) is None
-    assert held_sequences({**STATE, "messages": 9, "deleted": [4]}).pairs == ((1, 3), (5, 10))
-    assert held_sequences({**STATE, "messages": 8}, Ranges(((9, 10),))).pairs == ((1, 8),)
+    assert held_sequences(StreamState({**STATE, "messages": 0})).pairs == ()
+    assert held_sequences(StreamState({**STATE, "messages": 9})) is None
+    assert held_sequences(StreamState({**STATE, "messages": 9, "deleted": [4]})).pairs == ((1, 3), (5, 10))
+    assert held_sequences(StreamState({**STATE, "messages": 8}), Ranges(((9, 10),))).pairs == ((1, 8),)
 
 
 def test_acknowledgements_remove_messages_only_from_queues():

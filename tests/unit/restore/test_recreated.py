@@ -8,7 +8,7 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.model import ConsumerInfo, StreamInfo
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.model import ConsumerInfo, StreamInfo, StreamState
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.compare import (
     HELD,
     MARKER,
@@ -28,7 +28,7 @@ def manifest(last_seq: int = 20) -> Manifest:
         format="V2",
         files=(),
         config={"name": "ONE", "subjects": ["one.>"]},
-        state={"messages": last_seq, "last_seq": last_seq},
+        state=StreamState(messages=last_seq, last_seq=last_seq),
         exact=True,
         created=BORN,
         consumers=(),
@@ -43,7 +43,7 @@ def manifest(last_seq: int = 20) -> Manifest:
 
 def live(last_seq: int, created: str = BORN, **config: Any) -> StreamInfo:
     """The stream as a server shows it."""
-    return StreamInfo({"name": "ONE", "subjects": ["one.>"], **config}, {"last_seq": last_seq}, created)
+    return StreamInfo({"name": "ONE", "subjects": ["one.>"], **config}, StreamState({"last_seq": last_seq}), created)
 
 
 @pytest.mark.parametrize(

@@ -9,7 +9,7 @@ import dataclasses
 from typing import Any
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.model import StreamInfo
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.model import StreamInfo, StreamState
 from ansible_collections.natsops.jetstream.plugins.module_utils._sites.content import (
     NOTHING,
     Present,
@@ -30,7 +30,7 @@ def living(*pairs: tuple[int, int], last: int = 0) -> Present:
 
 def stream(last: int, config: dict[str, Any] | None = None, **more: Any) -> StreamInfo:
     own = {"name": "S", "subjects": ["s.>"], **(config or {})}
-    return StreamInfo(own, {"last_seq": last, "messages": last}, AT, **more)
+    return StreamInfo(own, StreamState({"last_seq": last, "messages": last}), AT, **more)
 
 
 def mirror(last: int, **more: Any) -> StreamInfo:
@@ -101,7 +101,9 @@ def test_a_silent_origin_leaves_a_bound() -> None:
 
 
 def test_messages_that_expire_are_not_called_purged() -> None:
-    aged = StreamInfo({"name": "S", "mirror": MIRROR}, {"last_seq": 20, "first_ts": AT}, AT, answered_at=LATER)
+    aged = StreamInfo(
+        {"name": "S", "mirror": MIRROR}, StreamState({"last_seq": 20, "first_ts": AT}), AT, answered_at=LATER
+    )
     extra = dataclasses.replace(NOTHING, extra=Ranges([(1, 2)]))
     for age, state in ((9 * 10**9, "current"), (3600 * 10**9, "purged")):
         look = dataclasses.replace(GOOD, here=aged, there=stream(20, {"max_age": age}), difference=extra)

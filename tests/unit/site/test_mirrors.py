@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors import OptionsError
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.model import StreamInfo
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.model import StreamInfo, StreamState
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.release_lines import Line
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.subjects import covers, matches, overlaps
 from ansible_collections.natsops.jetstream.plugins.module_utils._sites.mirrors import config as mirrors
@@ -116,7 +116,7 @@ def test_an_account_can_demand_a_size_limit() -> None:
 def test_limits_that_refuse_the_consumer_of_a_mirror(
     limits: dict[str, Any], consumers: int, line: str, why: str
 ) -> None:
-    origin = StreamInfo({"name": "S", **limits}, {"consumer_count": consumers}, "")
+    origin = StreamInfo({"name": "S", **limits}, StreamState({"consumer_count": consumers}), "")
     found = mirrors.why_no_consumer(origin, Line.of(line))
     assert why in found
     assert bool(why) is bool(found)

@@ -14,6 +14,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._nats.fence impo
     takes_messages,
     unfenced_config,
 )
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.model import StreamState
 from ansible_collections.natsops.jetstream.plugins.module_utils._sites.content import surplus
 from ansible_collections.natsops.jetstream.plugins.module_utils._sites.promotion import plan
 from ansible_collections.natsops.jetstream.plugins.module_utils._sites.promotion.consumers import start_of
@@ -151,7 +152,7 @@ def test_only_what_the_limits_deleted_at_the_origin_is_surplus(
 ) -> None:
     first, last, messages = here
     state = {"first_seq": first, "last_seq": last, "messages": messages, "bytes": messages * 100}
-    assert surplus(state, first_there, limits) == end
+    assert surplus(StreamState(state), first_there, limits) == end
 
 
 def test_a_silent_origin_gives_a_bound() -> None:

@@ -14,6 +14,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._nats.model impo
     ConsumerInfo,
     StoredMessage,
     StreamInfo,
+    StreamState,
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.manifest import ConsumerRecord
 from ansible_collections.natsops.jetstream.plugins.module_utils._sites.mirrors import queue_rules
@@ -109,7 +110,10 @@ def jobs(subjects: str) -> list[StoredMessage]:
 )
 def test_why_jobs_are_gone(config: Any, before: Any, now: Any, stranded: list[int], purged: list[int]) -> None:
     gone = GoneJobs(
-        StreamInfo({"retention": "workqueue", **config}, {}, "", answered_at=LATE), before, now, counted=True
+        StreamInfo({"retention": "workqueue", **config}, StreamState({}), "", answered_at=LATE),
+        before,
+        now,
+        counted=True,
     )
     for job in jobs("xyxy"):
         gone.add(job)

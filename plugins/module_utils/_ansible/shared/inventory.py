@@ -34,6 +34,7 @@ from ..._cluster.watch import Watch
 from ..._nats import connect as nats_connect
 from ..._nats.api import JetStream
 from ..._nats.errors import NatsError, OptionsError
+from ..._nats.model import StreamState
 from ..._nats.options import Options, make_options
 from ..._repository.checks.files import find_data, read_backup_json
 from ..._repository.errors import InvalidBackupError, PathError
@@ -247,14 +248,14 @@ def _known(path: str, account: str) -> tuple[KnownBackup | None, str]:
     if manifest is not None:
         return of_manifest(manifest, path, account), ""
     content, problems = read_backup_json(path)
-    config, state = content.get("config") or {}, content.get("state") or {}
+    config, state = content.get("config") or {}, StreamState(content.get("state") or {})
     stream = str(config.get("name") or "")
     if not stream:
         return None, "; ".join(problem.message for problem in (*problems, *find_data(path)[1])) or "it is empty."
     if not account:
         return None, "it has no manifest and is not in a repository, so its account is not known."
     taken = os.path.getmtime(os.path.join(path, "backup.json"))
-    replicas, last_seq = int(config.get("num_replicas") or 1), int(state.get("last_seq") or 0)
+    replicas, last_seq = int(config.get("num_replicas") or 1), state.last_seq
     was = of_backup(account, stream, state, {}, config=config)
     return KnownBackup(account, stream, path, taken, replicas, last_seq, state=was), ""
 
@@ -271,7 +272,7 @@ def of_manifest(manifest: Manifest, path: str, account: str) -> KnownBackup:
         path,
         parse_ns(manifest.started_at) / 1e9,
         int(manifest.config.get("num_replicas") or 1),
-        int(manifest.state.get("last_seq") or 0),
+        manifest.state.last_seq,
         consumers,
         frozenset(consumers.keys() - floors.keys()),
         of_backup(account, stream, manifest.state, floors, manifest.created, manifest.config),

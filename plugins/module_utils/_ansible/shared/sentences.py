@@ -65,8 +65,8 @@ def restore_sentence(results: t.Sequence[RestoreResult], took: float) -> str:
     parts = []
     if moved:
         states = [one.backup_state if check else one.state for one in moved]
-        amount = size(sum(int(state.get("bytes") or 0) for state in states))
-        messages = count(sum(int(state.get("messages") or 0) for state in states), "message")
+        amount = size(sum(state.bytes for state in states))
+        messages = count(sum(state.messages for state in states), "message")
         about = stream_count([one.stream for one in moved])
         done = f"Would restore {about}: {amount}, {messages}" if check else f"Restored {about}: {amount}, {messages}"
         parts.append(f"{done}." if check else f"{done} in {duration(took)}.")

@@ -9,7 +9,7 @@ from __future__ import annotations
 import dataclasses
 import typing as t
 
-from ..._nats.model import ConsumerInfo, Json, Listing, StreamInfo
+from ..._nats.model import ConsumerInfo, Listing, StreamInfo, StreamState
 from ..._repository.errors import BackupError
 from ..._snapshot.ranges import Ranges
 from ..._snapshot.v2.reader import Message
@@ -47,16 +47,16 @@ class Before:
     """
 
     created: str
-    state: Json
+    state: StreamState
     gone: Ranges | None = None
 
     @property
     def first(self) -> int:
-        return int(self.state.get("first_seq") or 1)
+        return max(self.state.first_seq, 1)
 
     @property
     def last(self) -> int:
-        return int(self.state.get("last_seq") or 0)
+        return self.state.last_seq
 
 
 @dataclasses.dataclass(frozen=True)
@@ -77,11 +77,11 @@ class Head:
 
     @property
     def first(self) -> int:
-        return int(self.info.state.get("first_seq") or 1)
+        return max(self.info.state.first_seq, 1)
 
     @property
     def last(self) -> int:
-        return int(self.info.state.get("last_seq") or 0)
+        return self.info.state.last_seq
 
     def newest(self, at_most: int) -> int:
         """The newest message up to a sequence that lives at this moment. 0 if there is none."""

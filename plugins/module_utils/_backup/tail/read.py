@@ -53,7 +53,7 @@ async def read_tail(
     ConnectionLostError, and what the sink raises.
     """
     check_identity(info, before)
-    intake = Intake(info.name, before, int(info.state["last_seq"]), sink)
+    intake = Intake(info.name, before, info.state.last_seq, sink)
     try:
         room = await js.link.room(info, before.last + 1)
         for reader in _readers(js, info, before, intake, limits, room):
@@ -82,7 +82,7 @@ def _readers(
         yield SingleReader(js, info, intake)
         return
     keeps = info.config.get("retention", "limits") == "limits"
-    short = int(info.state["last_seq"]) - before.last <= _SHORT
+    short = info.state.last_seq - before.last <= _SHORT
     if info.config.get("allow_direct") and js.line.batched_gets and (short or not keeps) and room >= _ADDED:
         yield BatchReader(js, info, intake)
     if keeps:
@@ -147,12 +147,12 @@ async def take_head(
     name = info.name
     listing: Listing[ConsumerInfo] | None = Listing(()) if consumers else None
     for _try in range(_TRIES):
-        if consumers and info.state.get("consumer_count"):
+        if consumers and info.state.consumer_count:
             listing = await js.consumers(name)
         info, gone = await _moment(js, info, limits, more)
-        if listing is None or _count(listing) == int(info.state.get("consumer_count") or 0):
+        if listing is None or _count(listing) == info.state.consumer_count:
             answered = parse_ns(info.answered_at) if info.answered_at else time.time_ns()
-            return Head(info, gone, max(answered, parse_ns(str(info.state.get("last_ts") or ZERO))), listing)
+            return Head(info, gone, max(answered, parse_ns(info.state.last_ts or ZERO)), listing)
     raise TailError(name, "its consumers are created and deleted all the time.")
 
 
@@ -162,7 +162,7 @@ def _count(listing: Listing[ConsumerInfo]) -> int:
 
 async def _moment(js: JetStream, info: StreamInfo, limits: Limits, more: More | None) -> tuple[StreamInfo, Ranges]:
     """Return the stream and what is deleted in it."""
-    deleted, messages = (int(info.state.get(key) or 0) for key in ("num_deleted", "messages"))
+    deleted, messages = info.state.num_deleted, info.state.messages
     if deleted > _FEW + _TIMES * messages:
         for _try in range(_TRIES):
             found = await quiet_moment(js, info.name, limits.stall)
@@ -178,7 +178,7 @@ async def _moment(js: JetStream, info: StreamInfo, limits: Limits, more: More | 
         info, sequences = await asked
     finally:
         asked.cancel()
-    first, last, messages = (int(info.state.get(key) or 0) for key in ("first_seq", "last_seq", "messages"))
+    first, last, messages = info.state.first_seq, info.state.last_seq, info.state.messages
     # An empty stream that never had a message lists the sequence 0.
     first = max(first, 1)
     gone = Ranges.of(sequences).between(first, last)
@@ -204,7 +204,7 @@ async def _moment(js: JetStream, info: StreamInfo, limits: Limits, more: More | 
 
 def check_identity(info: StreamInfo, before: Before) -> None:
     """Raise ContinuityError if this is another stream, or if it went back."""
-    first, last = int(info.state.get("first_seq") or 1), int(info.state.get("last_seq") or 0)
+    first, last = max(info.state.first_seq, 1), info.state.last_seq
     if info.created != before.created:
         raise ContinuityError(info.name, f"it was created again at {info.created}.")
     if last < before.last:
@@ -226,5 +226,5 @@ def check_deleted(head: Head, before: Before) -> None:
             )
         return
     present = max(last - first + 1, 0) - head.gone.between(first, last).count
-    if present > int(before.state.get("messages") or 0):
+    if present > before.state.messages:
         raise ContinuityError(name, f"up to sequence {last} it has more messages than its last backup.")

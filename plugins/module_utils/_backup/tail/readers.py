@@ -81,7 +81,7 @@ class Intake:
         self.limit = limit
         self.heard = 0.0
         self._stream, self._after, self._sink = stream, before.last, sink
-        self._time_ns = parse_ns(str(before.state.get("last_ts") or ZERO))
+        self._time_ns = parse_ns(before.state.last_ts or ZERO)
         # Where the stream may have been replaced meanwhile: the newest message up to there, and its time.
         self._known = self._base = before.last, self._time_ns
         self._doubtful = {before.last: self._base}
@@ -403,7 +403,7 @@ class SingleReader:
 
     def __init__(self, js: JetStream, info: StreamInfo, intake: Intake) -> None:
         self._js, self._name, self._intake = js, info.name, intake
-        average = info.bytes // max(int(info.state.get("messages") or 0), 1)
+        average = info.bytes // max(info.state.messages, 1)
         self._window = max(1, min(_WINDOW, _BYTES // (average + 1)))
 
     async def reach(self, sequence: int, head: Head | None = None) -> None:
@@ -528,7 +528,7 @@ class _Sequences:
 async def quiet_moment(js: JetStream, name: str, stall: float) -> tuple[StreamInfo, Ranges] | None:
     """Return the stream and what is deleted in it. `None` if something was deleted while it was read."""
     info = await js.stream_info(name)
-    first, last, messages = (int(info.state.get(key) or 0) for key in ("first_seq", "last_seq", "messages"))
+    first, last, messages = info.state.first_seq, info.state.last_seq, info.state.messages
     if info.config.get("retention", "limits") == "limits":
         sequences = _Sequences()
         reader = PushReader(js, info, sequences, stall, bare=True)

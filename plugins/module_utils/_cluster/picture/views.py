@@ -10,7 +10,7 @@ import re
 import typing as t
 
 from ..._base.times import SECOND
-from ..._nats.model import SILENT_ORIGIN
+from ..._nats.model import SILENT_ORIGIN, StreamState
 from ..._nats.release_lines import ServerText
 from ..._snapshot.states import Traits, traits_of
 
@@ -160,7 +160,7 @@ _THINNING = ("max_age", "max_msgs_per_subject", "allow_msg_ttl", "subject_delete
 
 def stream_view(account: str, raw: Json) -> StreamView:
     """Parse one stream of JSZ, or of STREAM.LIST."""
-    config, state = raw.get("config") or {}, raw.get("state") or {}
+    config, state = raw.get("config") or {}, StreamState(raw.get("state") or {})
     limits = {name: config[name] for name in ("max_msgs", "max_bytes", "max_consumers") if config.get(name, -1) > 0}
     origin = "mirror" if config.get("mirror") else "sources" if config.get("sources") else ""
     return StreamView(
@@ -172,12 +172,12 @@ def stream_view(account: str, raw: Json) -> StreamView:
         max(int(config.get("max_bytes") or 0), 0),
         limits,
         raw.get("created") or "",
-        int(state.get("messages") or 0),
-        int(state.get("bytes") or 0),
-        int(state.get("first_seq") or 0),
-        int(state.get("last_seq") or 0),
-        str(state.get("first_ts") or ""),
-        str(state.get("last_ts") or ""),
+        state.messages,
+        state.bytes,
+        state.first_seq,
+        state.last_seq,
+        state.first_ts,
+        state.last_ts,
         origin,
         group_view(raw.get("cluster")),
         tuple(_consumer_view(consumer, config) for consumer in raw.get("consumer_detail") or ()),

@@ -15,7 +15,7 @@ from ..._base.progress import meter
 from ..._nats.api import JetStream
 from ..._nats.errors import ConnectionLostError, NatsError, OptionsError, RequestTimeoutError
 from ..._nats.listing import AT_ONCE
-from ..._nats.model import Json, StreamInfo
+from ..._nats.model import Json, StreamInfo, StreamState
 from ..._nats.session import Session
 from ..._repository.errors import BackupError
 from ..._restore.origins.sources import origins
@@ -104,7 +104,7 @@ class _Planner:
         found.update({name: self._live.streams[name].info for name in kept})
         for name, config in wanted.items():
             there = self._live.streams.get(name)
-            state, created = (there.info.state, there.info.created) if there else ({}, "")
+            state, created = (there.info.state, there.info.created) if there else (StreamState(), "")
             found[name] = StreamInfo(request(config), state, created)
         return found
 

@@ -75,16 +75,16 @@ def _need_bucket(kind: BucketKind, bucket: str, config: Json) -> None:
 def _hidden(kind: BucketKind, bucket: str, plan: StreamPlan) -> t.Iterator[str]:
     """Say if an ordinary bucket would have keys that its clients cannot see, because it was a mirror."""
     origin: Json = next((one.before for one in plan.changes if one.name == "mirror" and not one.after), {})
-    copied = plan.live.state.get("messages") if plan.live and plan.action == "update" else 0
+    copied = plan.live.state.messages if plan.live and plan.action == "update" else 0
     if origin and copied and origin.get("name") != plan.name and not origin.get("subject_transforms"):
         text = f"{kind.title} {bucket}: its clients do not see the keys that it has copied from another bucket."
         yield f"{text} To copy keys under the name of this bucket, use sources instead of a mirror."
 
 
 def _need_empty(kind: BucketKind, bucket: str, live: StreamInfo) -> None:
-    if not live.state.get("messages"):
+    if not live.state.messages:
         return
-    keys = count(int(live.state.get("num_subjects") or 0), "key")
+    keys = count(live.state.num_subjects, "key")
     held = f"{keys}, deleted ones included" if kind is KV else f"objects ({size(live.bytes)})"
     text = f"{kind.title} {bucket} has {held}. To delete it all the same, set force. It is backed up first if"
     raise ApplyError(f"{text} backup_path is set.", error="stream_not_empty")

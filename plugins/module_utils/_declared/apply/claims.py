@@ -141,7 +141,7 @@ class Counter:
         return dataclasses.replace(claim, had=()) if found > consumer.num_pending else claim
 
     async def _within(self, subject: str, total: int, span: Span) -> Count:
-        first, last = int(self._stream.state.get("first_seq") or 1), self._stream.last_seq
+        first, last = max(self._stream.state.first_seq, 1), self._stream.last_seq
         low, high = max(span.low, first), min(span.high, last)
         if low == first and high == last:
             return Count(total, span.exact)

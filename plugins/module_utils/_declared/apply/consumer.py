@@ -238,7 +238,7 @@ async def _limited_batch(js: JetStream, plan: ConsumerPlan, declared: Json, want
 async def _has_passed_jobs(js: JetStream, stream: StreamInfo, found: ConsumerInfo, wanted: Json) -> bool:
     """Whether a work queue has jobs for a wider filter. An updated consumer never goes back to them; a new one does."""
     before = filters_of(found.config)
-    if stream.config.get("retention") != "workqueue" or not stream.state.get("messages"):
+    if stream.config.get("retention") != "workqueue" or not stream.state.messages:
         return False
     for gained in beyond(filters_of(wanted), before):
         async for subjects in subject_pages(js, stream.name, gained, f"stream {stream.name}"):

@@ -54,14 +54,14 @@ def room(stream: StreamInfo, account: Json) -> int | None:
     tier = (account.get("tiers") or {}).get(f"R{replicas}") or account
     found = (stream.config.get("max_consumers"), (tier.get("limits") or {}).get("max_consumers"))
     most = [int(one) for one in found if one is not None and int(one) > 0]
-    return min(most) - int(stream.state.get("consumer_count") or 0) if most else None
+    return min(most) - stream.state.consumer_count if most else None
 
 
 def require_room(stream: StreamInfo, name: str, account: Json, *, why: str = "") -> None:
     """Raise ApplyError if the stream has as many consumers as it may have."""
     left = room(stream, account)
     if left is not None and left < 1:
-        taken = count(int(stream.state.get("consumer_count") or 0), "consumer")
+        taken = count(stream.state.consumer_count, "consumer")
         text = f"the stream has {taken}, and takes no more.{why} Raise max_consumers of the stream or the account."
         raise refused(stream.name, name, text, error="maximum_consumers_limit", code=10026)
 
@@ -246,7 +246,7 @@ async def _start(js: JetStream, stream: StreamInfo, wanted: Json) -> tuple[int, 
     """From where a new consumer certainly gets all messages, and from where perhaps some."""
     policy, end = wanted["deliver_policy"], stream.last_seq + 1
     start = {"all": 1, "new": end, "by_start_sequence": wanted["opt_start_seq"]}.get(policy)
-    if policy == "by_start_time" and wanted["opt_start_time"] and stream.state.get("messages"):
+    if policy == "by_start_time" and wanted["opt_start_time"] and stream.state.messages:
         with contextlib.suppress(PermissionDeniedError, TooLargeError):
             start = await last_before(js, stream, parse_ns(wanted["opt_start_time"]), ">") + 1
     return (start, start) if start else (end, 1)
@@ -255,7 +255,7 @@ async def _start(js: JetStream, stream: StreamInfo, wanted: Json) -> tuple[int, 
 def can_lose(stream: StreamInfo, plans: t.Sequence[ConsumerPlan]) -> bool:
     """Whether it is worth counting."""
     risky = any(release_of(one) or _threshold(one, plans) or _given_up(one) for one in plans)
-    return risky and is_queue(stream.config) and bool(stream.state.get("messages"))
+    return risky and is_queue(stream.config) and bool(stream.state.messages)
 
 
 async def with_losses(
@@ -279,12 +279,12 @@ async def unclaimed(
     js: JetStream, stream: StreamInfo, releases: t.Sequence[Release], claims: t.Sequence[Claim], *, only: bool = False
 ) -> dict[str, Count]:
     """The messages that nobody needs after the releases, by consumer. `only`: not those that nobody needs now."""
-    if not releases or not stream.state.get("messages"):
+    if not releases or not stream.state.messages:
         return {}
     # Claims that do not last keep other subjects out of the count.
     rest = [*claims, Claim("", (">",), 1, 1, lasts=False)] if only else claims
     found = await Counter(js, stream).spans(lambda subject: span_of(subject, stream, releases, rest))
-    return {releases[0].claim.name: Count(int(stream.state["messages"]), False)} if found is None else found
+    return {releases[0].claim.name: Count(stream.state.messages, False)} if found is None else found
 
 
 async def require_still_safe(js: JetStream, plan: ConsumerPlan, claims: t.Sequence[Claim], rules: Rules) -> None:

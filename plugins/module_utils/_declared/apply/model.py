@@ -135,7 +135,7 @@ class ConsumerPlan:
         """The most messages that the live consumer has delivered, and that a work queue still has."""
         if self.live is None or not may_have_given_up(self.live):
             return self.live.num_ack_pending if self.live else 0
-        others = int(self.stream.state.get("messages") or 0) - self.live.num_pending
+        others = self.stream.state.messages - self.live.num_pending
         return max(min(others, int(self.live.delivered.get("consumer_seq") or 0)), self.live.num_ack_pending)
 
     @property

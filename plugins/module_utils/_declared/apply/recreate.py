@@ -23,7 +23,7 @@ from ..._base.times import ZERO, parse_ns
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, ConnectionLostError, NatsError, PermissionDeniedError
 from ..._nats.metadata import with_notes
-from ..._nats.model import ConsumerInfo, Json, Listing, StreamInfo
+from ..._nats.model import ConsumerInfo, Json, Listing, StreamInfo, StreamState
 from ..._nats.session import Session
 from ..._repository.checks import compare
 from ..._repository.checks.backup import Backup, inspect
@@ -39,7 +39,6 @@ from ..._restore.model import RestoreOptions
 from ..._restore.preflight import checks
 from ..._restore.preflight.permissions import require_rights
 from ..._restore.preflight.trial import ask_once, try_with_probe
-from ..._restore.recover.recreated import last_seq
 from ..._restore.stream import restore_stream
 from ..._snapshot.errors import FormatError
 from ..declaration import request
@@ -72,12 +71,12 @@ async def unfinished(js: JetStream, name: str, root: str) -> Backup | None:
     return await in_thread(lambda stop: inspect(note.path, "digest", stop)) if note else None
 
 
-async def brings_back(js: JetStream, state: Json, wanted: Json, changes: tuple[Change, ...]) -> bool:
+async def brings_back(js: JetStream, state: StreamState, wanted: Json, changes: tuple[Change, ...]) -> bool:
     """Whether the new stream can have the messages of the old one. If it cannot, it begins empty.
 
     A mirror needs the messages of its origin at the same sequences. Raises ApplyError if they cannot be compared.
     """
-    changed, last = {change.name for change in changes}, last_seq(state)
+    changed, last = {change.name for change in changes}, state.last_seq
     if not last:
         return False
     if "first_seq" in changed:
@@ -94,11 +93,11 @@ async def brings_back(js: JetStream, state: Json, wanted: Json, changes: tuple[C
         if exc.error != "stream_not_found":
             raise
         return False
-    return found is not None and parse_ns(found.time) == parse_ns(str(state.get("last_ts") or ZERO))
+    return found is not None and parse_ns(found.time) == parse_ns(state.last_ts or ZERO)
 
 
 def _waits_for_none(live: StreamInfo) -> bool:
-    return bool(live.state.get("messages")) and not live.state.get("consumer_count")
+    return bool(live.state.messages) and not live.state.consumer_count
 
 
 async def check_recreation(js: JetStream, live: StreamInfo, wanted: Json, root: str) -> None:
@@ -111,7 +110,7 @@ async def check_recreation(js: JetStream, live: StreamInfo, wanted: Json, root: 
     if wanted["retention"] == "interest" and live.config.get("retention") == "workqueue" and _waits_for_none(live):
         text = "it has messages and no consumer. With interest retention, all of them would go."
         raise ApplyError(f"stream {live.name}: {text} Create its consumers first.", error="consumers_missing")
-    if wanted["retention"] == "workqueue" and live.state.get("consumer_count"):
+    if wanted["retention"] == "workqueue" and live.state.consumer_count:
         # Its consumers come back too, and a work queue does not take all kinds.
         queue = dataclasses.replace(live, config={**live.config, "retention": "workqueue"}, created="")
         for consumer in (await js.consumers(live.name)).items:
@@ -128,7 +127,7 @@ async def recreate(js: JetStream, plan: StreamPlan, rules: Rules) -> Applied:
     """
     if plan.wanted is None:
         raise ApplyError(f"stream {plan.name}: a stream that is to be absent cannot be created again.")
-    if plan.live is not None and not last_seq(plan.live.state):
+    if plan.live is not None and not plan.live.state.last_seq:
         await _replace_empty(js, plan.live, request(plan.wanted))
         return Applied(None)
     async with Session(js.connection.options) as session:
@@ -187,11 +186,11 @@ def _laid_over(old: Json, wanted: Json, changes: tuple[Change, ...]) -> Json:
 
 async def _replace_empty(js: JetStream, live: StreamInfo, config: Json) -> None:
     """Create a stream again that never had a message, with its consumers."""
-    consumers = (await js.consumers(live.name)).items if live.state.get("consumer_count") else ()
+    consumers = (await js.consumers(live.name)).items if live.state.consumer_count else ()
     await try_with_probe(js, (), config, live)
     async with RestoreLock(js, live.name):
         now = await js.find_stream(live.name)
-        if now is None or now.created != live.created or last_seq(now.state):
+        if now is None or now.created != live.created or now.state.last_seq:
             text = "it changed meanwhile. Nothing was changed. Run again."
             raise ApplyError(f"stream {live.name}: {text}", error="changed_meanwhile")
         await js.delete_stream(live.name)
@@ -225,8 +224,8 @@ def check_safety_root(root: str) -> None:
 
 async def check_removal(js: JetStream, live: StreamInfo, rules: Rules) -> tuple[Loss, ...]:
     """Raise ApplyError if the stream may not be deleted. Returns what goes with it."""
-    messages, consumers = (int(live.state.get(key) or 0) for key in ("messages", "consumer_count"))
-    if rules.backup_path and last_seq(live.state):
+    messages, consumers = live.state.messages, live.state.consumer_count
+    if rules.backup_path and live.state.last_seq:
         check_memory(js, live)
         check_safety_root(rules.backup_path)
     if not rules.force:
@@ -241,7 +240,7 @@ async def check_removal(js: JetStream, live: StreamInfo, rules: Rules) -> tuple[
 
 
 def _need_empty(live: StreamInfo) -> None:
-    messages, consumers = (int(live.state.get(key) or 0) for key in ("messages", "consumer_count"))
+    messages, consumers = live.state.messages, live.state.consumer_count
     if messages or consumers:
         has = [count(messages, "message")] * bool(messages) + [count(consumers, "consumer")] * bool(consumers)
         text = f"it has {' and '.join(has)}. To delete it all the same, set force. It is backed up first if"
@@ -267,7 +266,7 @@ async def remove_stream(js: JetStream, live: StreamInfo, rules: Rules) -> str:
     async with RestoreLock(js, live.name):
         if with_own_subjects(live.config) is not None:
             await end_reservation(js, live.name)
-        if rules.backup_path and last_seq(live.state):
+        if rules.backup_path and live.state.last_seq:
             async with Session(js.connection.options) as session:
                 return (await back_up_and_delete(session, live, rules.backup_path, DELETED)).path
         async with _without_publishers(js, live) as fenced:
@@ -350,7 +349,7 @@ async def back_up_and_delete(session: Session, live: StreamInfo, root: str, phas
                 text = "messages arrive faster than it can be backed up. Stop its publishers, then run again."
                 raise refused(live.name, text, error="stream_busy")
             # Otherwise it copies from its origins, which still have these messages.
-        lost: Json = {key: now.state.get(key, 0) for key in ("messages", "last_seq")}
+        lost: Json = {"messages": now.state.messages, "last_seq": now.last_seq}
         lost["consumers"] = [consumer.name for consumer in consumers.items]
         directory.note(backup.path, phase, live.created, cluster, lost)
         try:
@@ -369,7 +368,7 @@ def _holds(backup: Backup, now: StreamInfo, consumers: t.Sequence[ConsumerInfo],
     Consumers that go on get some messages again.
     """
     if not strict:
-        return last_seq(now.state) <= last_seq(backup.state)
+        return now.state.last_seq <= backup.state.last_seq
     return backup.exact and backup.manifest is not None and compare.unchanged_since(backup.manifest, now, consumers)
 
 

@@ -29,7 +29,7 @@ _PAUSE = 0.25
 async def wait_for_stream(js: JetStream, stream: StreamInfo, timeout: float, *, copies: bool = True) -> None:
     """Wait for a stream and its durable consumers. `copies`: new replicas have to get messages. Raises ApplyError."""
     replicas = _replicas(stream)
-    unsure = copies and replicas > 1 and stream.state.get("messages") and not js.line.shows_new_replicas
+    unsure = copies and replicas > 1 and stream.state.messages and not js.line.shows_new_replicas
     sure_at = time.monotonic() + (_SECOND_REQUEST if unsure else 0)
 
     async def missing() -> str:
@@ -79,7 +79,7 @@ def _of_consumer(consumer: ConsumerInfo, stream: StreamInfo) -> str:
 
 
 async def _of_consumers(js: JetStream, stream: StreamInfo) -> str:
-    if stream.state.get("consumer_count"):
+    if stream.state.consumer_count:
         with contextlib.suppress(PermissionDeniedError):
             found = await js.consumers(stream.name)
             for name in (*found.missing, *found.offline):

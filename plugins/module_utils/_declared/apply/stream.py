@@ -154,13 +154,13 @@ async def _plan_again(
         text = f"{why} Leave {listing(one.name for one in impossible)} as it is. Or set recreate: backup. Then the"
         remedy = "stream is backed up, deleted, and restored with the new configuration."
         raise refused(plan.name, f"{text} {remedy}", error="update_impossible")
-    held = int(live.state.get("messages") or 0)
+    held = live.state.messages
     comes = await brings_back(js, live.state, wanted, tuple(impossible))
     if live.last_seq:
         await check_recreation(js, live, wanted, rules.backup_path)
     lost: tuple[Loss, ...] = ()
     if not comes and held:
-        all_of = f"all {count(held, 'message')} and {count(int(live.state.get('consumer_count') or 0), 'consumer')}"
+        all_of = f"all {count(held, 'message')} and {count(live.state.consumer_count, 'consumer')}"
         text = f"mirror: {all_of} would go. The new mirror begins empty, and copies what its origin still has"
         lost = (Loss("mirror", held, exact=True, sentence=text),)
     return dataclasses.replace(plan, action="recreate", losses=lost, brings_back=comes)
@@ -262,7 +262,7 @@ async def losses(
     `claims`: those of its consumers, if they change before. A user who may not read messages gets a bound.
     """
     changed = {change.name: change for change in changes}
-    if not live.state.get("messages"):
+    if not live.state.messages:
         return ()
     looking = _Looking(js, live, wanted)
     found: list[Loss | None] = []
@@ -284,8 +284,8 @@ class _Looking:
     def __init__(self, js: JetStream, live: StreamInfo, wanted: Json) -> None:
         self._js, self._live, self._wanted = js, live, wanted
         state = live.state
-        self._messages, self._bytes = int(state["messages"]), int(state.get("bytes") or 0)
-        self._first, self._last = int(state.get("first_seq") or 0), int(state.get("last_seq") or 0)
+        self._messages, self._bytes = state.messages, state.bytes
+        self._first, self._last = state.first_seq, state.last_seq
 
     def _loss(self, field: str, messages: int, why: str, *, exact: bool = True) -> Loss:
         messages = min(messages, self._messages)
@@ -362,7 +362,7 @@ class _Looking:
         if holes > _MOST_DELETED:
             return width, False
         try:
-            deleted = (await self._js.stream_info(self._live.name, deleted=True)).state["deleted"] or []
+            deleted = (await self._js.stream_info(self._live.name, deleted=True)).state.deleted or []
         except TooLargeError:
             return width, False
         return width - sum(self._first <= one < sequence for one in deleted), True
@@ -371,7 +371,7 @@ class _Looking:
         """What no consumer waits for. A work queue keeps the subjects that have no consumer."""
         live, queue = self._live, self._wanted["retention"] == "workqueue"
         if claims is None:
-            consumers = (await self._js.consumers(live.name)).items if live.state.get("consumer_count") else ()
+            consumers = (await self._js.consumers(live.name)).items if live.state.consumer_count else ()
             claims = await claims_after(self._js, live, (), consumers)
         if live.config.get("retention") == "workqueue":
             # All its jobs are open, and the restore keeps those that were given up.

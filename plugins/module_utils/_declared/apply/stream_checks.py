@@ -92,7 +92,7 @@ async def check_stream(js: JetStream, wanted: Json, live: StreamInfo | None, cha
     if live is None or changed & {"subjects", *_LIMITED}:
         with contextlib.suppress(PermissionDeniedError):  # then only the server knows
             await _check_account(js, config, live)
-    if live is not None and "consumer_limits" in changed and live.state.get("consumer_count"):
+    if live is not None and "consumer_limits" in changed and live.state.consumer_count:
         await _check_consumers(js, name, config.get("consumer_limits") or {})
     await _ask(js, name, config)
 

@@ -15,7 +15,7 @@ from ..._base.text import count, listing
 from ..._nats.api import JetStream
 from ..._nats.errors import OptionsError
 from ..._nats.metadata import closed_subjects, with_notes
-from ..._nats.model import ConsumerInfo, Json, Listing, StreamInfo, is_queue
+from ..._nats.model import ConsumerInfo, Json, Listing, StreamInfo, StreamState, is_queue
 from ..._nats.subjects import filters_of
 from ..._repository.errors import BackupError
 from ..._repository.manifest import source_key
@@ -92,9 +92,9 @@ class UnitPlanner:
         if self._late and self._now:
             config["retention"] = self._now["retention"]
         self._info = (
-            StreamInfo(with_notes(config, live.info.config), dict(live.info.state), live.info.created)
+            StreamInfo(with_notes(config, live.info.config), StreamState(live.info.state), live.info.created)
             if live
-            else StreamInfo(config, {}, "")
+            else StreamInfo(config, StreamState(), "")
         )
 
     async def plan(self, pruned: t.Collection[str]) -> Unit:
@@ -179,7 +179,7 @@ class UnitPlanner:
             name, one = move.name, (self._entry.consumers or {}).get(move.name)
             js.expect(info.name, expected.values())
             own = sum(js.line.counts_mirrors or not each.config.get("sourcing") for each in expected.values())
-            info.state["consumer_count"] = own + (bridges if info.config["retention"] == "interest" else 0)
+            info.state.update(consumer_count=own + (bridges if info.config["retention"] == "interest" else 0))
             rules = dataclasses.replace(self._rules, complete=bool(one and one.complete))
             try:
                 if name in blocked:

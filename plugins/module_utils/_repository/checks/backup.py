@@ -16,7 +16,7 @@ from ..._base.files import DATA, SIDE_FILE, UnreadableError, file_size, read_opt
 from ..._base.lookup import is_regular, status
 from ..._base.notes import Note
 from ..._base.times import ZERO, format_ns, parse_ns
-from ..._nats.model import Json
+from ..._nats.model import Json, StreamState
 from ..._snapshot.check.consistency import check_directory_consistency
 from ..._snapshot.check.file import check_file
 from ..._snapshot.data import Data, Moved, ignore
@@ -65,7 +65,7 @@ class Backup:
     level: str
     stream: str = ""
     config: Json = dataclasses.field(default_factory=dict)
-    state: Json = dataclasses.field(default_factory=dict)
+    state: StreamState = dataclasses.field(default_factory=StreamState)
     manifest: Manifest | None = None
     data: str = ""
     size: int = 0
@@ -111,31 +111,30 @@ class Backup:
     @property
     def known_bytes(self) -> int:
         """The size of the stream in bytes. Its archive may not decode to much more."""
-        return int(self.state.get("bytes") or 0)
+        return self.state.bytes
 
     @property
     def exact(self) -> bool:
         """Whether the archive certainly holds every message that `state` counts."""
         if self.manifest is None and self.report is not None and self.report.format == "V1":
-            own = self.report.state or {}
-            return all(own.get(key) == self.state.get(key) for key in ("messages", "first_seq", "last_seq"))
+            return StreamState(self.report.state or {}).extent == self.state.extent
         return self.manifest is None or self.manifest.exact
 
     @property
-    def _ends(self) -> tuple[Json, Json]:
+    def _ends(self) -> tuple[StreamState, StreamState]:
         """`state`, and the archive's own state: V1 archives also have messages that came after `state` was taken."""
         own = self.report.state if self.report is not None and self.report.format == "V1" else None
-        return self.state, own or {}
+        return self.state, StreamState(own or {})
 
     @property
     def up_to(self) -> int:
         """The highest sequence that can be in the archive."""
-        return max(int(state.get("last_seq") or 0) for state in self._ends)
+        return max(state.last_seq for state in self._ends)
 
     @property
     def newest(self) -> int:
         """The time of the last message that can be in the archive, in nanoseconds since 1970."""
-        return max(parse_ns(str(state.get("last_ts") or ZERO)) for state in self._ends)
+        return max(parse_ns(state.last_ts or ZERO) for state in self._ends)
 
     def require_valid(self) -> None:
         """Raise InvalidBackupError with every error that was found."""
@@ -233,7 +232,7 @@ def concluded(
             problems += check_directory_consistency(report, content)
         elif level == "full":
             problems += consistency_problems(len(manifest.consumers), report, content)
-    problems = suspect.with_suspicion(problems, content.get("state") or {}, report, manifest)
+    problems = suspect.with_suspicion(problems, StreamState(content.get("state") or {}), report, manifest)
     if manifest is not None and manifest.chain is not None:
         damaged = any(one.severity == ERROR for one in problems)
         if level == "full" or (level == "quick" and damaged):
@@ -243,7 +242,7 @@ def concluded(
         content = {"config": manifest.config, "state": manifest.state}
     config = content.get("config") or {}
     stream = str(config.get("name") or (manifest.stream if manifest else ""))
-    state = content.get("state") or {}
+    state = StreamState(content.get("state") or {})
     return dataclasses.replace(found, stream=stream, config=config, state=state, problems=tuple(problems))
 
 

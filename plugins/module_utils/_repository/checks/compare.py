@@ -10,7 +10,7 @@ import typing as t
 
 from ..._base.times import ZERO
 from ..._nats.metadata import MERGED, merged_at
-from ..._nats.model import ConsumerInfo, Json, StreamInfo
+from ..._nats.model import ConsumerInfo, Json, StreamInfo, StreamState
 from ..._snapshot.states import is_recreated, of_backup, on_conflict_for
 from ..manifest import ConsumerRecord, Manifest, sequences
 
@@ -116,7 +116,7 @@ def unchanged_since(manifest: Manifest, info: StreamInfo, consumers: t.Sequence[
     return _positions(manifest.consumers) == _positions(consumers or ())
 
 
-def went_back(manifest: Manifest, state: Json, config: Json | None = None) -> bool:
+def went_back(manifest: Manifest, state: StreamState, config: Json | None = None) -> bool:
     """Whether a stream with this state and configuration no longer has messages that its backup has.
 
     The last sequence of a stream never falls: neither a purge nor a limit changes it.
@@ -131,7 +131,7 @@ def merged_since(manifest: Manifest, config: Json) -> bool:
     return merged_at(config) > merged_at(manifest.config)
 
 
-def advised(state: Json, config: Json, backup: Manifest | None = None) -> str:
+def advised(state: StreamState, config: Json, backup: Manifest | None = None) -> str:
     """The value of on_conflict that brings back what a stream with this state and configuration has lost."""
     before = of_backup("", "", backup.state, {}) if backup else None
     return on_conflict_for(of_backup("", "", state, {}, config=config), before)

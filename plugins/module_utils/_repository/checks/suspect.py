@@ -18,7 +18,7 @@ import typing as t
 
 from ..._base.notes import Note
 from ..._base.times import ZERO, parse_ns
-from ..._nats.model import Json
+from ..._nats.model import Json, StreamState
 from ..._snapshot.report import WARNING, Problem, SnapshotReport
 
 #: The id of the problem. A full check of a V1 archive reports the same damage as `v1_checksum`.
@@ -97,48 +97,44 @@ class Suspicion:
         return cls(str(body["kind"]), int(body["count"]), int(body["of"]), tuple(str(one) for one in body["sequences"]))
 
 
-def _number(state: Json, key: str) -> int:
-    return int(state.get(key) or 0)
-
-
-def kept_all(config: Json, before: Json, after: Json, now: float | None = None) -> bool:
+def kept_all(config: Json, before: StreamState, after: StreamState, now: float | None = None) -> bool:
     """Whether the counts prove that no message went away between the states `before` and `after`.
 
     Each message that goes away lowers the count, and only a new sequence raises it. `now`: seconds since 1970.
     """
     if config.get("retention", "limits") != "limits" or config.get("allow_msg_ttl"):
         return False
-    age = _number(config, "max_age")
+    age = int(config.get("max_age") or 0)
     if age:
         # An expired message can still be counted although the server no longer sends it.
-        oldest = parse_ns(str(before.get("first_ts") or ZERO))
+        oldest = parse_ns(before.first_ts or ZERO)
         if oldest + age < ((time.time() if now is None else now) + _CLOCK) * 1e9:
             return False
-    grown = _number(after, "last_seq") - _number(before, "last_seq")
-    same = _number(after, "first_seq") == _number(before, "first_seq")
-    return same and grown >= 0 and _number(after, "messages") - _number(before, "messages") == grown
+    grown = after.last_seq - before.last_seq
+    same = after.first_seq == before.first_seq
+    return same and grown >= 0 and after.messages - before.messages == grown
 
 
-def _highest(state: Json) -> int:
+def _highest(state: StreamState) -> int:
     # Behind the highest number, the last sequence starts at 0 again.
-    return max(_number(state, "first_seq"), _number(state, "last_seq"))
+    return max(state.first_seq, state.last_seq)
 
 
-def unkeepable(state: Json) -> bool:
+def unkeepable(state: StreamState) -> bool:
     """Whether the stream has sequences that are too high for a server to keep."""
     return _highest(state) >= UNKEEPABLE
 
 
-def missing_count(state: Json, report: SnapshotReport | None) -> int:
+def missing_count(state: StreamState, report: SnapshotReport | None) -> int:
     """How many messages a V2 archive lacks, by the state that was taken with it; 0 if they were not counted."""
     if report is None or report.format != "V2" or report.messages is None:
         return 0
-    return max(0, _number(state, "messages") - report.messages)
+    return max(0, state.messages - report.messages)
 
 
 def find_suspicion(
     config: Json,
-    state: Json,
+    state: StreamState,
     report: SnapshotReport,
     *,
     kept: bool,
@@ -146,7 +142,7 @@ def find_suspicion(
     missing: tuple[str, ...] = (),
 ) -> Suspicion | None:
     """Why a snapshot is suspect, or `None`. `kept`: `kept_all`; `lost`: the loss that the server reports."""
-    messages = _number(state, "messages")
+    messages = state.messages
     if unkeepable(state):
         return Suspicion("sequences", 0, messages, (str(_highest(state)),)) if messages else None
     fewer = missing_count(state, report)
@@ -162,7 +158,7 @@ def find_suspicion(
 
 
 def with_suspicion(
-    problems: list[Problem], state: Json, report: SnapshotReport | None, manifest: t.Any
+    problems: list[Problem], state: StreamState, report: SnapshotReport | None, manifest: t.Any
 ) -> list[Problem]:
     """The problems of a check, with the suspicion that the manifest has or that the counts prove."""
     found: Suspicion | None = manifest.suspect if manifest else None

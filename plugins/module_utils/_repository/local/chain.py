@@ -118,7 +118,7 @@ def manifest_of(manifest: Manifest, snapshot: Snapshot, rewritten: Rewritten) ->
     # With increments, the consumers may be those of an earlier moment.
     earlier = getattr(snapshot, "records", None)
     records = manifest.consumers if earlier is None else [ConsumerRecord(**one) for one in earlier]
-    last = int(rewritten.state["last_seq"])
+    last = rewritten.state.last_seq
     return dataclasses.replace(
         manifest,
         format=rewritten.format,

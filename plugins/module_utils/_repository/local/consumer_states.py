@@ -38,11 +38,11 @@ _MOST_REMEMBERED = 100_000
 def is_incomplete(backup: Backup) -> bool:
     """Whether a consumer may need another state than it has in the archive. If not, nobody has to read that."""
     releases = is_queue(backup.config)
-    first = int(backup.state.get("first_seq") or 0)
+    first = backup.state.first_seq
     return any(
         (releases and may_give_up(one))
         or _may_hide_start(one)
-        or _before_start(one.config) > int(backup.state.get("last_seq") or 0)
+        or _before_start(one.config) > backup.state.last_seq
         or one.ack_floor["stream_seq"] < first - 1 < one.delivered["stream_seq"]
         for one in backup.consumers
     )
@@ -306,7 +306,7 @@ def _messages(snapshot: Snapshot, end: int, stop: Stop) -> t.Iterator[Message]:
 
 
 def _find_starts(snapshot: Snapshot, unknown: t.Sequence[_Candidate], stop: Stop) -> None:
-    last = int(snapshot.state.get("last_seq") or 0)
+    last = snapshot.state.last_seq
     starts = [(one, _Start(one.record, last)) for one in unknown if one.record is not None]
     for message in _messages(snapshot, max((start.end for _one, start in starts), default=0), stop):
         for _one, start in starts:

@@ -14,7 +14,7 @@ import typing as t
 
 from ..._base.directories import remove_path
 from ..._base.files import create_file, make_directory, write_new
-from ..._nats.model import Json
+from ..._nats.model import Json, StreamState
 from ..._snapshot.data import Moved, ignore
 from ..._snapshot.errors import FormatError
 from ..._snapshot.rewrite.selection import Selection
@@ -51,7 +51,7 @@ class Merged:
     """
 
     manifest: Manifest | None
-    state: Json
+    state: StreamState
     form: str
     moment: Json | None
 
@@ -102,7 +102,7 @@ def merge(wanted: Wanted, target: str, stop: Stop | None = None, moved: Moved = 
         # What was written is only a part, and nothing in it shows that.
         raise BackupError(f"Interrupted while {wanted.source} was merged.", error="interrupted")
     known = moment is not None and moment["exact"]
-    state = {**(snapshot.state if known else done.state), "consumer_count": len(done.consumers)}
+    state = (snapshot.state if known else done.state).replace(consumer_count=len(done.consumers))
     form = "V1" if v1 else "V2"
     if not target:
         return Merged(manifest, state, form, moment)

@@ -12,7 +12,7 @@ import typing as t
 from ..._base.notes import Note
 from ..._base.text import listing
 from ..._base.times import now
-from ..._nats.model import Json
+from ..._nats.model import Json, StreamState
 from ..checks.compare import went_back
 from ..errors import InvalidBackupError
 from ..manifest import load_manifest
@@ -25,7 +25,7 @@ from .stream_directory import directory_of
 def vanished_streams(
     sets: t.Sequence[BackupSet],
     previous: BackupSet | None,
-    live: t.Mapping[str, Json | None],
+    live: t.Mapping[str, StreamState | None],
     given_up: t.Sequence[str],
     recovered: t.Container[str] = (),
     configs: t.Mapping[str, Json] | None = None,
@@ -70,7 +70,7 @@ def _digest(one: BackupSet | None, stream: str) -> str:
     return member.digest if member else ""
 
 
-def _lacks(one: BackupSet, stream: str, state: Json, config: Json | None) -> bool | None:
+def _lacks(one: BackupSet, stream: str, state: StreamState, config: Json | None) -> bool | None:
     """Whether a stream in this state lacks messages that its backup in a set has; `None` if that cannot be read."""
     try:
         manifest = load_manifest(directory_of(one.path, stream))

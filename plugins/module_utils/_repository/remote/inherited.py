@@ -17,7 +17,7 @@ import typing as t
 from ..._base.notes import Note
 from ..._base.times import now
 from ..._nats.metadata import merged_at
-from ..._nats.model import Json, is_queue
+from ..._nats.model import Json, StreamState, is_queue
 from ..._snapshot.states import time_ns
 from ..._store.place import StoreError
 from ..._store.store import Store
@@ -152,17 +152,17 @@ def continues(before: Manifest, after: Manifest | None, *, proven: bool = False)
     """
     if after is None or (after.suspect and not before.suspect) or went_back(before, after.state, after.config):
         return False
-    return not (proven and before.state.get("messages")) or reaches_back(after.state, after.config, before)
+    return not (proven and before.state.messages) or reaches_back(after.state, after.config, before)
 
 
-def reaches_back(state: Json, config: Json, before: Manifest) -> bool:
+def reaches_back(state: StreamState, config: Json, before: Manifest) -> bool:
     """Whether the oldest message of a stream is not younger than the last one of a backup.
 
     A queue deletes the jobs that a merge has returned. Then only the note of that merge shows it.
     """
     if is_queue(config) and merged_at(config) > time_ns(before.started_at):
         return True
-    return bool(state.get("messages")) and time_ns(state.get("first_ts")) <= time_ns(before.state.get("last_ts"))
+    return bool(state.messages) and time_ns(state.first_ts) <= time_ns(before.state.last_ts)
 
 
 def last_sets(holdings: StoredData, there: t.Sequence[str]) -> list[layout.StoredSet]:

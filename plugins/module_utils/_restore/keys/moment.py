@@ -88,8 +88,8 @@ class Moment:
         snapshot = open_backup(backup, data, self.time_ns, stop)
         messages, rules = _knowing(snapshot, backup).messages(True, stop), Rules.of(snapshot.config or backup.config)
         self._since = lies_between(snapshot, t.cast("t.Any", backup.manifest))["from"]
-        self._last_seq = int(snapshot.state["last_seq"])
-        self._last_ns = parse_ns(str(snapshot.state.get("last_ts") or ZERO))
+        self._last_seq = snapshot.state.last_seq
+        self._last_ns = parse_ns(snapshot.state.last_ts or ZERO)
         if snapshot.exact or self.time_ns is None:
             self._take_all(messages, rules)
             self.exact = self.covered = self.time_ns is None or snapshot.ends_ns >= self.time_ns

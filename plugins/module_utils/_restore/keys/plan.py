@@ -111,7 +111,7 @@ def check_room(info: StreamInfo, bucket: str, messages: int, more_bytes: int) ->
         return
     if 0 < rules.max_bytes < info.bytes + more_bytes:
         need = f"max_bytes to {size(info.bytes + more_bytes)}"
-    elif 0 < rules.max_msgs < (total := int(info.state.get("messages") or 0) + messages):
+    elif 0 < rules.max_msgs < (total := info.state.messages + messages):
         need = f"max_msgs to {total:,}"
     else:
         return

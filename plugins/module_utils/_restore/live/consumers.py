@@ -93,7 +93,7 @@ async def finish_consumers(
     archived = [record.name for record in records if record.in_archive]
     listing = await wait_for_consumers(js, stream, archived, _PATIENCE_CLUSTERED if js.clustered else _PATIENCE)
     silent = {*listing.missing, *listing.offline}
-    first_seq = int(info.state.get("first_seq") or 0)
+    first_seq = info.state.first_seq
     differences, absent = compare.consumer_differences(records, listing.items, first_seq, retention)
     created, warnings = [], [Note("consumer_changed", f"{line}.") for line in differences]
     for record in absent:

@@ -100,7 +100,7 @@ async def clear_hidden_stream(js: JetStream, config: Json, presence: RestoreLock
     except (ApiError, RequestTimeoutError):
         pass  # older versions create it, and still report an error
     found = await js.find_stream(name)
-    if (found is not None and marker_of(found) == presence.marker and not found.state.get("messages")) or (
+    if (found is not None and marker_of(found) == presence.marker and not found.state.messages) or (
         found is None and replace
     ):
         await delete_if_there(js, name)

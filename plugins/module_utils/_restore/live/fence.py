@@ -19,7 +19,7 @@ from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, NatsError, PermissionDeniedError
 from ..._nats.model import Json, StreamInfo
 from ..._nats.subjects import Fence
-from ..recover.recreated import HOLD, last_seq
+from ..recover.recreated import HOLD
 
 _REPLACING = Fence("natsops.replacing", HOLD.prefix)
 _PATIENCE = 5.0
@@ -69,7 +69,7 @@ async def wait_until_quiet(js: JetStream, name: str, *, fenced: bool) -> StreamI
     deadline = Deadline(_PATIENCE)
     while fenced and info is not None and await deadline.pause(0.3 if js.clustered else 0.1):
         now = await js.find_stream(name)
-        if now is None or last_seq(now.state) == last_seq(info.state):
+        if now is None or now.state.last_seq == info.state.last_seq:
             return now
         info = now
     return info

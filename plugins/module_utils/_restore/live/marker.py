@@ -98,14 +98,9 @@ async def require_other_run_ended(js: JetStream, info: StreamInfo, *, wait: bool
     """
     alive = await _ask(js, marker_of(info))
     if alive is not False or wait:
-        before = info.state
         if not alive:
             await asyncio.sleep(seconds_until_dropped(js))
         now = await js.find_stream(info.name) if alive is None else None
-        if alive or (now is not None and marker_of(now) == marker_of(info) and _came(before, now.state)):
+        # If data has arrived meanwhile, the restore is still running.
+        if alive or (now is not None and marker_of(now) == marker_of(info) and now.last_seq > info.last_seq):
             raise _locked(info.name)
-
-
-def _came(before: t.Mapping[str, t.Any], now: t.Mapping[str, t.Any]) -> bool:
-    """Whether data has arrived meanwhile, so a restore is still running."""
-    return int(now.get("last_seq") or 0) > int(before.get("last_seq") or 0)

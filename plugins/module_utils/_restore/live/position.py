@@ -46,7 +46,7 @@ async def _position(js: JetStream, stream: StreamInfo, consumer: ConsumerInfo | 
 
 async def last_before(js: JetStream, stream: StreamInfo, time_ns: int, subject: str) -> int:
     """The sequence of the last message of a subject that is older than a time; 0 if there is none."""
-    low, high, found = int(stream.state.get("first_seq") or 1), stream.last_seq, 0
+    low, high, found = max(stream.state.first_seq, 1), stream.last_seq, 0
     while low <= high:
         middle = (low + high) // 2
         message = await js.message(stream.name, middle, next_of=subject, payload=False)

@@ -123,7 +123,7 @@ class _Chooser:
         missing = missing if question.within is None else missing.common(question.within)
         if not missing:
             return Choice(Tally(), held, held.count)
-        first_ns, size = time_ns(state.get("first_ts")), int(state.get("bytes") or 0)
+        first_ns, size = time_ns(state.first_ts), state.bytes
         by_message = rules.max_msgs_per_subject or rules.rollups or rules.ttl or rules.schedules or question.recopied
         expires = rules.max_age and first_ns + rules.max_age <= self._own.now
         # A copy has the headers of its origin. And bytes count differently in memory.

@@ -74,7 +74,7 @@ class MergeExecution:
         await wait_until_deletable(js, steps.config, job.target.changed)
         # From the start, so that no stream is held while it waits for its turn.
         async with job.slot:
-            file = self._files.enter_context(scratch(job, int(self.plan.state()["bytes"])))
+            file = self._files.enter_context(scratch(job, self.plan.state().bytes))
             output = Output(file, None if js.line.writes_v2 else StreamMeta(steps.config, self._created()))
             await try_with_probe(js, self.plan.as_backup(output.form, "", 0).consumers, steps.config, steps.existing)
             await live.back_up(js, steps)
@@ -118,8 +118,8 @@ class MergeExecution:
                 choice = plan.choice.narrowed(await choose_messages(js, question))
                 plan = dataclasses.replace(plan, question=question, choice=choice)
                 guards.require_consent(plan, self._job)
-            state = {**info.state, **{key: saved.state.get(key) for key in ("last_seq", "last_ts")}}
-            held = held.between(1, state["last_seq"])
+            state = info.state.replace(last_seq=saved.state.last_seq, last_ts=saved.state.last_ts)
+            held = held.between(1, state.last_seq)
             self.plan = await plan.with_live(Live(state, held, stored.consumers, saved.consumers, saved.sources))
             await to_its_end(functools.partial(output.update, self.plan, stored))
 

@@ -147,4 +147,4 @@ def _waits_in_backup(plan: MergePlan, follower: Follower) -> bool:
         return False
     if follower.keys:
         return plan.live.last_seq < follower.last
-    return time_ns(follower.info.state.get("last_ts")) <= backup.newest
+    return time_ns(follower.info.state.last_ts) <= backup.newest

@@ -70,7 +70,7 @@ async def find_history(js: JetStream, stored: Stored, info: StreamInfo, held: Ra
     last, newest = backup.up_to, _newest(backup)
     low = held.between(1, last)
     top = await _time_of(js, info, low.last) if low else 0
-    fork, younger = 0, bool(low) and time_ns(info.state.get("first_ts")) > newest
+    fork, younger = 0, bool(low) and time_ns(info.state.first_ts) > newest
     stepped = newest < top <= newest + CLOCKS_NS and await _ends_alike(
         js, stored, info, low.between(low.last, low.last)
     )
@@ -126,7 +126,7 @@ async def _last_older(js: JetStream, info: StreamInfo, among: Ranges, newest: in
 async def _ends_alike(js: JetStream, stored: Stored, info: StreamInfo, live: Ranges) -> bool | None:
     """Whether the last sequence that both have is the same message; `None` if there is no such sequence."""
     state = stored.backup.state
-    if live.last == state.get("last_seq") and await _time_of(js, info, live.last) == time_ns(state.get("last_ts")) > 0:
+    if live.last == state.last_seq and await _time_of(js, info, live.last) == time_ns(state.last_ts) > 0:
         return True
 
     def last_common(stop: Stop) -> tuple[int, int]:

@@ -72,7 +72,7 @@ class MergedStream(ReplacedStream):
 
     async def catch_up(self, js: JetStream, info: StreamInfo) -> bool:
         """Bring the safety backup up to date. Returns false if it was."""
-        consumers = (await js.consumers(self.stream)).items if info.state.get("consumer_count") else ()
+        consumers = (await js.consumers(self.stream)).items if info.state.consumer_count else ()
         own = StreamInfo(with_own_subjects(info.config) or info.config, info.state, info.created)
         saved = self.saved
         if saved and saved.manifest and saved.exact and compare.unchanged_since(saved.manifest, own, consumers):
@@ -101,7 +101,7 @@ class MergedStream(ReplacedStream):
         info, saved = await self.now(js), t.cast("Backup", self.saved)
         opened = takes_publishers(info.config) and info.config["subjects"] != held_subjects(self.stream)
         # Origins still have what a copy lacks, and schedules run again.
-        if opened or (info.last_seq > saved.state["last_seq"] and not adds_itself(info.config)):
+        if opened or (info.last_seq > saved.state.last_seq and not adds_itself(info.config)):
             raise self._busy("it takes messages although this run took its subjects away", "Stop what updates it")
         old = t.cast("StreamInfo", self.old).config
         if compare.config_differences(old, with_own_subjects(info.config) or info.config):
@@ -123,7 +123,7 @@ class MergedStream(ReplacedStream):
         """From here on, a later run has to put the stream back, unless `sending` ends. Raises PathError."""
         state, merged = t.cast("Backup", self.saved).state, sending.backup
         self.backup, self.options = merged, sending.options
-        self.lost = {"messages": state["messages"], "last_seq": state["last_seq"], "merged_seq": merged.up_to}
+        self.lost = {"messages": state.messages, "last_seq": state.last_seq, "merged_seq": merged.up_to}
         self._note(js, safety.MERGING)
 
     def note_arrival(self, js: JetStream) -> None:

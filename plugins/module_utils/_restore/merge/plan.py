@@ -17,7 +17,7 @@ from ..._nats.api import JetStream
 from ..._nats.errors import RequestTimeoutError
 from ..._nats.listing import is_only_a_name
 from ..._nats.metadata import MergeNote, last_merge, merged_at, without_note
-from ..._nats.model import ConsumerInfo, Json, StreamInfo, is_queue
+from ..._nats.model import ConsumerInfo, Json, StreamInfo, StreamState, is_queue
 from ..._repository.checks.backup import Backup
 from ..._repository.checks.compare import DIFFERED
 from ..._repository.errors import RestoreError
@@ -46,7 +46,7 @@ _PATIENCE = 6.0
 class Live:
     """The live stream at one moment. `records`: what the API shows of its consumers."""
 
-    state: Json
+    state: StreamState
     held: Ranges
     consumers: tuple[Consumer, ...]
     records: tuple[ConsumerRecord, ...]
@@ -54,7 +54,7 @@ class Live:
 
     @property
     def last_seq(self) -> int:
-        return int(self.state.get("last_seq") or 0)
+        return self.state.last_seq
 
 
 @dataclasses.dataclass(frozen=True)
@@ -105,7 +105,7 @@ class MergePlan:
         """For the metadata of the merged stream."""
         stored = self.question.stored
         whole = self.choice.selected == self.choice.held.count and not self.choice.removed
-        end = time_ns(stored.snapshot.state.get("last_ts")) or stored.backup.newest
+        end = time_ns(stored.snapshot.state.last_ts) or stored.backup.newest
         return MergeNote(time.time_ns(), self.mark, end if whole else 0)
 
     async def with_live(self, live: Live) -> MergePlan:
@@ -118,24 +118,24 @@ class MergePlan:
         )
         return dataclasses.replace(self, live=live, placed=tuple(placed))
 
-    def state(self) -> Json:
+    def state(self) -> StreamState:
         """The state of the merged stream. Its bytes can be an estimate."""
         live, returning, backup = self.live, self.choice.returning, self.question.stored.backup
         moved, last = self.history.sequences(live.held), live.last_seq + self.history.offset
         first = min((one.first for one in (moved, returning.sequences) if one), default=last + 1)
-        first_ns = returning.first_ns if first in returning.sequences else time_ns(live.state.get("first_ts"))
-        last_ns = 0 if last in returning.sequences else time_ns(live.state.get("last_ts"))
+        first_ns = returning.first_ns if first in returning.sequences else time_ns(live.state.first_ts)
+        last_ns = 0 if last in returning.sequences else time_ns(live.state.last_ts)
         messages = moved.count + returning.sequences.count
-        return {
-            "messages": messages,
-            "bytes": returning.bytes + int(live.state.get("bytes") or 0),
-            "first_seq": first,
-            "first_ts": format_ns(first_ns),
-            "last_seq": last,
-            "last_ts": format_ns(last_ns if last in moved else max(last_ns, backup.newest)),
-            "num_deleted": last - first + 1 - messages,
-            "consumer_count": len(self.placed),
-        }
+        return StreamState(
+            messages=messages,
+            bytes=returning.bytes + live.state.bytes,
+            first_seq=first,
+            first_ts=format_ns(first_ns),
+            last_seq=last,
+            last_ts=format_ns(last_ns if last in moved else max(last_ns, backup.newest)),
+            num_deleted=last - first + 1 - messages,
+            consumer_count=len(self.placed),
+        )
 
     def archived(self, form: str) -> tuple[Consumer, ...]:
         """The consumers for the snapshot. From V1, servers would restore one in memory without its position."""
@@ -202,7 +202,7 @@ async def held_now(js: JetStream, info: StreamInfo) -> tuple[StreamInfo, Ranges]
     now, held = await live_sequences(js, info)
     if held is None:
         raise RestoreError(
-            f"stream {info.name} is not merged: its {info.state.get('num_deleted')} deleted sequences cannot be listed,"
+            f"stream {info.name} is not merged: its {info.state.num_deleted} deleted sequences cannot be listed,"
             " so nothing shows which messages it lacks. The stream is untouched. Stop its publishers, and give this"
             " user the permissions for increments (see docs/permissions.md). Then run again.",
             error="stream_busy",
@@ -211,7 +211,7 @@ async def held_now(js: JetStream, info: StreamInfo) -> tuple[StreamInfo, Ranges]
 
 
 async def _all_consumers(js: JetStream, info: StreamInfo) -> tuple[ConsumerInfo, ...]:
-    if not info.state.get("consumer_count"):
+    if not info.state.consumer_count:
         return ()
     listing = await wait_for_consumers(js, info.name, (), _PATIENCE)
     silent = []
@@ -244,5 +244,5 @@ def _standing(record: ConsumerRecord) -> Consumer:
 def _mark(job: RestoreJob) -> str:
     """A moment of a backup with increments stays the same when more of them follow."""
     backup, selection = job.backup, job.options.selection
-    end = () if chained(backup) and selection.until_ns else (backup.up_to, backup.newest, backup.state.get("messages"))
+    end = () if chained(backup) and selection.until_ns else (backup.up_to, backup.newest, backup.state.messages)
     return hashlib.sha256(repr((*end, *dataclasses.astuple(selection))).encode()).hexdigest()[:16]

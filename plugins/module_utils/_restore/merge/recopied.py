@@ -17,7 +17,7 @@ from array import array
 from ..._backup.tail.model import AT_ANY_COST, Before, TailError
 from ..._backup.tail.read import read_tail
 from ..._nats.api import JetStream
-from ..._nats.model import StreamInfo
+from ..._nats.model import StreamInfo, StreamState
 from ..._repository.errors import RestoreError
 from ..._repository.manifest import reported_sources, source_key
 from ..._snapshot.sources import Copied, parse_source
@@ -91,7 +91,7 @@ async def read_copies(js: JetStream, info: StreamInfo, after: int, merged: t.Col
     """Read the live messages behind a sequence. Raises RestoreError."""
     found = Recopied(info, after, merged)
     try:
-        await read_tail(js, info, Before(info.created, {}), found.add, consumers=False, limits=AT_ANY_COST)
+        await read_tail(js, info, Before(info.created, StreamState()), found.add, consumers=False, limits=AT_ANY_COST)
     except TailError as exc:
         raise RestoreError(
             f"stream {info.name} is not merged: it may have copied messages of its backup a second time, and its"

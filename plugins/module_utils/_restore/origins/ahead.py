@@ -91,7 +91,7 @@ async def _compare_ends(js: JetStream, name: str, copied: int, end: int | None) 
 
 
 async def _mirror(js: JetStream, info: StreamInfo, last: int, entry: Json, end: int | None) -> str:
-    name, upper = str(entry.get("name", "")), int(info.state["last_seq"])
+    name, upper = str(entry.get("name", "")), info.state.last_seq
     known = await _compare_ends(js, name, upper, end)
     if known is not None:
         return known
@@ -113,7 +113,7 @@ async def _source(js: JetStream, info: StreamInfo, last: int, entry: Json, end: 
     known = await _compare_ends(js, name, copied[key].sequence, end)
     if known is not None:
         return known
-    for sequence in range(last + 1, min(int(info.state["last_seq"]), last + _LOOK) + 1):
+    for sequence in range(last + 1, min(info.state.last_seq, last + _LOOK) + 1):
         copy = await js.message(info.name, sequence)
         parsed = parse_source(copy.headers) if copy else None
         if copy is None or parsed is None or parsed[0] != key:

@@ -30,7 +30,7 @@ from ..._nats.errors import (
     RequestTimeoutError,
     TooLargeError,
 )
-from ..._nats.model import Json, Listing, StreamInfo, is_queue
+from ..._nats.model import Json, Listing, StreamInfo, StreamState, is_queue
 from ..._nats.subjects import filters_of
 from ..._repository.manifest import ConsumerRecord, name_hash, reported_sources, source_key
 from ..._snapshot.sources import Copied, parse_source
@@ -69,7 +69,7 @@ class Follower:
     @property
     def may_be_further(self) -> bool:
         """Whether it may have copied more than its messages show, because it has lost some."""
-        lost = int(self.info.state.get("messages") or 0) < self.info.last_seq
+        lost = self.info.state.messages < self.info.last_seq
         return bool(self.keys) and (not self.complete or (lost and not self.keys <= set(self.copied)))
 
 
@@ -90,7 +90,7 @@ async def followers_of(js: JetStream, origin: str, streams: Listing[StreamInfo])
     for listed in streams.items:
         keys, mirrors = _keys(listed.config, origin, domain), _mirrors(listed.config, origin, domain)
         info = await js.find_stream(listed.name) if (keys or mirrors) and listed.name != origin else None
-        if info is None or not info.state.get("last_seq"):
+        if info is None or not info.state.last_seq:
             continue
         if mirrors:
             found.append(Follower(info))
@@ -146,7 +146,7 @@ async def _start_behind(js: JetStream, origin: str, follower: Follower) -> list[
 
 
 async def continue_after_restore(
-    js: JetStream, origin: StreamInfo, last: int, before: Json, followers: t.Sequence[Follower]
+    js: JetStream, origin: StreamInfo, last: int, before: StreamState, followers: t.Sequence[Follower]
 ) -> list[Note]:
     """After `origin` was restored up to `last`: make streams that are ahead of it continue there, or warn.
 
@@ -156,7 +156,7 @@ async def continue_after_restore(
     for follower in followers:
         if follower.last <= last:
             # Before 2.15, only its messages say how far a stream has copied.
-            had = int(before.get("last_seq") or 0)
+            had = before.last_seq
             if had > last and follower.may_be_further and not js.line.source_identity:
                 text = (
                     f"stream {follower.info.name}: its source {origin.name} went back from sequence {had} to {last},"
@@ -166,8 +166,8 @@ async def continue_after_restore(
                 warnings.append(Note("origin_went_back", text))
             continue
         kind = "source" if follower.keys else "origin"
-        held = count(before.get("messages", 0), "message")
-        counts = f"{held} before the restore, {origin.state.get('messages', 0):,} after it"
+        held = count(before.messages, "message")
+        counts = f"{held} before the restore, {origin.state.messages:,} after it"
         ahead = (
             f"stream {follower.info.name}: it had copied its {kind} {origin.name} up to sequence {follower.last}, and"
             f" the restored {origin.name} ends at {last} ({counts}). Messages {last + 1} to {follower.last} no longer"
@@ -232,7 +232,7 @@ async def _last_headers(
     """The last header of each source, whether all were found, and the sources with a gap behind that message."""
     found: dict[str, Copied] = {}
     gaps: set[str] = set()
-    first, upper = int(info.state["first_seq"]), int(info.state["last_seq"])
+    first, upper = info.state.first_seq, info.state.last_seq
     looked = 0
     while upper >= first and looked < most:
         lower = max(first, upper - _BATCH + 1)

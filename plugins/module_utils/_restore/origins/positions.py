@@ -18,7 +18,7 @@ import typing as t
 
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, PermissionDeniedError, TooLargeError
-from ..._nats.model import Json, StreamInfo
+from ..._nats.model import Json, StreamInfo, StreamState
 from ..._nats.subjects import filters_of
 from ..._repository.checks.backup import Backup
 from ..._repository.manifest import SourceRecord, source_key
@@ -204,8 +204,8 @@ async def _estimated(
 
 async def last_until(js: JetStream, origin: StreamInfo, time: int) -> int:
     """The sequence before the first message that is younger than a time; the last sequence if there is none."""
-    low, high = max(int(origin.state.get("first_seq") or 1), 1), origin.last_seq
-    if time_ns(origin.state.get("last_ts")) <= time:
+    low, high = max(origin.state.first_seq, 1), origin.last_seq
+    if time_ns(origin.state.last_ts) <= time:
         return high
     while low <= high:
         middle = (low + high) // 2
@@ -221,8 +221,8 @@ async def _after_so_many(
     js: JetStream, origin: StreamInfo, filters: t.Sequence[str], seq: int, end: int, count: int
 ) -> int:
     """Where a source stands after at most `count` more messages that follow `seq`, up to the sequence `end`."""
-    seq = max(seq, min(int(origin.state.get("first_seq") or 1) - 1, end))
-    holes = int(origin.state.get("num_deleted") or 0)
+    seq = max(seq, min(max(origin.state.first_seq, 1) - 1, end))
+    holes = origin.state.num_deleted
     if ">" in filters and (not holes or count > _MOST_COUNTED):
         return min(end, seq + count + holes)
     if count > _MOST_COUNTED:
@@ -260,14 +260,14 @@ def placeholders_for(positions: t.Sequence[Position], gaps: Ranges) -> dict[str,
     return found
 
 
-def with_room(config: Json, state: Json, placeholders: t.Collection[Message]) -> Json | None:
+def with_room(config: Json, state: StreamState, placeholders: t.Collection[Message]) -> Json | None:
     """A configuration in which the placeholders push no message out, and can be deleted; `None` if there is none."""
     more = {
         "max_msgs": len(placeholders),
         "max_bytes": sum(_RECORD + len(one.subject.encode()) + len(one.header) for one in placeholders),
         "max_msgs_per_subject": sum(_WORD not in one.subject for one in placeholders),
     }
-    used = {"max_msgs": int(state.get("messages") or 0), "max_bytes": int(state.get("bytes") or 0)}
+    used = {"max_msgs": state.messages, "max_bytes": state.bytes}
     config = dict(config)
     for name, size in more.items():
         limit = int(config.get(name) or -1)

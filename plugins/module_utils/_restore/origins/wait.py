@@ -170,7 +170,7 @@ class _Replicas(_Wait):
 
     async def after_restore(self) -> dict[str, list[Note]]:
         """`run`, but not before the leaders know which replicas have no data yet."""
-        names = [name for name, one in self._infos.items() if replicas_of(one.config) > 1 and one.state.get("messages")]
+        names = [name for name, one in self._infos.items() if replicas_of(one.config) > 1 and one.state.messages]
         if names:
             with meter.waiting(f"Waiting for the replicas of {listing(names)}"):
                 await asyncio.sleep(min(_SECOND_REQUEST, self._timeout))

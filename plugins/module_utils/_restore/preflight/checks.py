@@ -226,7 +226,7 @@ def check_subjects(config: Json, others: t.Iterable[StreamInfo]) -> None:
 
 async def need_of(backup: Backup, allow: Allowance) -> Need:
     """The storage that the snapshot needs. The files of a V1 snapshot are measured only if the account has a limit."""
-    need = Need(backup.format, int(backup.state.get("bytes") or 0))
+    need = Need(backup.format, backup.state.bytes)
     if backup.format != "V1" or allow.left() is None:
         return need
     if backup.derived or not backup.data:
@@ -269,7 +269,7 @@ async def check_message_size(backup: Backup, js: JetStream) -> None:
         return  # another server stores the stream than the one we are connected to
     limit = js.connection.server_max_payload
     stored = backup.manifest.max_payload if backup.manifest else 0
-    bounds = [int(backup.state.get("bytes") or 0), stored or limit + 1]
+    bounds = [backup.state.bytes, stored or limit + 1]
     # A plan has no data of a backup at a place. The restore itself looks before it changes anything.
     if backup.format != "V2" or min(bounds) <= limit or not backup.data:
         return
@@ -311,7 +311,7 @@ def require_removable(existing: StreamInfo, js: JetStream) -> None:
 
 def check_interest(config: Json, backup: Backup) -> None:
     """Refuse a stream with interest retention and no consumers: servers drop its messages. Raises RestoreError."""
-    messages = int(backup.state.get("messages") or 0)
+    messages = backup.state.messages
     if config.get("retention") == "interest" and messages and not backup.consumers:
         raise RestoreError(
             f"stream {config['name']} has interest retention, but the backup {backup.path} has no consumers. The server"

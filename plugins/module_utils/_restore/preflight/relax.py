@@ -119,7 +119,7 @@ def _may_be_empty_mirror(wanted: Json, backup: Backup) -> bool:
     Its other replicas then refuse what follows. In memory, they stay empty for good.
     """
     expires = wanted.get("max_age") or wanted.get("allow_msg_ttl")
-    return bool(wanted.get("mirror")) and bool(expires or not backup.state.get("messages"))
+    return bool(wanted.get("mirror")) and bool(expires or not backup.state.messages)
 
 
 def keep_publishers_out(relaxed: Relaxed) -> Relaxed:

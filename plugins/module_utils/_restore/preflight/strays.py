@@ -128,7 +128,7 @@ async def _clear(js: JetStream, strays: Strays, config: Json, patience: float, *
 
 def _is(info: StreamInfo, stray: StrayCopy) -> bool:
     """Whether an answer is about a stray copy. Two servers with one can elect a leader."""
-    return any(one.last_ts == time_ns(info.state.get("last_ts")) for one in stray.copies)
+    return any(one.last_ts == time_ns(info.state.last_ts) for one in stray.copies)
 
 
 async def _come_and_go(js: JetStream, name: str, like: Json, changes: int, stray: StrayCopy) -> None:

@@ -150,9 +150,7 @@ class Recovery:
             if name in silent:
                 why = await servers.silence(manifest.config.get("placement"))
                 results.append(self._of(name, "unreachable", live, reason=why))
-            elif judged == recreated.RECREATED or (
-                recreated.last_seq(manifest.state) and recovery_unfinished(live.get(name))
-            ):
+            elif judged == recreated.RECREATED or (manifest.state.last_seq and recovery_unfinished(live.get(name))):
                 empty.append(name)
             elif judged != recreated.INTACT:
                 results.append(self._left(name, judged, live))
@@ -175,9 +173,9 @@ class Recovery:
             name,
             status,
             since=manifest.started_at,
-            messages=int(manifest.state.get("messages") or 0),
-            last_seq=recreated.last_seq(manifest.state),
-            live_seq=recreated.last_seq(live[name].state) if name in live else None,
+            messages=manifest.state.messages,
+            last_seq=manifest.state.last_seq,
+            live_seq=live[name].state.last_seq if name in live else None,
             **more,
         )
 
@@ -328,7 +326,7 @@ class HeldStreams:
         self, js: JetStream, entry: Entry, info: StreamInfo, manifest: Manifest, path: str
     ) -> Decision:
         metadata = info.config.get("metadata") or {}
-        there, wanted = recreated.last_seq(info.state), recreated.last_seq(manifest.state)
+        there, wanted = info.state.last_seq, manifest.state.last_seq
         if recovery_unfinished(info) or (not there and (wanted or entry.phase == DELETED)):
             return Decision("restore", manifest, path, entry.placement)
         if metadata.get(DIFFERED) not in (None, (manifest.config.get("metadata") or {}).get(DIFFERED)):

@@ -26,11 +26,6 @@ RECREATED, BEHIND, INTACT, OTHER, ABSENT = "recreated", "behind", "intact", "oth
 HOLD = Fence(HELD, "$NATSOPS.HELD")
 
 
-def last_seq(state: Json) -> int:
-    """The last sequence in a state."""
-    return int(state.get("last_seq") or 0)
-
-
 def same_birth(left: str, right: str) -> bool:
     """Whether two RFC 3339 times are the same moment. An unknown time is never the same."""
     try:
@@ -47,9 +42,9 @@ def compare_with_backup(manifest: Manifest, live: StreamInfo | None) -> str:
     merged = merged_at(live.config) >= max(merged_at(manifest.config), 1)
     if not (merged or same_birth(manifest.created, live.created)):
         return OTHER
-    if last_seq(live.state) >= last_seq(manifest.state) and not went_back(manifest, live.state, live.config):
+    if live.state.last_seq >= manifest.state.last_seq and not went_back(manifest, live.state, live.config):
         return INTACT
-    return BEHIND if last_seq(live.state) else RECREATED
+    return BEHIND if live.state.last_seq else RECREATED
 
 
 def consumer_went_back(record: ConsumerRecord, live: ConsumerInfo) -> bool:

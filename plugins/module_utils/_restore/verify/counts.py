@@ -12,7 +12,7 @@ from __future__ import annotations
 
 import dataclasses
 
-from ..._nats.model import Json, StreamInfo
+from ..._nats.model import Json, StreamInfo, StreamState
 from ..._snapshot.ranges import Ranges
 
 _ADDS = ("mirror", "sources", "allow_msg_schedules", "subject_delete_marker_ttl")
@@ -37,8 +37,8 @@ class Figures:
     last: int
 
     @classmethod
-    def of(cls, state: Json) -> Figures:
-        return cls(*(int(state.get(key) or 0) for key in ("messages", "first_seq", "last_seq")))
+    def of(cls, state: StreamState) -> Figures:
+        return cls(*state.extent)
 
     @property
     def holes(self) -> int:
@@ -46,16 +46,16 @@ class Figures:
         return max(0, self.last - self.first + 1 - self.messages) if self.messages else 0
 
 
-def held_sequences(state: Json, deleted: Ranges | None = None) -> Ranges | None:
+def held_sequences(state: StreamState, deleted: Ranges | None = None) -> Ranges | None:
     """The sequences that a stream has; `None` if neither `state` nor `deleted` lists those that it has deleted."""
     now = Figures.of(state)
     if deleted is None:
-        deleted = Ranges.of(sorted(set(state.get("deleted") or ())))
+        deleted = Ranges.of(sorted(set(state.deleted or ())))
     held = Ranges(((now.first, now.last),) if now.messages else ()).without(deleted)
     return held if held.count == now.messages else None
 
 
-def kept_messages(wanted: Json, state: Json) -> int | None:
+def kept_messages(wanted: StreamState, state: StreamState) -> int | None:
     """How many messages a stream has up to the backup's last sequence.
 
     `None` if that needs the list of deleted sequences (`deleted_details`), and `state` does not have it.
@@ -67,21 +67,21 @@ def kept_messages(wanted: Json, state: Json) -> int | None:
         return now.messages
     if not now.holes:
         return end - now.first + 1
-    if "deleted" not in state:
+    gone = state.deleted
+    if gone is None:
         return None
-    gone: list[int] = state["deleted"]
     return end - now.first + 1 - sum(now.first <= sequence <= end for sequence in gone)
 
 
-def new_messages(wanted: Json, state: Json, up_to: int = 0) -> int:
+def new_messages(wanted: StreamState, state: StreamState, up_to: int = 0) -> int:
     """How many messages arrived after the last one that the backup can have."""
     end, last = max(Figures.of(wanted).last, up_to), Figures.of(state).last
-    deleted: list[int] = state.get("deleted") or []
+    deleted = state.deleted or []
     return max(0, last - end - sum(sequence > end for sequence in deleted))
 
 
 def state_differences(
-    wanted: Json, info: StreamInfo, *, exact: bool = True, up_to: int = 0, others: bool = False
+    wanted: StreamState, info: StreamInfo, *, exact: bool = True, up_to: int = 0, others: bool = False
 ) -> list[str]:
     """How the counts of a stream differ from a backup's `state`. Missing messages are not compared here.
 
@@ -104,9 +104,9 @@ def state_differences(
     both = before.messages and now.messages
     if both and now.first < before.first:
         differ("first_seq")
-    if both and now.first == before.first and wanted.get("first_ts") != found.get("first_ts"):
+    if both and now.first == before.first and wanted.first_ts != found.first_ts:
         differ("first_ts")
     # After the last message is deleted, some versions keep its time, and others show that of the message before.
-    if both and before == now and exact and not before.holes and wanted.get("last_ts") != found.get("last_ts"):
+    if both and before == now and exact and not before.holes and wanted.last_ts != found.last_ts:
         differ("last_ts")
     return differences

@@ -55,7 +55,7 @@ async def compare_content(
     found.differences[:0] = differences
     if kept != 0 and not found.differences and (info.last_seq > before.last or (before.holes and not descends)):
         # If a stream loses its newest messages and then gets new ones, its counts can look right.
-        await compare_time(js, info.name, before.last, parse_ns(str(backup.state.get("last_ts") or ZERO)), found)
+        await compare_time(js, info.name, before.last, parse_ns(backup.state.last_ts or ZERO), found)
     return info, found
 
 
@@ -154,7 +154,7 @@ def is_original(backup: Backup, info: StreamInfo) -> bool | None:
         return None
     if same_birth(created, info.created):
         return None if backup.format == "V1" or backup.derived else True
-    newest = str(backup.state.get("last_ts") or ZERO)
+    newest = backup.state.last_ts or ZERO
     # Replicas can have different creation times, but all of them are before the backup's last message.
     return parse_ns(info.created) <= parse_ns(newest)
 
@@ -215,7 +215,7 @@ def published_since(backup: Backup, info: StreamInfo) -> bool:
 
     A stream without its subjects has only copies.
     """
-    if info.config.get("subjects") in (None, [], held_subjects(info.name)) or not info.state.get("messages"):
+    if info.config.get("subjects") in (None, [], held_subjects(info.name)) or not info.state.messages:
         return False
     last = info.last_seq
-    return last > backup.up_to or parse_ns(str(info.state.get("last_ts") or ZERO)) > backup.newest
+    return last > backup.up_to or parse_ns(info.state.last_ts or ZERO) > backup.newest

@@ -121,7 +121,7 @@ def why_no_consumer(origin: StreamInfo, line: Line) -> str:
             "its consumer_limits have an inactive_threshold below 10 seconds, and so it refuses the consumer of a"
             f" mirror. Raise it {edit}"
         )
-    most, number = int(origin.config.get("max_consumers") or 0), int(origin.state.get("consumer_count") or 0)
+    most, number = int(origin.config.get("max_consumers") or 0), origin.state.consumer_count
     if 0 < most <= number and line.counts_mirrors:
         return (
             f"it has all of its {most} consumers, and so it refuses the consumer of a mirror. Run nats stream edit"

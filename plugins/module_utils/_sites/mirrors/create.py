@@ -166,7 +166,7 @@ class Mirroring:
         if existing is None:
             return await self._create(origin, config, later, check)
         update = rules.updated_config(existing.config, config, wanted.choices)
-        count = int(existing.state.get("messages") or 0)
+        count = existing.state.messages
         if update is None:
             return Mirrored(
                 origin.name,
@@ -231,7 +231,7 @@ async def wait_until_heard(js: JetStream, results: t.Sequence[Mirrored], seconds
             for one, info in zip(waiting, infos):
                 heard = silence_of(info)
                 if heard is not None and heard <= seconds + _EVERY:
-                    done[one.mirror] = dataclasses.replace(one, messages=int(info.state.get("messages") or 0))
+                    done[one.mirror] = dataclasses.replace(one, messages=info.state.messages)
                 elif late:
                     done[one.mirror] = dataclasses.replace(one, reason=_silent(info, heard))
             waiting = [one for one in waiting if one.mirror not in done]
@@ -304,7 +304,7 @@ class Seeds:
         backup, why = await self._usable(there, origin, self._directory(origin.name))
         if backup is None:
             return Seeded(why=f"stream {origin.name}: the mirror copies everything over the link, since {why}.")
-        count = int(backup.state.get("messages") or 0)
+        count = backup.state.messages
         if check:
             return Seeded(count)
         name = str(config["name"])
@@ -324,7 +324,7 @@ class Seeds:
         try:
             await self._clean(session.js, name)
             here, other = await asyncio.gather(content_of(session.js, name), content_of(there, origin.name))
-            differs = await Comparison(here, other, int(backup.state.get("last_seq") or 0)).first_difference()
+            differs = await Comparison(here, other, backup.state.last_seq).first_difference()
         except BaseException:
             await asyncio.shield(session.js.delete_stream(name))
             raise
@@ -347,8 +347,8 @@ class Seeds:
             backup.require_valid()
         except BackupError as exc:
             return None, f"its backup cannot be used: {exc.message.rstrip('.')}"
-        last = int(backup.state.get("last_seq") or 0)
-        if not backup.state.get("messages"):
+        last = backup.state.last_seq
+        if not backup.state.messages:
             return None, "its backup has no messages"
         try:
             message = await there.message(origin.name, last, payload=False)
@@ -356,7 +356,7 @@ class Seeds:
             return None, f"its backup cannot be compared with the origin: {exc.message.rstrip('.')}"
         if message is None:
             return None, f"the origin does not have the last message of the backup any more (sequence {last})"
-        if parse_ns(message.time) != parse_ns(str(backup.state.get("last_ts") or "")):
+        if parse_ns(message.time) != parse_ns(backup.state.last_ts):
             return None, f"the origin has another message than the backup at the sequence {last}"
         return backup, ""
 

@@ -178,7 +178,7 @@ def _purged(look: Look) -> str:
     here, there, extra = look.here, look.there, look.difference.extra
     if not (extra and here and there) or there.config.get("retention", "limits") != "limits" or _expires(here, there):
         return ""
-    if extra.last < int(there.state.get("first_seq") or 0) and full(there.state, there.config):
+    if extra.last < there.state.first_seq and full(there.state, there.config):
         return ""
     deleted = count(extra.count, "message")
     return f"the origin deleted {deleted} that the mirror still has. A promotion deletes them here too"
@@ -187,7 +187,7 @@ def _purged(look: Look) -> str:
 def _expires(here: StreamInfo, there: StreamInfo) -> bool:
     """Whether the oldest message of the mirror is about to be deleted by age."""
     age = int(there.config.get("max_age") or 0)
-    first, now = str(here.state.get("first_ts") or ""), here.answered_at or there.answered_at
+    first, now = here.state.first_ts, here.answered_at or there.answered_at
     return bool(age and first and now) and parse_ns(now) - parse_ns(first) + SLACK_NS >= age
 
 

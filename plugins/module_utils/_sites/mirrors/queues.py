@@ -15,7 +15,7 @@ from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, PermissionDeniedError
 from ..._nats.fence import unfenced_config
 from ..._nats.listing import subject_pages
-from ..._nats.model import ConsumerInfo, Json, Listing, StreamInfo, is_queue
+from ..._nats.model import ConsumerInfo, Json, Listing, StreamInfo, StreamState, is_queue
 from ..._nats.subjects import filters_of, takes
 from ..._repository.checks.compare import keeps_position
 from ..._repository.manifest import ConsumerRecord
@@ -49,7 +49,7 @@ async def subjects_of(
             others[name] = unfenced_config(found.config)
             waiting += copied_from(others[name])
     subjects = arriving(config, others)
-    if new and workers and config.get("retention") == "workqueue" and origin.state.get("messages"):
+    if new and workers and config.get("retention") == "workqueue" and origin.state.messages:
         async for page in subject_pages(js, origin.name, ">", f"subjects of {origin.name}"):
             left = (subject for subject in page if not any(takes(one, subject) for one in workers))
             subjects += itertools.islice(left, _MOST_NAMED)
@@ -140,7 +140,9 @@ async def last_sorted(
     before, origin = _remembered(known), record.origin
     present = there.present if there else Ranges([(0, origin.last_seq)]).between(origin.first_seq or 1, origin.last_seq)
     now = dataclasses.replace(_remembered(record), last=min(origin.last_seq, mirror.last_seq), open=present.pairs)
-    gone = GoneJobs(StreamInfo(origin.config, {}, origin.created), before.workers, now.workers, counted=False)
+    gone = GoneJobs(
+        StreamInfo(origin.config, StreamState(), origin.created), before.workers, now.workers, counted=False
+    )
     return await _sorted(mirror, before, now, gone)
 
 

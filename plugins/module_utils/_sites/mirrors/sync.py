@@ -128,7 +128,7 @@ async def _carry(
         finished = record.queue.finished(mirror.present) if purge else Ranges()
         return await _without_finished(result, mirror, finished, check=check)
     consumed = surplus(info.state, record.origin.first_seq, found.config) if purge else 0
-    if not consumed or not info.state.get("messages") or consumed < int(info.state.get("first_seq") or 0):
+    if not consumed or not info.state.messages or consumed < info.state.first_seq:
         return result
     if not check:
         request = {"seq": consumed + 1}

@@ -145,7 +145,7 @@ def planned_promotion(ready: Ready, lost: Lost, jobs: Ranges | None = None) -> P
     """What check mode says about a mirror that would be promoted. `jobs`: those that a queue would have."""
     member = ready.member
     config = unfenced_config(ready.record.origin.config)
-    last_seq = int((member.info.state if member.info else {}).get("last_seq") or 0)
+    last_seq = member.info.last_seq if member.info else 0
     left = Ranges([(0, last_seq)]) if jobs is None else jobs
     starts = [(one.name, start_of(one, last_seq)) for one in ready.record.consumers]
     return Promoted(

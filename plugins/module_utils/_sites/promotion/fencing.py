@@ -123,7 +123,7 @@ async def _lift(js: JetStream, name: str) -> None:
         return
     if unfenced_config(info.config) != info.config:
         await js.update_stream(unfenced_config(info.config))
-    for one in (await js.consumers(name)).items if info.state.get("consumer_count") else ():
+    for one in (await js.consumers(name)).items if info.state.consumer_count else ():
         if unfenced_consumer(one.config) != one.config:
             await _pause_until(js, name, one.name, unfenced_consumer(one.config).get("pause_until"))
 
@@ -177,7 +177,7 @@ def _have_all(streams: t.Mapping[str, StreamInfo]) -> bool:
 
 async def _delivering(js: JetStream, info: StreamInfo) -> list[ConsumerInfo]:
     """The consumers that move to this site and are not paused. Copies still need theirs."""
-    found = (await js.consumers(info.name)).items if info.state.get("consumer_count") else ()
+    found = (await js.consumers(info.name)).items if info.state.consumer_count else ()
     workers = [one for one in found if keeps_position(one.config) and one.config.get("ack_policy") != "flow_control"]
     return [one for one in workers if fence_pause(one.config)]
 

@@ -10,7 +10,7 @@ import dataclasses
 import typing as t
 
 from ..._nats.fence import unfenced_config
-from ..._nats.model import Json
+from ..._nats.model import Json, StreamState
 from ..._repository.checks.compare import normal_config
 from ..._snapshot.ranges import Ranges
 from ..records import Origin
@@ -97,7 +97,7 @@ def local_sources(config: Json) -> list[str]:
     return [str(source.get("name", "")) for source in sources if not source.get("external")]
 
 
-def promoted_config(mirror: Json, state: Json, origin: Json, *, interest: bool) -> Json:
+def promoted_config(mirror: Json, state: StreamState, origin: Json, *, interest: bool) -> Json:
     """The configuration of the mirror as a stream that takes the origin's subjects.
 
     Nothing in it deletes a message. `state`: of the mirror. `interest`: the stream has consumers, so interest

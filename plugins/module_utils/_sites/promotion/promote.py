@@ -59,7 +59,7 @@ async def promote(
     warnings = [*sourcing.warnings, *await move_readers(js, info.name, sourcing)]
     fixed = fixed_at_creation(info.config, taken)
     misleading = await misleading_copies(js, info.name, sourcing)
-    in_files = info.config.get("storage") != "memory" and bool(info.state.get("messages"))
+    in_files = info.config.get("storage") != "memory" and bool(info.state.messages)
     # An update looks for schedules only in files that were written while schedules were allowed. A mirror has none.
     hidden = bool(wanted.get("allow_msg_schedules")) and in_files
     ahead = any(one.sequence > sourcing.positions[key] for key, one in misleading.items())

@@ -309,7 +309,7 @@ async def work_notes(here: JetStream, there: JetStream, demoted: Demoted, *, aga
     if demoted.old is None or demoted.old.last_seq <= demoted.common_seq:
         return []
     name, notes = demoted.member.origin_name, []
-    consumers = (await there.consumers(name)).items if demoted.old.info.state.get("consumer_count") else ()
+    consumers = (await there.consumers(name)).items if demoted.old.info.state.consumer_count else ()
     ahead = [
         one.name
         for one in consumers

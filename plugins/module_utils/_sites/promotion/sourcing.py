@@ -126,7 +126,7 @@ async def _within(bucket: SiteBucket, ready: Ready, info: StreamInfo, source: Js
     if promotion is None or position <= promotion.last_seq:
         return min(position, origin.last_seq)
     # If the source moved here in an earlier run, its later messages were copied through its mirror on the other site.
-    return min(position, max(promotion.last_seq, await last_until(js, origin, time_ns(info.state.get("last_ts")))))
+    return min(position, max(promotion.last_seq, await last_until(js, origin, time_ns(info.state.last_ts))))
 
 
 async def misleading_copies(js: JetStream, name: str, sourcing: Sourcing) -> dict[str, Copied]:
@@ -200,7 +200,7 @@ async def drop_starts(js: JetStream, info: StreamInfo, sourcing: Sourcing) -> St
     Before 2.15, a stream without copied messages goes back to its start at each restart. Without one, it goes by the
     time of its last message.
     """
-    wanted = sourcing.started != list(sourcing.sources) and time_ns(info.state.get("last_ts")) > 0
+    wanted = sourcing.started != list(sourcing.sources) and time_ns(info.state.last_ts) > 0
     if (
         js.line.source_identity
         or not wanted

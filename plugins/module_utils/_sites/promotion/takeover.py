@@ -321,7 +321,7 @@ async def carry_over_or_warn(
     try:
         return await carry_over(session, ready, here, deletions, root)
     except (PermissionDeniedError, BackupError) as exc:
-        first = int((await here.js.stream_info(here.info.name)).state.get("first_seq") or 0)
+        first = (await here.js.stream_info(here.info.name)).state.first_seq
         gone = deletions.gone.between(1, first - 1)
         kept = deletions.gone.joined(deletions.kept).common(here.present).without(gone)
         return Deletions(gone, kept, _staying(here.info.name, kept, exc.message))

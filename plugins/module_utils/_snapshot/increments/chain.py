@@ -13,6 +13,7 @@ from dataclasses import dataclass, replace
 from typing import Any, Callable
 
 from ..._base.times import ZERO, parse_ns
+from ..._nats.model import StreamState
 from ..codec.s2 import Path, Stop
 from ..errors import FormatError
 from ..reader import Consumer, Snapshot, open_snapshot
@@ -90,7 +91,7 @@ class ChainSnapshot(Snapshot):
             if before is None or message.sequence > known or before.holds(message.sequence):
                 found += 1
                 yield message
-        wanted = int(self.state["messages"])
+        wanted = self.state.messages
         if self.exact and found != wanted and not (stop is not None and stop()):
             raise FormatError("chain_incomplete", f"there are {found} messages, and the stream had {wanted}")
 
@@ -165,7 +166,7 @@ def open_chain(
         least_ns=_last_time(before.state if before else base.state) if least else 0,
         after=after,
         tails=tuple(tails[:used]),
-        base_last=int(base.state.get("last_seq") or 0),
+        base_last=base.state.last_seq,
         exact=exact,
         before=before,
         moments=number,
@@ -176,12 +177,12 @@ def open_chain(
 
 def _reached(base: Snapshot, after: int, until_ns: int) -> int:
     """Return the last sequence of the backup itself if it was there at a time. Its message may be deleted."""
-    time = str(base.state.get("last_ts") or "")
-    return min(after, int(base.state["last_seq"])) if time and parse_ns(time) <= until_ns else 0
+    time = base.state.last_ts
+    return min(after, base.state.last_seq) if time and parse_ns(time) <= until_ns else 0
 
 
-def _last_time(state: dict[str, Any]) -> int:
-    return parse_ns(str(state.get("last_ts") or ZERO))
+def _last_time(state: StreamState) -> int:
+    return parse_ns(state.last_ts or ZERO)
 
 
 def _moments(tails: Sequence[Path], after: int, stop: Stop) -> Iterator[tuple[int, Moment]]:

@@ -15,6 +15,7 @@ from typing import Any
 from ..._base import shapes as s
 from ..._base.files import DATA, open_file
 from ..._base.shapes import check, parse_json
+from ..._nats.model import StreamState
 from ..codec.s2 import FrameParser, Path, Stop, decode_frame, frames_of
 from ..data import MOST_METADATA, Data, allowance
 from ..errors import FormatError
@@ -140,18 +141,18 @@ class Moment:
     after: int
     messages: int
     config: dict[str, Any]
-    state: dict[str, Any]
+    state: StreamState
     consumers: tuple[dict[str, Any], ...]
     gone: Ranges
     sources: Sequence[dict[str, Any]] = ()
 
     @property
     def first_seq(self) -> int:
-        return int(self.state["first_seq"])
+        return self.state.first_seq
 
     @property
     def last_seq(self) -> int:
-        return int(self.state["last_seq"])
+        return self.state.last_seq
 
     @property
     def held(self) -> Ranges:
@@ -182,7 +183,7 @@ class Moment:
         try:
             content = parse_json(_unpacked(entry.payload or b"", _MOST_CONTENT), MOST_METADATA)
             check(content, _CONTENT)
-            content["consumers"] = tuple(content["consumers"])
+            content["consumers"], content["state"] = tuple(content["consumers"]), StreamState(content["state"])
             gone = Ranges.load(_unpacked(entry.header or b"", _MOST_GONE))
             return cls(time_ns=entry.time_ns, gone=gone, **content)
         except (ValueError, KeyError, TypeError, zlib.error) as error:

@@ -10,6 +10,7 @@ from dataclasses import dataclass, field, replace
 from typing import Any, BinaryIO, Callable, Union
 
 from ..._base.times import ZERO, format_ns
+from ..._nats.model import StreamState
 from ..._nats.subjects import matches
 from ..reader import Consumer, Snapshot
 from ..sources import parse_source
@@ -35,7 +36,7 @@ class Rewritten:
     includes messages that were not selected. unmatched: the selection's subjects that no message in its time has.
     """
 
-    state: dict[str, Any]
+    state: StreamState
     consumers: tuple[Consumer, ...]
     moved: tuple[str, ...]
     left_out: tuple[str, ...]
@@ -60,10 +61,10 @@ class _Counter:
         self.copied: dict[str, tuple[int, int]] = {}
         self._partial = not selection.everything
         self.cut = selection.until_seq is not None or selection.until_ns is not None
-        self._end = int(state.get("last_seq") or 0)
+        self._end = state.last_seq
         self._least, self._least_ns = snapshot.least, snapshot.least_ns
         self._reached = self._reached_ns = 0
-        self._end_ts = str(state.get("last_ts") or ZERO)
+        self._end_ts = state.last_ts or ZERO
 
     def wants(self, message: Message) -> bool:
         """Return whether the next message is selected. If so, count it."""
@@ -105,18 +106,18 @@ class _Counter:
             return min(until, max(self._end, self._reached))
         return max(self._reached, self._least)
 
-    def state(self) -> dict[str, Any]:
+    def state(self) -> StreamState:
         """The content of state.json."""
         last, first = self.last_seq, self.first.sequence if self.first else self.last_seq + 1
-        return {
-            "messages": self.messages,
-            "bytes": self.bytes,
-            "first_seq": first,
-            "first_ts": format_ns(self.first.time_ns if self.first else 0),
-            "last_seq": last,
-            "last_ts": self._last_ts(last),
-            "num_deleted": max(0, last - first + 1 - self.messages),
-        }
+        return StreamState(
+            messages=self.messages,
+            bytes=self.bytes,
+            first_seq=first,
+            first_ts=format_ns(self.first.time_ns if self.first else 0),
+            last_seq=last,
+            last_ts=self._last_ts(last),
+            num_deleted=max(0, last - first + 1 - self.messages),
+        )
 
     def _last_ts(self, last: int) -> str:
         """The time of the last sequence, also if its message is gone. It tells how far the sources were copied."""
@@ -164,16 +165,16 @@ def rewrite(
         if v1 is not None and not _fits_v1(consumer, snapshot):
             continue
         cut = counter.cut and not _waits_for_start(consumer, snapshot)
-        is_ahead = cut and position(consumer.state) > state["last_seq"]
+        is_ahead = cut and position(consumer.state) > state.last_seq
         if is_ahead and ahead == "leave_out":
             left_out.append(consumer.name)
             continue
         if is_ahead:
             moved.append(consumer.name)
-        consumers.append(_cut(consumer, state["last_seq"] if cut else None, kept))
+        consumers.append(_cut(consumer, state.last_seq if cut else None, kept))
     if writer is not None:
         writer.finish(state, tuple(consumers))
-    state["consumer_count"] = len(consumers)
+    state = state.replace(consumer_count=len(consumers))
     form = "V1" if v1 else "V2"
     return Rewritten(
         state, tuple(consumers), tuple(moved), tuple(left_out), counter.largest, form, counter.copied, counter.unmatched
@@ -194,8 +195,7 @@ def _spliced(snapshot: Snapshot, file: BinaryIO, time_ns: int, stop: Stop, v1: S
         older.finish(state, consumers)
     else:
         return None
-    state["consumer_count"] = len(consumers)
-    return Rewritten(state, consumers, (), (), None, "V1" if v1 else "V2")
+    return Rewritten(StreamState(state, consumer_count=len(consumers)), consumers, (), (), None, "V1" if v1 else "V2")
 
 
 def _fits_v1(consumer: Consumer, snapshot: Snapshot) -> bool:

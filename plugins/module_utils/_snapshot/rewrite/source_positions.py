@@ -42,5 +42,5 @@ def set_back(snapshot: Snapshot, ends: t.Mapping[str, int], last_seq: int) -> Sn
 
     `last_seq`: the stream ends there at least, with deleted messages. These make room for placeholders.
     """
-    state = {**snapshot.state, "last_seq": max(int(snapshot.state.get("last_seq") or 0), last_seq)}
+    state = snapshot.state.replace(last_seq=max(snapshot.state.last_seq, last_seq))
     return _SetBack(snapshot.path, snapshot.format, state, snapshot.consumers, inner=snapshot, ends=ends)

@@ -12,6 +12,7 @@ from collections import deque
 from collections.abc import Iterator
 from typing import Any, Callable
 
+from ..._nats.model import StreamState
 from ..check.engine import choose
 from ..codec.s2 import Frame, FrameParser, Stop, decode_frame, frames_of
 from ..codec.varint import read_uvarint
@@ -48,7 +49,7 @@ def known_state(snapshot: Snapshot) -> bool:
         isinstance(snapshot, ChainSnapshot)
         and snapshot.exact
         and snapshot.before is not None
-        and snapshot.state["messages"] > 0
+        and snapshot.state.messages > 0
         and all(key in snapshot.state for key in _STATE)
     )
 
@@ -71,7 +72,7 @@ def _of_moment(snapshot: Snapshot) -> Ranges:
 
 def _base_end(snapshot: Snapshot) -> int:
     """The last sequence to take from the snapshot's own file. Later ones are in its increments."""
-    return snapshot.after if isinstance(snapshot, ChainSnapshot) else int(snapshot.state.get("last_seq") or 0)
+    return snapshot.after if isinstance(snapshot, ChainSnapshot) else snapshot.state.last_seq
 
 
 def can_copy(snapshot: Snapshot) -> bool:
@@ -94,7 +95,7 @@ def copy(snapshot: Snapshot, kept: Ranges, writer: V2Writer, stop: Stop = None) 
     decode: Decode = decode_frame
     if kept.between(1, end):
         # Compiling is worth it only for what has to be decoded.
-        before = 0 if chain else int(snapshot.state.get("first_seq") or 1) - 1
+        before = 0 if chain else max(snapshot.state.first_seq, 1) - 1
         deepest = min(dead.between(0, end).last, kept.last)
         decode = choose(os.path.getsize(snapshot.path) * (deepest - before) // max(end - before, 1)).decode
         frames = frames_of(snapshot.path, stop, allowance(snapshot.path, snapshot.known))
@@ -121,11 +122,11 @@ def copy(snapshot: Snapshot, kept: Ranges, writer: V2Writer, stop: Stop = None) 
 
 def state_of(snapshot: Snapshot, found: int, stop: Stop) -> dict[str, Any]:
     """Return the state for a new snapshot with `found` messages. Raises FormatError if these are not all."""
-    wanted = snapshot.state["messages"]
+    wanted = snapshot.state.messages
     if found != wanted and not (stop is not None and stop()):
         raise FormatError("chain_incomplete", f"there are {found} messages, and the stream had {wanted}")
-    state = {key: snapshot.state[key] for key in _STATE}
-    return {**state, "num_deleted": state["last_seq"] - state["first_seq"] + 1 - wanted}
+    state = StreamState({key: snapshot.state[key] for key in _STATE})
+    return state.replace(num_deleted=state.last_seq - state.first_seq + 1 - wanted)
 
 
 def _sift(frame: Frame, sieve: Sieve, writer: V2Writer, decode: Decode) -> None:
