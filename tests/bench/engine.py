@@ -83,13 +83,10 @@ async def back_up_set(session: Session, path: str, mode: str) -> None:
 async def restore_chain(session: Session, path: str, stream: str) -> None:
     """What jetstream_stream_restore does with a backup that may have increments."""
     from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.backup import inspect
-    from ansible_collections.natsops.jetstream.plugins.module_utils._restore.job import RestoreJob
     from ansible_collections.natsops.jetstream.plugins.module_utils._restore.model import RestoreOptions
-    from ansible_collections.natsops.jetstream.plugins.module_utils._restore.plan import look_at_target
-    from ansible_collections.natsops.jetstream.plugins.module_utils._restore.run import run_job
+    from ansible_collections.natsops.jetstream.plugins.module_utils._restore.stream import restore_stream
 
-    target = await look_at_target(session.js)
-    done = await run_job(session.js, RestoreJob(inspect(path), RestoreOptions(), target))
+    done = await restore_stream(session, inspect(path), RestoreOptions())
     assert done.stream == stream, done
     print(done.status)
 
@@ -109,14 +106,11 @@ async def restore(session: Session, path: str, stream: str) -> None:
         AccountRestore,
         AccountRestoreOptions,
     )
-    from ansible_collections.natsops.jetstream.plugins.module_utils._restore.job import RestoreJob
     from ansible_collections.natsops.jetstream.plugins.module_utils._restore.model import RestoreOptions
-    from ansible_collections.natsops.jetstream.plugins.module_utils._restore.plan import look_at_target
-    from ansible_collections.natsops.jetstream.plugins.module_utils._restore.run import run_job
+    from ansible_collections.natsops.jetstream.plugins.module_utils._restore.stream import restore_stream
 
     if stream:
-        target = await look_at_target(session.js)
-        done = await run_job(session.js, RestoreJob(inspect(path), RestoreOptions(), target))
+        done = await restore_stream(session, inspect(path), RestoreOptions())
         print(done.status)
         return
     results = await AccountRestore(session, path, AccountRestoreOptions(), check=False).run()

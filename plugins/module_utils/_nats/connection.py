@@ -200,6 +200,15 @@ class Connection:
             if self.lost is not None:
                 raise self.lost
 
+    async def reopen_after(self, lost: ConnectionLostError) -> None:
+        """`reopen` after work has failed with `lost`. That error says what was under way, so it is raised first."""
+        if self.gone:
+            raise lost
+        try:
+            await self.reopen()
+        except ConnectionLostError:
+            raise ConnectionLostError(f"{lost.message} {self._why}".rstrip()) from lost
+
     async def repeated(self, work: t.Callable[[], t.Awaitable[T]], *, whole: bool = False) -> T:
         """Do `work`. If it fails because the connection is lost, connect again and repeat it, a few times.
 
@@ -213,13 +222,9 @@ class Connection:
             try:
                 result = await work()
             except ConnectionLostError as exc:
-                if not left or self.gone:
+                if not left:
                     raise
-                try:
-                    await self.reopen()
-                except ConnectionLostError:
-                    # The first error says what was under way.
-                    raise ConnectionLostError(f"{exc.message} {self._why}".rstrip()) from exc
+                await self.reopen_after(exc)
                 continue
             if not whole or losses == self.losses:
                 return result

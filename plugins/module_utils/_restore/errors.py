@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The errors of a restore that restored nothing."""
+"""The errors of a restore that restored nothing, or that has to start over."""
 
 from __future__ import annotations
 
@@ -17,6 +17,14 @@ from .._repository.local.set_file import SetFile
 from .._repository.local.wrong_path import no_account
 from .._repository.results import RestoreResult
 from .._snapshot.rewrite.selection import Selection
+
+
+class OccupiedError(RestoreError):
+    """Somebody created or changed the stream after this attempt had looked at it. The next attempt starts over.
+
+    `values["began"]` is set if it can be our own: a cluster can take a stream that it has just created for another
+    one.
+    """
 
 
 def nothing_done(results: t.Sequence[RestoreResult], selection: Selection) -> RestoreError | None:

@@ -8,8 +8,10 @@ from __future__ import annotations
 
 import asyncio
 import dataclasses
+import functools
 import typing as t
 
+from .._nats.model import StreamInfo
 from .._repository.checks.backup import Backup
 from .model import RestoreOptions, Target
 
@@ -27,13 +29,31 @@ class RestoreJob:
     backup: Backup
     options: RestoreOptions
     target: Target
+    #: Makes the safety backup of a live stream, and knows how far its replacement is.
+    replaced: ReplacedStream
     #: Only say what would happen.
     check: bool = False
     #: Held while streams are deleted and created, because some servers cannot do several at once.
     slot: Slot = dataclasses.field(default_factory=asyncio.Lock)
-    #: Makes the safety backup of a live stream, and knows how far its replacement is.
-    replaced: ReplacedStream | None = None
     #: The options may select no message. In a restore of an account, that is usual for some streams.
     may_be_empty: bool = False
     #: Gives a stream that copies from this one its positions, if a merge gives messages new sequences.
     follower: t.Callable[[Follower], Follower] | None = None
+    #: The job puts an old stream back. Nothing comes after it, so it tries again after any error.
+    rolls_back: bool = False
+
+    @property
+    def name(self) -> str:
+        """The name of the restored stream."""
+        return self.options.stream or self.backup.stream
+
+    @functools.cached_property
+    def listed(self) -> StreamInfo | None:
+        """The live stream, as `target` shows it."""
+        return next((info for info in self.target.streams.items if info.name == self.name), None)
+
+    def with_live(self, info: StreamInfo | None) -> RestoreJob:
+        """The job with a newer state of the live stream."""
+        if info is self.listed:
+            return self
+        return dataclasses.replace(self, target=self.target.with_stream(self.name, info))

@@ -7,20 +7,24 @@
 from __future__ import annotations
 
 import dataclasses
+import enum
 import typing as t
 
 from .._base.notes import Critical, Note
 from .._nats.model import ConsumerInfo, Json, Listing, StreamInfo
 from .._repository.checks.backup import Backup
 from .._repository.manifest import ConsumerRecord
+from .._repository.results import RestoreResult
 from .._snapshot.rewrite.selection import Selection
 from .._snapshot.states import State
 from .live.reservation import has_room
 from .preflight.consumers import ServerLimits
+from .preflight.relax import Requests
 from .send import Upload
 
 if t.TYPE_CHECKING:
     from .._snapshot.reader import Snapshot
+    from .merge.plan import MergePlan
 
 
 @dataclasses.dataclass(frozen=True)
@@ -97,6 +101,15 @@ class Target:
     coming: tuple[t.Mapping[str, t.Any], ...] = ()
     reserved: t.Mapping[str, Json] = dataclasses.field(default_factory=dict)
 
+    def with_stream(self, name: str, info: StreamInfo | None) -> Target:
+        """The account with a newer state of one stream; `None` if it does not exist."""
+        streams = Listing(
+            (*(one for one in self.streams.items if one.name != name), *([info] if info else [])),
+            tuple(one for one in self.streams.missing if one != name),
+            {one: reason for one, reason in self.streams.offline.items() if one != name},
+        )
+        return dataclasses.replace(self, streams=streams)
+
     @property
     def may_reserve(self) -> bool:
         """Whether the account has room for the reservations of this run."""
@@ -104,32 +117,76 @@ class Target:
         return has_room(self.account, (info.name for info in self.streams.items), coming)
 
 
+class Phase(enum.IntEnum):
+    """The phases of a restore, in their order. `run.py` goes through them."""
+
+    RECOVER = enum.auto()
+    PLAN = enum.auto()
+    PREPARE = enum.auto()
+    FENCE = enum.auto()
+    SAFETY_BACKUP = enum.auto()
+    DELETE = enum.auto()
+    SEND = enum.auto()
+    FINALIZE = enum.auto()
+    VERIFY = enum.auto()
+
+
+class Action(enum.Enum):
+    """What a restore does to its stream. FINISH: the stream has all its data, and lacks consumers or settings."""
+
+    NONE = enum.auto()
+    CREATE = enum.auto()
+    REPLACE = enum.auto()
+    MERGE = enum.auto()
+    FINISH = enum.auto()
+
+
 @dataclasses.dataclass(frozen=True)
 class Plan:
-    """What a restore will do. `action`: `create`, `replace`, `finish`, `none`.
+    """What a restore will do, and with which requests. Check mode, preflight, execution and rollback all use it."""
 
-    `finish`: the stream has all its data, and only lacks the consumers in `absent`, or its configuration
-    (`config_update`). `leftover`: an interrupted run left a part of the stream. `without_subjects`: an interrupted
-    run left the stream without its subjects. `relaxed`: fields that have to differ from the backup.
-    """
-
-    action: str
-    name: str
-    config: Json
+    action: Action
+    #: What is sent: the job's backup, or a snapshot that was written from it.
+    backup: Backup
+    requests: Requests
+    #: What check mode returns. The execution completes it.
+    result: RestoreResult
+    #: The status of the result after the execution.
+    status: str = ""
     existing: StreamInfo | None = None
     existing_consumers: tuple[ConsumerInfo, ...] = ()
-    absent: tuple[ConsumerRecord, ...] = ()
     differences: tuple[str, ...] = ()
-    config_update: bool = False
+    #: Consumers of the backup that the existing stream lacks.
+    absent: tuple[ConsumerRecord, ...] = ()
+    #: An interrupted run left the existing stream with only a part of its data. It needs no safety backup.
     leftover: bool = False
-    without_subjects: bool = False
-    relaxed: tuple[Json, ...] = ()
-    warnings: tuple[Note, ...] = ()
+    merge: MergePlan | None = None
+
+    @property
+    def config(self) -> Json:
+        """The configuration that the stream has at the end."""
+        return self.requests.final
+
+    @property
+    def name(self) -> str:
+        return str(self.config["name"])
 
     @property
     def changes(self) -> bool:
-        """Whether the plan changes anything."""
-        return self.action != "none"
+        return self.action is not Action.NONE
+
+    @property
+    def deletes(self) -> bool:
+        return self.action in (Action.REPLACE, Action.MERGE)
+
+    @property
+    def sends(self) -> bool:
+        return self.deletes or self.action is Action.CREATE
+
+    def with_result(self, *notes: Note, **fields: t.Any) -> Plan:
+        """The plan with more warnings, and with these fields of its result."""
+        result = dataclasses.replace(self.result, warnings=(*self.result.warnings, *notes), **fields)
+        return dataclasses.replace(self, result=result)
 
 
 @dataclasses.dataclass(frozen=True)

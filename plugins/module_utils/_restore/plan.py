@@ -2,10 +2,11 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Plans the restore of one stream: compares the live stream with the backup, and decides. Changes nothing."""
+"""Plans the restore of one stream: compares the live stream with the backup, and chooses the requests. Only reads."""
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import typing as t
 
@@ -13,20 +14,27 @@ from .._base.notes import Note
 from .._nats.account_limits import Allowance
 from .._nats.api import JetStream
 from .._nats.hops import is_far
-from .._nats.model import ConsumerInfo, Json, Listing, StreamInfo
+from .._nats.model import ConsumerInfo, Listing, StreamInfo
 from .._nats.subjects import check_stream_name
 from .._repository.checks import compare
+from .._repository.checks.backup import warnings_of
+from .._repository.local.chain import chained
+from .._repository.results import RestoreResult
 from .job import RestoreJob
 from .live.configuration import relaxed_warning
 from .live.consumers import expected_consumers, wait_for_consumers
 from .live.fence import with_own_subjects
+from .live.marker import marker_of
 from .live.reservation import reserved_for
-from .model import Plan, Target, wanted_config
+from .model import Action, Plan, Target, wanted_config
 from .origins.sources import same_but_starts, sourced
+from .outcome import with_outcome
 from .preflight import checks
-from .preflight.consumers import ConsumerCheck, ask_limits
-from .preflight.relax import possible_config
+from .preflight.consumers import ConsumerCheck, ask_limits, with_fitting_replicas
+from .preflight.relax import possible_config, relax
 from .preflight.trial import ask_if_restorable, consumers_of, predict_room
+from .resume import require_recovered
+from .selective import Part, selected_part, why_rewrite
 from .verify.restored import compare_live_stream, published_since
 
 # Seconds to wait for the consumers of an existing stream. One may be electing its leader.
@@ -43,42 +51,68 @@ async def look_at_target(js: JetStream) -> Target:
     return Target(account, streams, sourced(info.config for info in streams.items), limits, reserved=reserved)
 
 
-async def make_plan(js: JetStream, job: RestoreJob, *, fresh: bool = False) -> Plan:
-    """Compare the backup with the live stream, and decide. Raises RestoreError if the restore is impossible.
+class Parts:
+    """The snapshots that a run writes from its backup. All attempts share them, and they live as long as `files`."""
 
-    `fresh`: the stream may have changed since the account was listed, so ask again.
-    """
-    backup, options, target = job.backup, job.options, job.target
-    backup.require_valid()
-    config = wanted_config(backup, options)
+    def __init__(self, files: contextlib.AsyncExitStack) -> None:
+        self.files = files
+        self._last: Part | None = None
+
+    async def of(self, js: JetStream, job: RestoreJob) -> Part:
+        if self._last is None or self._last.job.backup is not job.backup:
+            self._last = await self.files.enter_async_context(selected_part(js, job))
+        return self._last
+
+
+async def plan_restore(js: JetStream, job: RestoreJob, parts: Parts) -> Plan:
+    """Decide what the restore does. Raises RestoreError if it is impossible, or if the options do not allow it."""
+    if not why_rewrite(js, job.backup, job.options):
+        return await _plan(js, job)
+    if job.listed is not None and job.options.selection.everything and not chained(job.backup):
+        # If the stream has the whole backup already, nothing has to be converted.
+        plan, _fitted = await _compared(js, job)
+        if not plan.changes:
+            return with_outcome(js, job, plan)
+    part = await parts.of(js, job)
+    plan = await _plan(js, dataclasses.replace(job, backup=part.backup))
+    return dataclasses.replace(plan, result=part.described_in(plan.result))
+
+
+async def _plan(js: JetStream, job: RestoreJob) -> Plan:
+    plan, fitted = await _compared(js, job)
+    allowed = plan.action is Action.CREATE or plan.leftover or job.options.replaces(plan.existing)
+    if plan.sends and allowed and job.options.preflight:
+        plan = await preflight(js, job, plan)
+    plan = with_outcome(js, job, plan)
+    return plan.with_result(*fitted) if plan.changes else plan
+
+
+async def _compared(js: JetStream, job: RestoreJob) -> tuple[Plan, list[Note]]:
+    """The plan that follows from the differences alone, and the warnings about consumers with fewer replicas."""
+    options = job.options
+    job.backup.require_valid()
+    config = wanted_config(job.backup, options)
     check_stream_name(config["name"])
     checks.check_shape(config)
-    config, warnings = checks.supported_config(config, backup.consumers, js, options.drop_unsupported)
-    name = config["name"]
-    existing = next((info for info in target.streams.items if info.name == name), None)
-    if fresh or (existing is None and name in (*target.streams.missing, *target.streams.offline)):
-        existing = await js.find_stream(name)
-    config, relaxed = await possible_config(js, config, target.streams)
-    warnings += [relaxed_warning(name, field) for field in relaxed]
-    plan = Plan("create", name, config, relaxed=relaxed, warnings=tuple(warnings))
-    if existing is not None:
-        own_config = with_own_subjects(existing.config)
-        if own_config is not None:
-            existing = dataclasses.replace(existing, config=own_config)
-        plan = await _examine(js, job, dataclasses.replace(plan, without_subjects=own_config is not None), existing)
-        if plan.changes and not fresh:
-            # The list can be seconds old, so decide with the newest state.
-            return await make_plan(js, job, fresh=True)
-        if plan.action != "replace" or (not options.replaces(existing) and not plan.leftover):
-            return plan
-    if not options.preflight:
-        return plan
-    return dataclasses.replace(plan, warnings=(*plan.warnings, *await preflight(js, job, config, existing)))
+    backup, fitted = with_fitting_replicas(job.backup, config)
+    config, notes = checks.supported_config(config, backup.consumers, js, options.drop_unsupported)
+    config, relaxed = await possible_config(js, config, job.target.streams)
+    notes = [*warnings_of(backup), *notes, *(relaxed_warning(job.name, field) for field in relaxed)]
+    result = RestoreResult(job.name, "unchanged", backup.path, after=config, warnings=tuple(notes), relaxed=relaxed)
+    requests = relax(config, backup, js.line, is_origin=job.name in job.target.sourced)
+    create = Plan(Action.CREATE, backup, requests, result)
+    plan = await _examine(js, job, create, job.listed)
+    if plan.changes and job.listed is not None:
+        # The list can be seconds old, so decide with the newest state.
+        now = await js.find_stream(job.name)
+        require_recovered(job, now)
+        plan = await _examine(js, job, create, now)
+    return plan, fitted
 
 
-async def preflight(js: JetStream, job: RestoreJob, config: Json, existing: StreamInfo | None) -> list[Note]:
-    """Find what makes the restore impossible, and raise RestoreError for it. Returns warnings."""
-    backup, target, name = job.backup, job.target, config["name"]
+async def preflight(js: JetStream, job: RestoreJob, plan: Plan) -> Plan:
+    """Find what makes the plan impossible, and raise RestoreError for it. Returns the plan with its warnings."""
+    backup, config, existing, target = plan.backup, plan.config, plan.existing, job.target
     checks.check_storage(config, js)
     checks.check_interest(config, backup)
     checks.check_name(backup, existing, js)
@@ -90,47 +124,50 @@ async def preflight(js: JetStream, job: RestoreJob, config: Json, existing: Stre
     clustered = js.clustered or is_far(js)
     ConsumerCheck(config, allow, target.limits, counted=not clustered).check(list(consumers_of(backup)))
     if job.check:
-        target.planned[name] = StreamInfo(config, backup.state, "")
+        target.planned[plan.name] = StreamInfo(config, backup.state, "")
         notes += await predict_room(js, config, target.streams.items, target.planned)
     await checks.check_message_size(backup, js)
     if existing is not None:
-        await ask_if_restorable(js, backup, config, existing, is_origin=name in target.sourced)
-    return notes
+        await ask_if_restorable(js, plan.requests, existing)
+    return plan.with_result(*notes)
 
 
-async def _examine(js: JetStream, job: RestoreJob, plan: Plan, existing: StreamInfo) -> Plan:
-    """The plan for a stream that exists, from its differences in messages, configuration and consumers."""
-    backup, replace = job.backup, job.options.replaces(existing)
+async def _examine(js: JetStream, job: RestoreJob, create: Plan, existing: StreamInfo | None) -> Plan:
+    """The plan for the stream `existing`, from its differences in messages, configuration and consumers."""
+    if existing is None:
+        return create
+    backup, name, replace = create.backup, create.name, job.options.replaces(existing)
+    existing = dataclasses.replace(existing, config=with_own_subjects(existing.config) or existing.config)
     existing, of_state, notes = await compare_live_stream(js, backup, existing, job.target.gone_back, replace=replace)
     listing: Listing[ConsumerInfo] = Listing(())
     if existing.state.consumer_count:
-        listing = await wait_for_consumers(js, plan.name, (), _PATIENCE)
+        listing = await wait_for_consumers(js, name, (), _PATIENCE)
     silent = {*listing.missing, *listing.offline}
-    of_config = compare.config_differences(same_but_starts(plan.config, existing.config), existing.config)
+    of_config = compare.config_differences(same_but_starts(create.config, existing.config), existing.config)
     of_consumers, absent = compare.consumer_differences(
         [record for record in expected_consumers(backup, js) if record.name not in silent],
         listing.items,
         existing.state.first_seq,
         str(existing.config.get("retention") or "limits"),
     )
+    differences = (*of_config, *of_state, *of_consumers)
+    if marker_of(existing):
+        # An interrupted restore left it. If all data is there, finish it. Otherwise replace the rest.
+        action = Action.REPLACE if of_state else Action.FINISH
+    else:
+        action = Action.REPLACE if differences else Action.FINISH if absent else Action.NONE
     plan = dataclasses.replace(
-        plan,
-        action="none",
+        create,
+        action=action,
         existing=existing,
         existing_consumers=listing.items,
-        differences=(*of_config, *of_state, *of_consumers),
-        warnings=(*plan.warnings, *notes, *_not_compared(plan.name, silent)),
+        differences=differences,
+        absent=tuple(absent),
+        leftover=bool(marker_of(existing) and of_state) and not published_since(backup, existing),
     )
-    if compare.MARKER in (existing.config.get("metadata") or {}):
-        # An interrupted restore left it. If all data is there, finish it. Otherwise replace the rest.
-        if of_state:
-            return dataclasses.replace(plan, action="replace", leftover=not published_since(backup, existing))
-        return dataclasses.replace(plan, action="finish", absent=tuple(absent), config_update=True)
-    if plan.differences:
-        return dataclasses.replace(plan, action="replace")
-    if absent:
-        return dataclasses.replace(plan, action="finish", absent=tuple(absent))
-    return plan
+    return plan.with_result(
+        *notes, *_not_compared(name, silent), before=existing.config, state=existing.state, consumers=len(listing.items)
+    )
 
 
 def _not_compared(stream: str, silent: t.AbstractSet[str]) -> list[Note]:

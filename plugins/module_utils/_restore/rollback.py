@@ -24,11 +24,9 @@ from .live.delete import delete_if_there
 from .live.marker import marker_of
 from .model import RestoreOptions
 from .plan import look_at_target
-from .run import run_job
+from .run import Run
 from .safety_backup import ReplacedStream
 
-_ATTEMPTS = 2
-_PAUSE = 2.0
 #: What exists after a replacement, in results as `now`.
 OLD, PUT_BACK, NEW, EMPTY, MISSING, PARTIAL, OTHER, UNKNOWN = (
     *("old stream", "old stream put back", "new stream", "empty", "missing", "partial", "another stream", "unknown"),
@@ -99,29 +97,31 @@ class _FailedReplacement:
             replaced.old is not None and replaced.old.config and not replaced.old.state.last_seq
         ):
             return now
-        for attempt in range(_ATTEMPTS):
-            try:
-                await replaced.session.run(self._restore_old)
-                return PUT_BACK
-            except (NatsError, FormatError, OSError) as exc:
-                self._why_not = str(exc)
-                await asyncio.sleep(_PAUSE * (attempt + 1))
+        try:
+            await self._restore_old()
+        except (NatsError, FormatError, OSError) as exc:
+            self._why_not = str(exc)
+        else:
+            return PUT_BACK
         try:
             found = await self._find()
         except (NatsError, OSError):
             return UNKNOWN
         return MISSING if found is None else EMPTY if not found.state.last_seq else PARTIAL
 
-    async def _restore_old(self, js: JetStream) -> None:
-        replaced = self._replaced
+    async def _create_empty(self, js: JetStream, old: StreamInfo) -> None:
+        await self._replaced.reservation.end(js)
+        await js.create_stream(old.config)
+        for consumer in self._replaced.consumers:
+            await js.create_consumer(self._name, {**consumer.config, "name": consumer.name})
+
+    async def _restore_old(self) -> None:
+        replaced, session, empty_one = self._replaced, self._replaced.session, self._replaced.old
         if replaced.arrived:
             # The new stream differs from its backup, and nobody has written to it.
-            await delete_if_there(js, self._name)
-        if not replaced.path and replaced.old is not None:
-            await replaced.reservation.end(js)
-            await js.create_stream(replaced.old.config)
-            for consumer in replaced.consumers:
-                await js.create_consumer(self._name, {**consumer.config, "name": consumer.name})
+            await session.run(lambda js: delete_if_there(js, self._name))
+        if not replaced.path and empty_one is not None:
+            await session.run(lambda js: self._create_empty(js, empty_one))
             return
         old = await in_thread(lambda stop: inspect(replaced.path, "quick", stop))
         options = RestoreOptions(
@@ -132,12 +132,13 @@ class _FailedReplacement:
             storage=replaced.storage_back(),
             temp_path=replaced.options.temp_path,
         )
-        target = await look_at_target(js)
+        target = await session.run(look_at_target)
         # An application can have created the stream again, or can do so now.
-        empty = ReplacedStream(replaced.session, old, options, replaced)
+        empty = ReplacedStream(session, old, options, replaced)
         empty.notes = []
-        self._restored = await run_job(js, RestoreJob(old, options, target, slot=self._slot, replaced=empty))
-        replaced.note_end(js, safety.PUT_BACK)
+        job = RestoreJob(old, options, target, empty, slot=self._slot, rolls_back=True)
+        self._restored = await Run(session.js, job).restore()
+        replaced.note_end(session.js, safety.PUT_BACK)
 
     def _error(self, now: str) -> Exception:
         replaced, failure = self._replaced, self._failure

@@ -12,7 +12,6 @@ that they create meanwhile is replaced in the same way, with a safety backup of 
 
 from __future__ import annotations
 
-import asyncio
 import contextlib
 import typing as t
 
@@ -34,7 +33,7 @@ from .._repository.local.safety import SafetyDirectory
 from .._snapshot.errors import FormatError
 from .live.fence import give_subjects_back, take_subjects, wait_until_quiet
 from .live.reservation import Reservation
-from .model import Plan, RestoreOptions
+from .model import RestoreOptions
 from .recover.recreated import held_subjects
 
 _LOOKS = 3
@@ -72,6 +71,9 @@ class ReplacedStream:
         self.reservation: Reservation = first.reservation if first else Reservation(self.stream)
         self.deleting = self.gone = self.arrived = self.sent = self.held = False
         self.opened_at = 0.0
+        #: The old stream when the fence began, and whether it lost its subjects.
+        self._closing: StreamInfo | None = None
+        self._fenced = False
         self._up_to = -1
         self._exact = False
 
@@ -94,18 +96,17 @@ class ReplacedStream:
         """Whether the stream needs a safety backup. A merge also needs the consumers of one without messages."""
         return self.merges or (self.options.safety_backup and info.state.last_seq > 0)
 
-    def needs_snapshot(self, js: JetStream, plan: Plan) -> bool:
-        """Whether the plan takes a safety backup, and the server makes its snapshot."""
-        return plan.existing is not None and self._wanted(plan.existing) and not lacks_snapshots(js, plan.existing)
+    def needs_snapshot(self, js: JetStream, info: StreamInfo | None) -> bool:
+        """Whether this stream gets a safety backup, and the server makes its snapshot."""
+        return info is not None and self._wanted(info) and not lacks_snapshots(js, info)
 
     def _cluster(self, js: JetStream) -> str:
         info = js.connection.info
         return str(info.get("cluster") or info.get("server_name") or "")
 
-    def cost(self, js: JetStream, plan: Plan) -> Json:
+    def cost(self, js: JetStream, info: StreamInfo) -> Json:
         """Where the safety backup will be, and how large. Writes nothing. Raises BackupError if it is impossible."""
-        info = plan.existing
-        if info is None or not self._wanted(info):
+        if not self._wanted(info):
             return {}
         size = info.state.bytes
         try:
@@ -125,12 +126,12 @@ class ReplacedStream:
     def _not_replaced(self, exc: Exception) -> BackupError:
         return safety.not_replaced(self.stream, exc, merges=self.merges)
 
-    async def back_up(self, js: JetStream, plan: Plan) -> None:
+    async def back_up(self, js: JetStream, info: StreamInfo, consumers: tuple[ConsumerInfo, ...]) -> None:
         """Back up the live stream while publishers go on. Raises BackupError; the stream is then untouched."""
-        self.old, self.consumers = plan.existing, plan.existing_consumers
-        self.cost(js, plan)
-        if plan.existing is not None and self._wanted(plan.existing):
-            await self._back_up(plan.existing)
+        self.old, self.consumers = info, consumers
+        self.cost(js, info)
+        if self._wanted(info):
+            await self._back_up(info)
 
     async def _back_up(self, info: StreamInfo) -> None:
         """Make a safety backup, unless the newest one is still current."""
@@ -158,29 +159,28 @@ class ReplacedStream:
                 return found
         return None
 
-    @contextlib.asynccontextmanager
-    async def without_publishers(self, js: JetStream, new: Json) -> t.AsyncIterator[None]:
-        """While the block runs, nobody can publish to the stream, and the safety backup has all its messages.
-
-        If the block fails and the stream still exists, it gets its subjects back. Otherwise they stay reserved for the
-        stream with the configuration `new`.
-        """
+    async def fence(self, js: JetStream) -> None:
+        """Take the subjects of the old stream away. If another stream has its name by now, the deletion refuses."""
         now = await js.find_stream(self.stream)
-        if now is None or self.old is None or not now.is_same(self.old):
-            yield  # another stream has this name now, and the block refuses to delete it
-            return
-        fenced = False
-        try:
-            fenced = await take_subjects(js, now)
-            await self._last_look(js, new, fenced=fenced)
+        self._closing = now if now is not None and self.old is not None and now.is_same(self.old) else None
+        self._fenced = False
+        if self._closing is not None:
+            self._fenced = await take_subjects(js, self._closing)
+
+    async def complete(self, js: JetStream, new: Json) -> None:
+        """After the fence: reserve the subjects for the configuration `new`, and back up the last messages."""
+        if self._closing is not None:
+            await self._last_look(js, new, fenced=self._fenced)
             self._name_messages()
             self.deleting = True
-            yield
-            self.gone = True
-        except BaseException:
-            if fenced:
-                self.held = not await asyncio.shield(self.release(js, now))
-            raise
+
+    def note_deleted(self) -> None:
+        self.gone |= self._closing is not None
+
+    async def lift_fence(self, js: JetStream) -> None:
+        """After a failure: give the old stream its subjects back, if it still exists."""
+        if self._fenced and self._closing is not None:
+            self.held = not await self.release(js, self._closing)
 
     async def _closed(self, js: JetStream, new: Json, *, fenced: bool) -> StreamInfo | None:
         """Reserve the subjects, and return the stream when no more messages arrive. Raises RestoreError.
@@ -286,19 +286,21 @@ class ReplacedStream:
         with contextlib.suppress(BackupError):
             self._note(js, phase)
 
-    def find_unfinished(self, js: JetStream, existing: StreamInfo | None, *, check: bool) -> bool:
-        """Whether an earlier attempt deleted the old stream and did not finish. Then take over its safety backup."""
-        note = (
-            self.directory.unfinished(self._cluster(js))
-            if self.active and self.first is None and not self.merges
-            else None
-        )
-        if note is None:
-            return False
-        if existing is not None and existing.created == note.created:
-            if not check:
-                with contextlib.suppress(BackupError):
-                    self.directory.end(note, safety.KEPT)
+    def _unfinished(self, js: JetStream) -> safety.Note | None:
+        asks = self.active and self.first is None and not self.merges
+        return self.directory.unfinished(self._cluster(js)) if asks else None
+
+    def close_note_if_kept(self, js: JetStream, existing: StreamInfo | None) -> None:
+        """Write down that a run which was about to delete this stream has not done so."""
+        note = self._unfinished(js) if existing is not None and not self.deleted_by_this_run(existing) else None
+        if note is not None and existing is not None and existing.created == note.created:
+            with contextlib.suppress(BackupError):
+                self.directory.end(note, safety.KEPT)
+
+    def find_unfinished(self, js: JetStream, existing: StreamInfo | None) -> bool:
+        """Whether an earlier run deleted the old stream and did not finish. Then take over its safety backup."""
+        note = self._unfinished(js)
+        if note is None or (existing is not None and existing.created == note.created):
             return False
         self.path, self.gone, self.lost = note.path, True, note.lost
         self.old = StreamInfo({}, StreamState(), note.created) if self.old is None else self.old

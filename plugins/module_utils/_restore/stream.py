@@ -7,13 +7,11 @@
 from __future__ import annotations
 
 import asyncio
-import contextlib
 import dataclasses
 
 from .._base.notes import Note
 from .._base.text import count
 from .._base.threads import in_thread
-from .._nats.api import JetStream
 from .._nats.errors import NatsError, WorkError
 from .._nats.session import Session
 from .._repository.checks.backup import Backup, inspect
@@ -25,9 +23,8 @@ from .job import RestoreJob, Slot
 from .merge.resume import unfinished_merges
 from .model import RestoreOptions, Target
 from .plan import look_at_target
-from .preflight.strays import clear_strays, without_stream
 from .rollback import end_reservation, roll_back
-from .run import run_job
+from .run import Run
 from .safety_backup import ReplacedStream
 
 
@@ -46,12 +43,12 @@ async def restore_stream(
     """
     replaced, turn = ReplacedStream(session, backup, options), slot or asyncio.Lock()
     account: Target = await session.run(look_at_target) if target is None else target
-    job = RestoreJob(backup, options, account, check, turn, replaced, may_be_empty=target is not None)
+    job = RestoreJob(backup, options, account, replaced, check, turn, may_be_empty=target is not None)
     left = await session.run(
         lambda js: unfinished_merges(js, replaced.directory, replaced.stream, account, check=check)
     )
     if not left:
-        return await _restore(session, job, replaced)
+        return await _restore(session, job)
     notes = tuple(_note_on(replaced.stream, one) for one in left)
     if check:
         return RestoreResult(
@@ -62,7 +59,7 @@ async def restore_stream(
     now = await session.run(look_at_target)
     job = dataclasses.replace(job, target=dataclasses.replace(account, streams=now.streams, reserved=now.reserved))
     try:
-        result = await _restore(session, job, replaced)
+        result = await _restore(session, job)
     except WorkError as exc:
         exc.changed = True
         raise
@@ -70,37 +67,18 @@ async def restore_stream(
     return dataclasses.replace(result, status=status, warnings=(*notes, *result.warnings))
 
 
-async def _restore(session: Session, job: RestoreJob, replaced: ReplacedStream) -> RestoreResult:
-    with contextlib.ExitStack() as files:
-        merge, attempts = None, 0
-        if job.options.on_conflict == "merge":
-            from .merge.run import Merge  # noqa: PLC0415  few restores need it, and it loads slowly
-
-            merge = Merge(replaced, files)
-
-        async def work(js: JetStream) -> RestoreResult:
-            nonlocal job, attempts
-            cleared = await clear_strays(js, job.backup, job.options, check=job.check)
-            if cleared and job.check:
-                return cleared
-            if attempts and not job.may_be_empty:
-                job = dataclasses.replace(job, target=await look_at_target(js))
-            attempts += 1
-            if cleared:
-                job = dataclasses.replace(job, target=without_stream(job.target, cleared.stream))
-            return await (merge.run(js, job) if merge else run_job(js, job))
-
-        try:
-            return await session.run(work)
-        except (NatsError, FormatError, OSError, asyncio.CancelledError) as exc:
-            old = merge.replaced if merge else replaced
-            if job.check or not (old.gone or old.old):
-                raise
-            ended = asyncio.ensure_future(roll_back(old, exc, job.slot))
-            # After a first signal, the old stream is still put back. A second signal ends that too.
-            raise await asyncio.shield(ended) from exc
-        finally:
-            await asyncio.shield(end_reservation(merge.replaced if merge else replaced))
+async def _restore(session: Session, job: RestoreJob) -> RestoreResult:
+    run = Run(session.js, job)
+    try:
+        return await run.restore()
+    except (NatsError, FormatError, OSError, asyncio.CancelledError) as exc:
+        if job.check or not (run.replaced.gone or run.replaced.old):
+            raise
+        ended = asyncio.ensure_future(roll_back(run.replaced, exc, job.slot))
+        # After a first signal, the old stream is still put back. A second signal ends that too.
+        raise await asyncio.shield(ended) from exc
+    finally:
+        await asyncio.shield(end_reservation(run.replaced))
 
 
 def _note_on(stream: str, left: safety.Note) -> Note:
@@ -120,7 +98,7 @@ async def _put_back(session: Session, job: RestoreJob, replaced: ReplacedStream,
     try:
         backup = await in_thread(lambda stop: inspect(left.path, "quick", stop))
         own = ReplacedStream(session, backup, options)
-        await _restore(session, dataclasses.replace(job, backup=backup, options=options, replaced=own), own)
+        await _restore(session, dataclasses.replace(job, backup=backup, options=options, replaced=own))
     except WorkError as exc:
         raise RestoreError(
             f"stream {replaced.stream}: an earlier merge did not finish, and the messages in its safety backup cannot"

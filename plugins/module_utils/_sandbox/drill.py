@@ -34,7 +34,8 @@ from .._restore.live.delete import delete_if_there
 from .._restore.model import RestoreOptions, wanted_config
 from .._restore.plan import look_at_target
 from .._restore.preflight.consumers import with_fitting_replicas
-from .._restore.run import run_job
+from .._restore.run import Run
+from .._restore.safety_backup import ReplacedStream
 from .._restore.verify.missing import compare_messages, with_deleted
 from .._snapshot.check.fingerprint import WORTH_A_PROCESS, Fingerprint
 from .._snapshot.errors import FormatError
@@ -150,7 +151,9 @@ class DrillRun:
         target = dataclasses.replace(await look_at_target(js), sourced=frozenset())
         try:
             with _timed(seconds, "restore"):
-                result = await run_job(js, RestoreJob(backup, options, target))
+                result = await Run(
+                    js, RestoreJob(backup, options, target, ReplacedStream(session, backup, options))
+                ).restore()
             info = await with_deleted(js, await js.stream_info(result.stream))
             records = expected_consumers(with_fitting_replicas(backup, wanted_config(backup, options))[0], js)
             listing = await wait_for_consumers(js, info.name, [record.name for record in records], _PATIENCE)

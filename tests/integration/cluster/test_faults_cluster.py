@@ -17,10 +17,8 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._nats.session im
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.backup import inspect
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.errors import RestoreError
 from ansible_collections.natsops.jetstream.plugins.module_utils._restore import send
-from ansible_collections.natsops.jetstream.plugins.module_utils._restore.job import RestoreJob
 from ansible_collections.natsops.jetstream.plugins.module_utils._restore.model import RestoreOptions
-from ansible_collections.natsops.jetstream.plugins.module_utils._restore.plan import look_at_target
-from ansible_collections.natsops.jetstream.plugins.module_utils._restore.run import run_job
+from ansible_collections.natsops.jetstream.plugins.module_utils._restore.stream import restore_stream
 
 from integration.faults import (
     MARKER,
@@ -246,11 +244,10 @@ async def test_server_dies_with_everything_sent(trio: Cluster, tmp_path: Path, m
     node = trio.nodes[0]
     async with Session(make_options(only(trio, node))) as session:
         backup = inspect(str(path), "quick")
-        target = await look_at_target(session.js)
         monkeypatch.setattr(send.Sender, "_drained", freeze_then_kill)
         # Where the connection was to that very server, it is lost at once.
         with pytest.raises((RestoreError, ConnectionLostError)):
-            await run_job(session.js, RestoreJob(backup, RestoreOptions(), target))
+            await restore_stream(session, backup, RestoreOptions())
         monkeypatch.undo()
 
     def start_again() -> None:

@@ -17,10 +17,8 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors imp
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.options import make_options
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.session import Session
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.backup import inspect
-from ansible_collections.natsops.jetstream.plugins.module_utils._restore.job import RestoreJob
 from ansible_collections.natsops.jetstream.plugins.module_utils._restore.model import RestoreOptions
-from ansible_collections.natsops.jetstream.plugins.module_utils._restore.plan import look_at_target
-from ansible_collections.natsops.jetstream.plugins.module_utils._restore.run import run_job
+from ansible_collections.natsops.jetstream.plugins.module_utils._restore.stream import restore_stream
 
 from integration import rounds
 from servers import Cluster, Options, Server, oracle, wait_for
@@ -337,9 +335,8 @@ def test_a_cluster_that_makes_an_empty_stream_instead(
 
     async def work() -> Any:
         async with Session(make_options(cluster.connection())) as session:
-            target = await look_at_target(session.js)
             backup = inspect(str(tmp_path / "PLAIN"))
-            return await run_job(session.js, RestoreJob(backup, RestoreOptions(), target))
+            return await restore_stream(session, backup, RestoreOptions())
 
     monkeypatch.setattr(JetStream, "restore", misdirected)
     result = oracle.run(work())

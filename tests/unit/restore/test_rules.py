@@ -23,7 +23,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._restore.origins
     start_behind,
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._restore.preflight.relax import (
-    Relaxed,
+    Requests,
     keep_publishers_out,
     probe_config,
     relax,
@@ -103,8 +103,8 @@ LINE = Line.of("2.15.2")
 def request(wanted: dict[str, Any], line: str = "2.15.2", is_origin: bool = False, **of_backup: Any) -> dict[str, Any]:
     """What differs in the request from the configuration that is wanted."""
     found = relax({**CONFIG, **wanted}, backup(**of_backup), Line.of(line), is_origin=is_origin)
-    assert found.wanted == {**CONFIG, **wanted}
-    return {key: value for key, value in found.request.items() if found.wanted.get(key) != value}
+    assert found.final == {**CONFIG, **wanted}
+    return {key: value for key, value in found.restore.items() if found.final.get(key) != value}
 
 
 def test_nothing_is_relaxed_without_need() -> None:
@@ -139,14 +139,14 @@ def refused(err_code: int, description: str = "") -> Any:
 
 
 def test_what_a_server_refuses_is_tried_otherwise() -> None:
-    plain = Relaxed(CONFIG, CONFIG)
+    plain = Requests(CONFIG, CONFIG)
     closed = keep_publishers_out(plain)
-    assert closed.request["subjects"] != CONFIG["subjects"]
+    assert closed.restore["subjects"] != CONFIG["subjects"]
     assert relax_after(refused(10065), closed) == plain
     assert relax_after(refused(10065), plain) is None
     many = relax_after(refused(10026), plain)
     assert many is not None
-    assert many.request["max_consumers"] == -1
+    assert many.restore["max_consumers"] == -1
     assert relax_after(refused(10026), many) is None
     assert relax_after(refused(10130), plain) is None
     assert relax_after(refused(10047), plain) is None
@@ -302,9 +302,9 @@ def test_order_names_each_once_and_origins_first(needs: dict[str, list[str]]) ->
 @pytest.mark.parametrize(("code", "field", "value"), [(10058, "num_replicas", 1), (10030, "max_msg_size", -1)])
 def test_a_refused_field_is_relaxed_only_once_and_is_still_wanted(code: int, field: str, value: int) -> None:
     wanted, error = {**CONFIG, field: 3}, api_error("restore", {"code": 400, "err_code": code, "description": "no"})
-    again = relax_after(error, Relaxed(wanted, wanted))
+    again = relax_after(error, Requests(wanted, wanted))
     assert again is not None
-    assert again == Relaxed(wanted, {**wanted, field: value})
+    assert again == Requests(wanted, {**wanted, field: value})
     assert relax_after(error, again) is None
 
 
@@ -320,5 +320,5 @@ def test_a_refused_field_is_relaxed_only_once_and_is_still_wanted(code: int, fie
 )
 def test_the_server_sees_doubtful_subjects_before_the_data(more: dict[str, Any], hidden: bool) -> None:
     wanted = {"name": "S", **more}
-    found = keep_publishers_out(Relaxed(wanted, wanted))
-    assert found.request["subjects"] == (["$NATSOPS.HELD.S"] if hidden else more["subjects"])
+    found = keep_publishers_out(Requests(wanted, wanted))
+    assert found.restore["subjects"] == (["$NATSOPS.HELD.S"] if hidden else more["subjects"])

@@ -6,22 +6,15 @@
 
 from __future__ import annotations
 
-import typing as t
-
 from ..._base.waiting import Deadline
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, NatsError, PermissionDeniedError, RequestTimeoutError
 from ..._nats.model import Json
-from ..._repository.checks.backup import Backup
 from ..._repository.checks.compare import MARKER
 from ..._repository.errors import ConflictError, LockedError
 from ..model import Plan, Target
 from ..preflight.relax import probe_name
-from ..preflight.trial import try_with_probe
 from .marker import RestoreLock, marker_of, seconds_until_dropped
-
-if t.TYPE_CHECKING:
-    from ..safety_backup import ReplacedStream
 
 _CLEAN_UP = 20.0
 
@@ -40,22 +33,6 @@ async def clear_probe(js: JetStream, name: str, target: Target) -> None:
     probe = probe_name(name)
     if any(info.name == probe and MARKER in (info.config.get("metadata") or {}) for info in target.streams.items):
         await delete_if_there(js, probe)
-
-
-async def delete_old_stream(js: JetStream, backup: Backup, plan: Plan, replaced: ReplacedStream | None) -> None:
-    """Delete the old stream, after a trial has shown that the server accepts the new one. Raises RestoreError.
-
-    `replaced`: makes sure that the safety backup has all messages of the old stream.
-    """
-    if not plan.leftover and (replaced is None or replaced.first is None):
-        await try_with_probe(js, backup.consumers, plan.config, plan.existing)
-    if replaced is not None and not plan.leftover:
-        async with replaced.without_publishers(js, plan.config):
-            await delete_old(js, plan)
-        return
-    if replaced is not None and replaced.active:
-        await replaced.reservation.make(js, plan.config, plan.config)
-    await delete_old(js, plan)
 
 
 async def delete_old(js: JetStream, plan: Plan) -> None:

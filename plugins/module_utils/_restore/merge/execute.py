@@ -10,7 +10,6 @@ live stream, deletes the stream, and restores that snapshot. Publishers are held
 
 from __future__ import annotations
 
-import asyncio
 import contextlib
 import dataclasses
 import functools
@@ -22,21 +21,23 @@ from ..._base.progress import meter
 from ..._base.threads import to_its_end
 from ..._nats.api import JetStream
 from ..._nats.metadata import MergeNote, merged_at, with_merge
+from ..._nats.model import StreamInfo
 from ..._repository.checks.backup import Backup
 from ..._repository.results import RestoreResult
 from ..._snapshot.rewrite.selection import Selection
 from ..._snapshot.rewrite.stream_meta import StreamMeta
-from ..delivery import Delivery
+from ..delivery import Delivery, notes_on_doubts
 from ..execute import Execution
 from ..job import RestoreJob
-from ..live.delete import delete_old
+from ..live.consumers import recreate_consumer, recreated_warning
 from ..live.marker import RestoreLock
 from ..model import Plan
 from ..origins.followers import wait_until_deletable
 from ..preflight.consumers import with_fitting_replicas
+from ..preflight.relax import keep_publishers_out, relax
 from ..preflight.trial import try_with_probe
 from ..selective import path_of, scratch
-from . import guards
+from . import guards, result
 from .choice import choose_messages, has_limits
 from .history import Kind
 from .live import MergedStream
@@ -49,60 +50,120 @@ _MANY = 2000
 _LOOKS = 3
 
 
-class MergeExecution:
-    """The steps of one merge. Its temporary file lives as long as `files`.
+class ConsumerMerge(Execution):
+    """A merge that returns no message, and only creates the consumers that the stream lacks."""
 
-    `plan`: for the last moment of the live stream that was seen. `sending`: the restore of the merged snapshot, once
-    the live stream may be deleted.
+    async def prepare(self) -> None:
+        """Nothing is sent."""
+
+    async def finalize(self) -> None:
+        merge, info = t.cast("MergePlan", self.plan.merge), t.cast("MergePlan", self.plan.merge).question.info
+        retention = str(merge.config.get("retention") or "limits")
+        for one in merge.lost:
+            difference = await recreate_consumer(self._js, one, info, retention)
+            self._warnings.append(recreated_warning(one, merge.name, difference))
+
+    async def verify(self) -> RestoreResult:
+        created = tuple(one.name for one in t.cast("MergePlan", self.plan.merge).lost)
+        consumers = self._result.consumers + len(created)
+        return self.plan.with_result(
+            *self._warnings, status=self.plan.status, consumers=consumers, consumers_created=created
+        ).result
+
+
+class MergeExecution(Execution):
+    """A merge up to the deletion of the live stream. The later phases restore its snapshot, which lives in `files`.
+
+    `sending`: the job that restores the merged snapshot, once the live stream may be deleted.
     """
 
-    def __init__(
-        self, job: RestoreJob, plan: MergePlan, steps: Plan, live: MergedStream, files: contextlib.ExitStack
-    ) -> None:
-        self._job, self._files = job, files
-        self._steps = dataclasses.replace(steps, config=with_merge(steps.config, plan.note()))
-        self.plan, self.live = plan, live
-        if plan.history.kind is Kind.SAME and steps.existing and not merged_at(steps.existing.config):
-            # If it is put back, it has a new time of creation. This note then says that it is still the same stream.
-            live.config = with_merge(steps.existing.config, MergeNote(time.time_ns(), "unfinished"))
-        self.sending: RestoreJob | None = None
+    _output: Output
+    _data: str
 
-    async def run(self, js: JetStream, lock: RestoreLock) -> RestoreResult:
-        """Take all steps, once. Returns the result of the restore."""
-        job, steps, live = self._job, self._steps, self.live
+    def __init__(
+        self,
+        js: JetStream,
+        job: RestoreJob,
+        plan: Plan,
+        lock: RestoreLock,
+        held: contextlib.AsyncExitStack,
+        files: contextlib.AsyncExitStack,
+    ) -> None:
+        self.live = MergedStream(job.replaced.session, job.backup, job.options)
+        super().__init__(js, dataclasses.replace(job, replaced=self.live), plan, lock, held)
+        self._files, self._predicted = files, plan.result
+        # The merge as it was planned, and for the last state of the live stream that was seen.
+        self._planned = self._merge = t.cast("MergePlan", plan.merge)
+        self._existing = t.cast("StreamInfo", plan.existing)
+        self._result = RestoreResult(plan.name, "", "")
+        self.sending: RestoreJob | None = None
+        if self._merge.history.kind is Kind.SAME and not merged_at(self._existing.config):
+            # If it is put back, it has a new time of creation. This note then says that it is still the same stream.
+            self.live.config = with_merge(self._existing.config, MergeNote(time.time_ns(), "unfinished"))
+
+    async def prepare(self) -> None:
+        """Write the merged snapshot, as far as that is possible while publishers go on."""
+        js, job, plan, live = self._js, self._job, self.plan, self.live
         live.reservation.allowed = job.target.may_reserve
-        await wait_until_deletable(js, steps.config, job.target.changed)
-        # From the start, so that no stream is held while it waits for its turn.
-        async with job.slot:
-            file = self._files.enter_context(scratch(job, self.plan.state().bytes))
-            output = Output(file, None if js.line.writes_v2 else StreamMeta(steps.config, self._created()))
-            await try_with_probe(js, self.plan.as_backup(output.form, "", 0).consumers, steps.config, steps.existing)
-            await live.back_up(js, steps)
-            await self._write(js, output)
-            info = await live.now(js)
-            if info.last_seq > self.plan.live.last_seq + _MANY and await live.catch_up(js, info):
-                await self._write(js, output)
-            live.closed_at = time.monotonic()
-            async with live.without_publishers(js, steps.config):
-                await self._complete(js, output)
-                sending = self._restore_job(output.form, path_of(file))
-                await live.require_saved(js)
-                live.note_deletion(js, sending)
-                self.sending = sending
-                await delete_old(js, steps)
-            delivery = Delivery(js, sending.backup, steps.config, self._files)
-            return await Execution(js, sending, steps, lock).run(RestoreResult(steps.name, "", ""), delivery)
+        await wait_until_deletable(js, plan.config, job.target.changed)
+        # From the start to the end, so that no stream is held while it waits for its turn.
+        await self._held.enter_async_context(job.slot)
+        file = self._files.enter_context(scratch(job, self._merge.state().bytes))
+        self._data = path_of(file)
+        self._output = Output(file, StreamMeta(plan.config, self._created()) if plan.backup.format == "V1" else None)
+        await try_with_probe(js, plan.backup.consumers, plan.config, self._existing)
+        await live.back_up(js, self._existing, plan.existing_consumers)
+        await self._write()
+        info = await live.now(js)
+        if info.last_seq > self._merge.live.last_seq + _MANY and await live.catch_up(js, info):
+            await self._write()
+        live.closed_at = time.monotonic()
+
+    async def complete_safety_backup(self) -> None:
+        """Also ends the merged snapshot, and notes that a later run has to put the live messages back."""
+        await super().complete_safety_backup()
+        await self._complete()
+        sending = self._restore_job()
+        await self.live.require_saved(self._js)
+        self.live.note_deletion(self._js, sending)
+        self.sending = self._job = sending
+        self.plan = dataclasses.replace(self.plan, backup=sending.backup)
+        is_origin = self.plan.name in sending.target.sourced
+        self.requests = keep_publishers_out(relax(self.plan.config, sending.backup, self._js.line, is_origin=is_origin))
+
+    async def delete(self) -> None:
+        await super().delete()
+        stack = self._held.enter_context(contextlib.ExitStack())
+        self._delivery = Delivery(self._js, self.plan.backup, self.plan.config, stack)
+
+    def concluded(self, sent: RestoreResult) -> RestoreResult:
+        """The result of the merge. `sent`: that of the restore of its snapshot."""
+        merge = self._merge
+        found = result.with_merge_plan(self._predicted, merge, self._planned)
+        # That new messages come is the point of a merge.
+        later = [one for one in sent.warnings if one.kind != "new_messages" and one not in found.warnings]
+        return dataclasses.replace(
+            found,
+            status="merged",
+            state=sent.state,
+            consumers=sent.consumers,
+            consumers_created=tuple(dict.fromkeys((*(one.name for one in merge.lost), *sent.consumers_created))),
+            relaxed=sent.relaxed,
+            safety_backup=self.live.summary(),
+            merge={**result.summary(merge), "held_seconds": self.live.held_for()},
+            warnings=(*found.warnings, *notes_on_doubts(merge.name, merge.live.consumers), *later),
+        )
 
     def _created(self) -> str:
         """The time of creation for a V1 snapshot: that of the stream whose sequences go on."""
         manifest = self._job.backup.manifest
-        if self.plan.history.kind is Kind.SAME:
-            return self.plan.question.info.created
+        if self._merge.history.kind is Kind.SAME:
+            return self._merge.question.info.created
         return manifest.created if manifest else ""
 
-    async def _write(self, js: JetStream, output: Output) -> None:
+    async def _write(self) -> None:
         """Bring the plan and the snapshot up to the safety backup."""
-        plan = self.plan
+        js, output, plan = self._js, self._output, self._merge
         saved: Backup = t.cast("Backup", self.live.saved)
         # What is still there after the safety backup is certainly in it.
         info, held = await held_now(js, await self.live.now(js))
@@ -120,25 +181,26 @@ class MergeExecution:
                 guards.require_consent(plan, self._job)
             state = info.state.replace(last_seq=saved.state.last_seq, last_ts=saved.state.last_ts)
             held = held.between(1, state.last_seq)
-            self.plan = await plan.with_live(Live(state, held, stored.consumers, saved.consumers, saved.sources))
-            await to_its_end(functools.partial(output.update, self.plan, stored))
+            self._merge = await plan.with_live(Live(state, held, stored.consumers, saved.consumers, saved.sources))
+            await to_its_end(functools.partial(output.update, self._merge, stored))
 
-    async def _complete(self, js: JetStream, output: Output) -> None:
+    async def _complete(self) -> None:
         """While publishers are held: add the last messages and the positions of the consumers, and end the snapshot."""
+        js, output = self._js, self._output
         info = await self.live.now(js)
         for _look in range(_LOOKS):
             if not await self.live.catch_up(js, info):
                 break
-            await self._write(js, output)
+            await self._write()
             info = await self.live.now(js)
-            if info.last_seq <= self.plan.live.last_seq:
+            if info.last_seq <= self._merge.live.last_seq:
                 break
         with reading(self._job.backup):
-            await to_its_end(lambda _stop: output.finish(self.plan))
+            await to_its_end(lambda _stop: output.finish(self._merge))
 
-    def _restore_job(self, form: str, data: str) -> RestoreJob:
-        config = self._steps.config
-        merged = dataclasses.replace(self.plan.as_backup(form, data, file_size(data, DATA)), config=config)
+    def _restore_job(self) -> RestoreJob:
+        config, form, data = self.plan.config, self._output.form, self._data
+        merged = dataclasses.replace(self._merge.as_backup(form, data, file_size(data, DATA)), config=config)
         # Another attempt replaces only a stream that an application has created, and not yet used.
         options = dataclasses.replace(
             self._job.options, on_conflict="replace_empty", selection=Selection(), config={}, preflight=False
@@ -147,7 +209,5 @@ class MergeExecution:
             self._job,
             backup=with_fitting_replicas(merged, config)[0],
             options=options,
-            replaced=self.live,
-            slot=asyncio.Lock(),
-            follower=functools.partial(guards.renumbered, self.plan),
+            follower=functools.partial(guards.renumbered, self._merge),
         )

@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import dataclasses
 import itertools
 import typing as t
 
@@ -14,6 +15,7 @@ from ..._base.notes import Note
 from ..._base.text import count, listing
 from ..._nats.metadata import MERGED
 from ..._nats.model import Json, is_queue
+from ..._repository.results import RestoreResult
 from ..._snapshot.ranges import Ranges
 from .history import Kind
 from .plan import MergePlan
@@ -44,6 +46,17 @@ def summary(plan: MergePlan) -> Json:
             "offset": history.offset,
         }
     return found
+
+
+def with_merge_plan(found: RestoreResult, plan: MergePlan, earlier: MergePlan | None = None) -> RestoreResult:
+    """The result with the figures and warnings of a plan, in place of those of an `earlier` one."""
+    outdated = notes_on(earlier) if earlier else []
+    return dataclasses.replace(
+        found,
+        reason=reason(plan) if plan.rewrites else "",
+        merge=summary(plan),
+        warnings=(*(one for one in found.warnings if one not in outdated), *notes_on(plan)),
+    )
 
 
 def _consumers(plan: MergePlan) -> t.Iterator[Json]:

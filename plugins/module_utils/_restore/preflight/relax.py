@@ -67,19 +67,19 @@ async def possible_config(js: JetStream, wanted: Json, streams: Listing[StreamIn
 
 
 @dataclasses.dataclass(frozen=True)
-class Relaxed:
-    """`request`: the configuration to restore with; `wanted`: the final one.
+class Requests:
+    """What a restore sends: `restore` is the configuration in STREAM.RESTORE, `final` that of the last update.
 
     `identity_splits`: the replicas will have different creation times. Whenever the leader changes, sourcing streams
     then take it for another stream.
     """
 
-    wanted: Json
-    request: Json
+    final: Json
+    restore: Json
     identity_splits: bool = False
 
 
-def relax(wanted: Json, backup: Backup, line: Line, *, is_origin: bool) -> Relaxed:
+def relax(wanted: Json, backup: Backup, line: Line, *, is_origin: bool) -> Requests:
     """Relax every limit that would certainly make the restore fail. An update follows anyway, so this costs nothing.
 
     `is_origin`: other streams source from it.
@@ -110,7 +110,7 @@ def relax(wanted: Json, backup: Backup, line: Line, *, is_origin: bool) -> Relax
         # Servers create the consumers one after the other. They would drop messages for a consumer that does not exist
         # yet.
         request["retention"] = "limits"
-    return Relaxed(wanted, request, splits)
+    return Requests(wanted, request, splits)
 
 
 def _may_be_empty_mirror(wanted: Json, backup: Backup) -> bool:
@@ -122,18 +122,20 @@ def _may_be_empty_mirror(wanted: Json, backup: Backup) -> bool:
     return bool(wanted.get("mirror")) and bool(expires or not backup.state.messages)
 
 
-def keep_publishers_out(relaxed: Relaxed) -> Relaxed:
+def keep_publishers_out(requests: Requests) -> Requests:
     """Restore without the stream's own subjects. The last update gives them back.
 
     If a restore breaks off, servers let publishers write into what is left. That rest is deleted, with their messages.
     """
-    if not relaxed.request.get("subjects") or _may_be_refused(relaxed.request):
-        return relaxed
-    return _without_subjects(relaxed)
+    if not requests.restore.get("subjects") or _may_be_refused(requests.restore):
+        return requests
+    return _without_subjects(requests)
 
 
-def _without_subjects(relaxed: Relaxed) -> Relaxed:
-    return dataclasses.replace(relaxed, request={**relaxed.request, "subjects": held_subjects(relaxed.request["name"])})
+def _without_subjects(requests: Requests) -> Requests:
+    return dataclasses.replace(
+        requests, restore={**requests.restore, "subjects": held_subjects(requests.restore["name"])}
+    )
 
 
 def _may_be_refused(config: Json) -> bool:
@@ -148,32 +150,32 @@ def _may_be_refused(config: Json) -> bool:
     )
 
 
-def relax_after(error: ApiError, relaxed: Relaxed) -> Relaxed | None:
+def relax_after(error: ApiError, requests: Requests) -> Requests | None:
     """Relax what the server has refused; `None` if nothing more can be relaxed."""
-    request = dict(relaxed.request)
-    if error.error == "subject_overlap" and request.get("subjects") != relaxed.wanted.get("subjects"):
+    request = dict(requests.restore)
+    if error.error == "subject_overlap" and request.get("subjects") != requests.final.get("subjects"):
         # The wildcards of another stream cover the subject that keeps publishers out.
-        request["subjects"] = relaxed.wanted["subjects"]
-        return dataclasses.replace(relaxed, request=request)
+        request["subjects"] = requests.final["subjects"]
+        return dataclasses.replace(requests, restore=request)
     cycle = error.err_code == 10081 or ServerText.CYCLE in error.description
     if (
         cycle
         and ServerText.REPUBLISH not in error.description
-        and request.get("subjects") == relaxed.wanted.get("subjects")
+        and request.get("subjects") == requests.final.get("subjects")
     ):
         # A push consumer delivers to a subject that now belongs to the stream.
-        return _without_subjects(relaxed)
+        return _without_subjects(requests)
     if error.err_code in (10058, 10130) and int(request.get("num_replicas") or 1) > 1:
         # A cluster can take its own unfinished stream for another one. With one replica, that does not happen.
         request["num_replicas"] = 1
-        return dataclasses.replace(relaxed, request=request)
+        return dataclasses.replace(requests, restore=request)
     # For V1 snapshots, the error has the code 10062, and only its text says what is wrong.
     text = error.description
     if (error.err_code == 10030 or ServerText.MIRROR_MESSAGE_SIZE in text) and request.get("max_msg_size") != -1:
         # Its origin accepts larger messages, but is in another account or domain.
         request["max_msg_size"] = -1
-        return dataclasses.replace(relaxed, request=request)
+        return dataclasses.replace(requests, restore=request)
     if (error.err_code == 10026 or ServerText.MAX_CONSUMERS in text) and request.get("max_consumers") != -1:
         request["max_consumers"] = -1
-        return dataclasses.replace(relaxed, request=request)
+        return dataclasses.replace(requests, restore=request)
     return None

@@ -12,7 +12,6 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-import dataclasses
 
 from ..._base.waiting import Deadline
 from ..._nats.api import JetStream
@@ -24,7 +23,7 @@ from ..._repository.errors import ConflictError, RestoreError
 from ..._repository.results import RestoreResult
 from ..._snapshot.states import State, is_recreated, of_backup, time_ns
 from ..live.marker import marker_of
-from ..model import RestoreOptions, StrayCopy, Strays, Target, wanted_config
+from ..model import RestoreOptions, StrayCopy, Strays, wanted_config
 from .permissions import require_rights
 from .relax import probe_name
 
@@ -42,12 +41,6 @@ def has_all(backup: State, copy: State) -> bool:
         return False
     same_end = copy.last_seq < backup.last_seq or copy.last_ts == backup.last_ts
     return same_end and backup.messages >= copy.messages
-
-
-def without_stream(target: Target, name: str) -> Target:
-    """The account after `clear_strays` has deleted a stream."""
-    items = tuple(one for one in target.streams.items if one.name != name)
-    return dataclasses.replace(target, streams=dataclasses.replace(target.streams, items=items))
 
 
 async def clear_strays(js: JetStream, backup: Backup, options: RestoreOptions, *, check: bool) -> RestoreResult | None:

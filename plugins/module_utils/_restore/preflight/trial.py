@@ -22,7 +22,7 @@ from ..._nats.model import Json, StreamInfo
 from ..._repository.checks.backup import Backup
 from ..._repository.errors import RestoreError
 from ..._repository.manifest import ConsumerRecord
-from .relax import probe_config, relax, relax_after
+from .relax import Requests, probe_config, relax_after
 
 # No space left. The old stream still uses some.
 _FULL = (10028, 10047)
@@ -37,20 +37,20 @@ _MOST_KINDS = 32
 _OWN = ("name", "durable_name", "filter_subject", "filter_subjects", "deliver_subject", "metadata", "opt_start_time")
 
 
-async def ask_if_restorable(
-    js: JetStream, backup: Backup, config: Json, existing: StreamInfo, *, is_origin: bool
-) -> None:
-    """Ask whether an existing stream could be restored with `config`. Changes nothing. Raises RestoreError."""
-    relaxed = relax(config, backup, js.line, is_origin=is_origin)
+async def ask_if_restorable(js: JetStream, requests: Requests, existing: StreamInfo) -> None:
+    """Ask whether the server accepts the requests in place of an existing stream. Changes nothing.
+
+    Raises RestoreError.
+    """
     for _attempt in range(_ATTEMPTS):
         try:
-            await ask_once(js, relaxed.request, existing)
+            await ask_once(js, requests.restore, existing)
             return
         except ApiError as exc:
-            again = None if exc.err_code in (*_FULL, _STREAM_FULL) else relax_after(exc, relaxed)
+            again = None if exc.err_code in (*_FULL, _STREAM_FULL) else relax_after(exc, requests)
             if again is None:
-                raise _refused(config["name"], exc) from exc
-            relaxed = again
+                raise _refused(existing.name, exc) from exc
+            requests = again
 
 
 def _refused(name: str, exc: ApiError) -> RestoreError:

@@ -26,7 +26,7 @@ from ..._nats.metadata import STAND_IN
 from ..._nats.model import StreamInfo, is_queue
 from ..._nats.session import Session
 from ..._repository.errors import BackupError
-from ..._restore.execute import interest_notes
+from ..._restore.finalize import interest_notes
 from ..._restore.origins.wait import reaches_origins
 from ..._snapshot.errors import FormatError
 from ..._snapshot.ranges import Ranges

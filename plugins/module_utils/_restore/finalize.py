@@ -1,0 +1,154 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Finishes a stream whose data has arrived: creates missing consumers, then sets the final configuration."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import dataclasses
+import time
+import typing as t
+
+from .._base.notes import Note
+from .._base.text import count
+from .._base.times import parse_ns
+from .._nats.api import JetStream
+from .._nats.errors import NatsError
+from .._nats.model import Json, StreamInfo, StreamState
+from .._repository.checks.backup import Backup
+from .live.configuration import relaxed_warning, restore_config
+from .live.consumers import finish_consumers
+
+
+@dataclasses.dataclass(frozen=True)
+class Finished:
+    """The finished stream. `created`: names of created consumers; `relaxed`: fields that differ from the backup."""
+
+    info: StreamInfo
+    created: tuple[str, ...]
+    relaxed: tuple[Json, ...]
+    warnings: tuple[Note, ...]
+
+
+async def finish_stream(
+    js: JetStream, backup: Backup, info: StreamInfo, config: Json, wanted: Json | None, timeout: float
+) -> Finished:
+    """Finish the stream `info`. `config`: of the plan.
+
+    `wanted`: the final configuration, or `None` if the stream already has it. Raises RestoreError, NatsError.
+    """
+    try:
+        created, notes = await finish_consumers(js, backup, info, str(config.get("retention", "limits")))
+    except BaseException:
+        if wanted is not None:
+            await asyncio.shield(_try_config(js, info, wanted))
+        raise
+    notes += _health_notes(js, info)
+    left: list[Json] = []
+    if wanted is not None:
+        notes += interest_notes({one.name: one.config for one in backup.consumers}, info, wanted)
+        info, left = await restore_config(js, info, wanted, timeout)
+    notes += [relaxed_warning(info.name, field) for field in left]
+    return Finished(info, tuple(created), tuple(left), tuple(notes))
+
+
+def _health_notes(js: JetStream, info: StreamInfo) -> list[Note]:
+    if not js.line.restore_fails_healthz or int(info.config.get("num_replicas") or 1) < 2:
+        return []
+    text = (
+        f"stream {info.name}: nats-server {js.line} has a fault (nats-server 7019). The server that took the restore"
+        ' fails /healthz with "monitor goroutine not running", although the stream works. Restart that server when all'
+        " replicas are current."
+    )
+    return [Note("restart_needed", text)]
+
+
+def interest_notes(consumers: t.Mapping[str, Json], info: StreamInfo, wanted: Json) -> list[Note]:
+    """Only when they load a stream do servers prepare to drop what a consumer without acknowledgements has received."""
+    names = [name for name, config in consumers.items() if config.get("ack_policy") == "none"]
+    if not names or wanted.get("retention") != "interest" or info.config.get("retention") == "interest":
+        return []
+    text = (
+        f"stream {info.name}: it keeps the messages that consumers without acknowledgements have received"
+        f" ({', '.join(names[:5])}), until its server restarts. No message is lost, but the stream can fill up."
+    )
+    return [Note("restart_needed", text)]
+
+
+async def _try_config(js: JetStream, info: StreamInfo, wanted: Json) -> None:
+    """The consumers failed: at least try to set the final configuration."""
+    with contextlib.suppress(NatsError):
+        await restore_config(js, info, wanted, 0)
+
+
+# ------------------------------------------------------------
+# Warns about what no restore can bring back: the de-duplication window and pending acknowledgements.
+
+
+def _seconds_since(text: str) -> float:
+    """Seconds since an RFC 3339 time; infinite if it cannot be read."""
+    try:
+        return time.time() - parse_ns(text) / 1e9
+    except ValueError:
+        return float("inf")
+
+
+def _removed_within(state: StreamState, config: Json, window: float) -> bool:
+    """Whether the stream may have removed a message of the last `window` seconds. Servers forget its id."""
+    messages, first, last = state.messages, state.first_seq, state.last_seq
+    if last - max(int(config.get("first_seq") or 0), 1) + 1 <= messages:
+        return False
+    return not messages or last - first + 1 > messages or _seconds_since(state.first_ts) < window
+
+
+def notes_on_loss(backup: Backup, config: Json) -> list[Note]:
+    """Warnings about what is lost, and what follows from it."""
+    notes = []
+    name = config["name"]
+    window = int(config.get("duplicate_window") or 0) / 1e9
+    newest = backup.state.last_ts
+    if backup.derived and backup.manifest and _seconds_since(newest) > time.time() - 1:
+        # A moment without messages does not know when its last one came.
+        newest = backup.manifest.finished_at
+    recent = _seconds_since(newest) < window
+    if backup.format == "V2" and recent and backup.state.messages:
+        notes.append(
+            Note(
+                "duplicates_possible",
+                f"stream {name}: its de-duplication window ({window:g} s) starts empty. If a publisher sends a recent"
+                " message again with the same Nats-Msg-Id, the message is stored twice. To rebuild the window, restart"
+                " the server, or let the leader of a replicated stream step down.",
+            )
+        )
+    elif recent and _removed_within(backup.state, config, window):
+        notes.append(
+            Note(
+                "duplicates_possible",
+                f"stream {name}: its de-duplication window ({window:g} s) lacks the messages that were removed before"
+                " the backup. If a publisher sends one of them again with the same Nats-Msg-Id, it is stored again.",
+            )
+        )
+    clustered = bool(backup.manifest and backup.manifest.server.get("cluster"))
+    clustered_v2 = clustered and (backup.format == "V2" or backup.derived)
+    rewritten = backup.derived or bool(backup.manifest and backup.manifest.merged)
+    archived = backup.report.consumers if backup.report else ()
+    listed = {one.name for one in archived if (one.state or {}).get("num_ack_pending")}
+    for record in backup.consumers if clustered_v2 or rewritten else ():
+        # Compare the consumer's own count. The stream's sequence can be ahead although nothing was delivered.
+        ahead = int(record.delivered["consumer_seq"]) > int(record.ack_floor["consumer_seq"])
+        unlisted = record.num_ack_pending and (clustered_v2 or record.name not in listed)
+        if record.in_archive and (unlisted or (clustered_v2 and ahead)):
+            what = "the backup of a cluster" if clustered_v2 else "an increment"
+            notes.append(
+                Note(
+                    "messages_redelivered",
+                    f"consumer {name} > {record.name}: {count(record.num_ack_pending, 'message')}"
+                    f" {'was' if record.num_ack_pending == 1 else 'were'} waiting for"
+                    f" acknowledgement, and {what} does not say which. All messages after sequence"
+                    f" {record.ack_floor['stream_seq']} are delivered again, and their delivery counts start at 1.",
+                )
+            )
+    return notes

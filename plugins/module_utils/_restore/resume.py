@@ -1,0 +1,74 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The first phase of a restore: clears away what an interrupted run or an earlier attempt left on the server."""
+
+from __future__ import annotations
+
+import dataclasses
+import typing as t
+
+from .._nats.api import JetStream
+from .._nats.model import StreamInfo
+from .errors import OccupiedError
+from .job import RestoreJob
+from .live.delete import clear_probe
+from .live.fence import give_subjects_back, with_own_subjects
+from .live.marker import RestoreLock, marker_of, require_other_run_ended
+from .live.reservation import Reservation
+from .origins.positions import remove_placeholders
+
+Lock = t.Callable[[], t.Awaitable[RestoreLock]]
+
+
+async def recover(js: JetStream, job: RestoreJob, reservation: Reservation, lock: Lock, *, again: bool) -> RestoreJob:
+    """Returns the job with the live stream as it is afterwards. Check mode changes nothing.
+
+    `again`: this is not the first attempt. Raises LockedError if another run is still restoring the stream.
+    """
+    streams, name, info = job.target.streams, job.name, job.listed
+    merges = job.options.on_conflict == "merge"
+    if again or merges or _interrupted(info) or name in (*streams.missing, *streams.offline):
+        info = await js.find_stream(name)
+    if info is not None and marker_of(info):
+        info = await _after_other_run(js, info, check=job.check)
+    if job.check:
+        return job.with_live(info)
+    await clear_probe(js, name, job.target)
+    if info is not None and not marker_of(info):
+        # A merge compares for a long time, and nobody may restore the stream meanwhile.
+        if merges or reservation.made or name in job.target.reserved or _interrupted(info):
+            await lock()
+        if name in job.target.reserved:
+            reservation.made = True
+            others = {one: notes for one, notes in job.target.reserved.items() if one != name}
+            job = dataclasses.replace(job, target=dataclasses.replace(job.target, reserved=others))
+        await reservation.end(js)
+        if _interrupted(info):
+            await give_subjects_back(js, info)
+            info = await js.find_stream(name)
+    job.replaced.close_note_if_kept(js, info)
+    return job.with_live(info)
+
+
+def require_recovered(job: RestoreJob, info: StreamInfo | None) -> None:
+    """Raise OccupiedError if the stream `info` shows another run, which began after `recover`."""
+    if _interrupted(info) and not _interrupted(job.listed):
+        raise OccupiedError(f"another run restores stream {job.name}.")
+
+
+def _interrupted(info: StreamInfo | None) -> bool:
+    return info is not None and (bool(marker_of(info)) or with_own_subjects(info.config) is not None)
+
+
+async def _after_other_run(js: JetStream, info: StreamInfo, *, check: bool) -> StreamInfo | None:
+    """The stream after the server has dropped the restore that marked it."""
+    await require_other_run_ended(js, info, wait=not check)
+    if check:
+        return info
+    await remove_placeholders(js, info, 0)
+    now = await js.find_stream(info.name)
+    if marker_of(now) not in ("", marker_of(info)):
+        raise OccupiedError(f"another run restores stream {info.name}.")
+    return now
