@@ -45,8 +45,8 @@ JUDGES = {
     "_restore/verify/reasons.py": "restore/test_reasons.py",
     "_repository/local/retention.py": "repository/test_retention.py",
     "_repository/local/prune.py": SETS,
-    "_declared/normal.py": FIELDS,
-    "_declared/fields.py": FIELDS,
+    "_nats/normal.py": FIELDS,
+    "_nats/fields.py": FIELDS,
 }
 REASONS = Path(__file__).with_name("survivors.yml")
 PAIRS = [(ast.Lt, ast.LtE), (ast.Gt, ast.GtE), (ast.Eq, ast.NotEq), (ast.In, ast.NotIn), (ast.Is, ast.IsNot)]

@@ -15,7 +15,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._declared.bucket
     STREAM_NAMES,
     BucketKind,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._declared.fields import (
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.fields import (
     CONSUMER_FIELDS,
     STREAM_FIELDS,
     Field,

@@ -28,12 +28,12 @@ _repository/local/prune.py:
   - mutant: "Pin: frozen=False"
     reason: A changed pin is a new file. Nothing assigns to a field of a pin.
 
-_declared/normal.py:
+_nats/normal.py:
   - mutant: "Change: frozen=False"
     reason: Nothing assigns to a field of a change, and nothing hashes one.
   - mutant: "Change.can_lose: self.after <= self.before"
     reason: The two values of a change are never equal.
 
-_declared/fields.py:
+_nats/fields.py:
   - mutant: "Field: frozen=False"
     reason: Nothing assigns to a row of the tables. The rows are keyed by their names, so nothing hashes one.

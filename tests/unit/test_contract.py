@@ -210,6 +210,19 @@ def test_files_are_opened_in_one_way() -> None:
     assert {path: found for path, found in wrong.items() if found} == {}
 
 
+@pytest.mark.parametrize(
+    ("pattern", "owner"),
+    [
+        pytest.param(r"CONSUMER\.RESET\.", "_nats/api.py", id="reset of a consumer"),
+        pytest.param(r"""get\("current"|\["current"\]""", "_nats/replicas.py", id="catch-up check"),
+        pytest.param(r"def (normal_(config|stream|consumer)|changes\(live)", "_nats/normal.py", id="comparison"),
+    ],
+)
+def test_one_file_does_it(pattern: str, owner: str) -> None:
+    files = [path for path in MODULE_UTILS.rglob("*.py") if re.search(pattern, path.read_text())]
+    assert [path.relative_to(MODULE_UTILS).as_posix() for path in files] == [owner]
+
+
 def test_package_files_are_empty() -> None:
     # ansible-core 2.16's sanity tests want it so, and Ansible ships each one to every host.
     files = sorted(PLUGINS.rglob("__init__.py"))

@@ -17,8 +17,8 @@ from .._declared.apply.model import ApplyError, ConsumerPlan, StreamPlan, lost_j
 from .._declared.apply.unit import Unit
 from .._declared.buckets import bucket_changes
 from .._declared.export import FoundStream, consumer_words, exported_stream
-from .._declared.normal import difference
 from .._nats.model import Json
+from .._nats.normal import difference
 from .._nats.session import Session
 from .account_diff import DECLARED, declared_account
 from .account_export import CHOSEN, chooser, chosen_account

@@ -9,8 +9,8 @@ from __future__ import annotations
 from .._declared.apply.bucket import carry_out_bucket, of_bucket, plan_bucket
 from .._declared.apply.model import Applied, StreamPlan, lost_json
 from .._declared.buckets import KV, OBJECT, BucketKind, bucket_words, in_bucket_words
-from .._declared.normal import normal_stream
 from .._nats.model import Json
+from .._nats.normal import normal_stream
 from .._nats.release_lines import Line
 from .argspec import PROGRESS, ArgumentSpec
 from .module import Context, Outcome

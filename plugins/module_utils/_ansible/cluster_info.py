@@ -250,7 +250,7 @@ def _signs(kind: str, label: str, view: t.Any) -> t.Iterator[Finding]:
         detail = f"It has {copies} of {view.replicas} replicas."
         remedy = "Look again with the credentials of the system account. The finding then says what to do."
         yield Finding(f"{kind}_missing_replicas", WARNING, (label,), detail, remedy)
-    late = sorted(one.name or one.peer for one in view.group.others if one.offline or not one.current)
+    late = sorted(one.name or one.peer for one in view.group.behind)
     if late and view.group.leader:
         detail = f"Its leader reports that these copies are not current: {', '.join(late)}."
         remedy = "See whether these servers are up, run JetStream, and have room on their disks. If so, wait."

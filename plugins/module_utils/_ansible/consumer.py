@@ -12,11 +12,11 @@ from .._base.text import count, listing
 from .._declared.apply.consumer import carry_out_consumer, plan_consumer
 from .._declared.apply.model import ConsumerPlan, Rules, lost_json
 from .._declared.declaration import parsed, wanted_consumer
-from .._declared.fields import CONSUMER_FIELDS
-from .._declared.normal import declared_words, difference, normal_consumer
 from .._nats.api import JetStream
 from .._nats.errors import ApiError
+from .._nats.fields import CONSUMER_FIELDS
 from .._nats.model import ConsumerInfo, Json
+from .._nats.normal import declared_words, difference, normal_consumer
 from .._nats.session import Session
 from .._nats.subjects import check_consumer_name, check_stream_name
 from .argspec import PROGRESS, ArgumentSpec

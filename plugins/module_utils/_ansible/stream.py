@@ -12,10 +12,10 @@ from .._base.text import count, listing
 from .._declared.apply.model import Applied, StreamPlan, lost_json
 from .._declared.apply.stream import carry_out_stream, plan_stream
 from .._declared.declaration import parsed, wanted_stream
-from .._declared.fields import STREAM_FIELDS
-from .._declared.normal import declared_words, difference, normal_stream
 from .._nats.api import JetStream
+from .._nats.fields import STREAM_FIELDS
 from .._nats.model import Json, StreamState
+from .._nats.normal import declared_words, difference, normal_stream
 from .._nats.release_lines import Line
 from .._nats.session import Session
 from .argspec import PROGRESS, ArgumentSpec

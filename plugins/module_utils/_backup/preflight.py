@@ -17,6 +17,7 @@ from .._base.notes import Critical, Note
 from .._nats.api import JetStream
 from .._nats.errors import ConnectionLostError, NatsError
 from .._nats.model import ConsumerInfo, Json, StreamInfo, is_queue
+from .._nats.replicas import group_view
 from .._repository.checks.compare import recovery_unfinished
 from .._repository.errors import BackupError, CriticalWarningError, SnapshotError
 from .._repository.manifest import SourceRecord, source_records
@@ -163,9 +164,8 @@ def check_memory(js: JetStream, info: StreamInfo) -> None:
 
 def not_following(info: StreamInfo) -> set[str]:
     """The followers of an empty leader that are not current, without those that it knows to be gone."""
-    followers = () if info.last_seq else (info.cluster or {}).get("replicas") or ()
-    there = (one for one in followers if not one.get("offline") and int(one.get("active") or 0) < _HEARD)
-    return {str(one.get("name")) for one in there if not one.get("current")}
+    behind = () if info.last_seq else group_view(info.cluster).behind
+    return {one.name for one in behind if one.name and not one.offline and one.active < _HEARD}
 
 
 async def _answers(js: JetStream, server: str) -> bool:

@@ -33,12 +33,12 @@ from .._base.shapes import VERSION, too_new
 from .._base.text import and_more
 from .._base.values import entries, whole_number
 from .._nats.errors import OptionsError
+from .._nats.fields import CONSUMER_FIELDS, STREAM_FIELDS, Field
 from .._nats.model import Json
 from .._nats.subjects import ILLEGAL_IN_NAMES, check_stream_name
 from .buckets import LISTS, BucketKind, declared_stream
 from .declaration import parsed
 from .documents import Typed, guessed
-from .fields import CONSUMER_FIELDS, STREAM_FIELDS, Field
 
 _COMPLETE = Field("purge_unset", "flag")
 TOP = (*LISTS, _COMPLETE.name)

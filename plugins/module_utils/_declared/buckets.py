@@ -14,11 +14,11 @@ import re
 import typing as t
 
 from .._nats.errors import OptionsError
+from .._nats.fields import STREAM_FIELDS, Field
 from .._nats.model import Json
+from .._nats.normal import Change, changes, normal_stream
 from .._nats.release_lines import Line
 from .declaration import parsed
-from .fields import STREAM_FIELDS, Field
-from .normal import Change, changes, normal_stream
 
 _SECOND = 1_000_000_000
 _WINDOW = 120 * _SECOND

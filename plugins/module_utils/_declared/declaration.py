@@ -10,11 +10,11 @@ import json
 import typing as t
 
 from .._nats.errors import OptionsError
+from .._nats.fields import CONSUMER_FIELDS, STREAM_FIELDS, Field
 from .._nats.metadata import closed_subjects
 from .._nats.model import Json
+from .._nats.normal import EMPTY, normal_consumer, normal_stream
 from .._nats.release_lines import Line
-from .fields import CONSUMER_FIELDS, STREAM_FIELDS, Field
-from .normal import EMPTY, normal_consumer, normal_stream
 
 
 def parsed(given: t.Mapping[str, t.Any], fields: t.Sequence[Field]) -> Json:

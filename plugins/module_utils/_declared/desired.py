@@ -13,12 +13,12 @@ from __future__ import annotations
 import dataclasses
 import typing as t
 
+from .._nats.fields import CONSUMER_FIELDS, STREAM_FIELDS, Field
 from .._nats.metadata import NOTES
 from .._nats.model import Json
+from .._nats.normal import ACK_PENDING, Change, as_declared, changes, normal_consumer, normal_stream
 from .._nats.release_lines import Line
 from .declaration import wanted_consumer, wanted_stream
-from .fields import CONSUMER_FIELDS, STREAM_FIELDS, Field
-from .normal import ACK_PENDING, Change, as_declared, changes, normal_consumer, normal_stream
 
 #: An empty value of these fields asks for the server's default.
 _FILLED = ("subjects", "duplicate_window", "ack_wait", "max_ack_pending", "max_waiting", "priority_timeout")

@@ -10,12 +10,12 @@ import dataclasses
 import typing as t
 
 from .._nats.model import Json
+from .._nats.normal import Change, difference, normal_stream
 from .._nats.release_lines import Line
 from .account import DeclaredAccount, DeclaredStream
 from .buckets import bucket_changes
 from .desired import NO_LIMITS, Doubt, Limits, compare_consumer, compare_stream
 from .export import FoundStream, consumer_words, exported_stream
-from .normal import Change, difference, normal_stream
 
 Kind = t.Literal["missing", "extra", "drifted"]
 _UNFINISHED: Json = {"before": {"last change": "not finished"}, "after": {"last change": "finished"}}

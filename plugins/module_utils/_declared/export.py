@@ -11,13 +11,13 @@ import re
 import typing as t
 
 from .._nats.errors import OptionsError
+from .._nats.fields import CONSUMER_FIELDS, STREAM_FIELDS, Field
 from .._nats.metadata import is_stand_in
 from .._nats.model import Json
+from .._nats.normal import EMPTY, declared_words, normal_consumer, normal_stream
 from .._nats.release_lines import Line
 from .buckets import KV, LISTS, BucketKind, bucket_of
 from .declaration import parsed, wanted_consumer, wanted_stream
-from .fields import CONSUMER_FIELDS, STREAM_FIELDS, Field
-from .normal import EMPTY, declared_words, normal_consumer, normal_stream
 
 #: Texts that need no quotes: words that begin with a letter, as subjects and names do; durations and sizes.
 _PLAIN = re.compile(r"[A-Za-z$/][\w$./*>@+-]*(?: [\w$./*>@+(),'-]+)*|(?:\d+(?:ns|us|ms|[smhd]|[KMGT]iB))+", re.ASCII)

@@ -18,8 +18,8 @@ from .._nats.api import JetStream
 from .._nats.connection import Connection
 from .._nats.errors import ApiError, PermissionDeniedError
 from .._nats.model import Json
+from .._nats.normal import WINDOW
 from .desired import NO_LIMITS, Comparison, Doubt, Limits
-from .normal import WINDOW
 
 _TOO_LARGE = {"max_ack_pending": 10121, "max_batch": 10125, "duplicate_window": 10052}
 _MILLISECOND = 1_000_000

@@ -40,6 +40,8 @@ _ASK_AGAIN = 2.5
 _READS = re.compile(r"INFO|(STREAM|CONSUMER)\.(INFO|LIST|NAMES)\..*|STREAM\.(LIST|NAMES|MSG\.GET\..*)")
 # Changes that name the state that they want. If their answer is lost with the connection, they are sent again.
 _SETTINGS = re.compile(r"(STREAM\.(CREATE|UPDATE)|CONSUMER\.(CREATE|DURABLE\.CREATE|PAUSE|RESET))\..*")
+# Seconds to wait for the answer to a reset before it is sent again.
+_RESET_AGAIN = (0.25, 1.0)
 # These begin a transfer, which ends with its connection.
 _TRANSFERS = ("STREAM.SNAPSHOT.", "STREAM.RESTORE.")
 # Seconds to wait for a new meta leader after the loss of a server.
@@ -330,6 +332,17 @@ class JetStream:
     async def consumer_info(self, stream: str, name: str) -> ConsumerInfo:
         """Return one consumer."""
         return ConsumerInfo.parse(await self.call(f"CONSUMER.INFO.{stream}.{name}", what=f"consumer {stream} > {name}"))
+
+    async def reset_consumer(self, stream: str, name: str, sequence: int, *, new: bool = False) -> ConsumerInfo:
+        """Make a consumer deliver from a sequence on (2.14).
+
+        `new`: it was just created. In a cluster, nobody answers until its leader listens, so the request is repeated.
+        """
+        subject, what = f"CONSUMER.RESET.{stream}.{name}", f"reset of consumer {stream} > {name}"
+        for timeout in _RESET_AGAIN if new and self.clustered else ():
+            with contextlib.suppress(RequestTimeoutError):
+                return ConsumerInfo.parse(await self.call(subject, {"seq": sequence}, timeout=timeout, what=what))
+        return ConsumerInfo.parse(await self.call(subject, {"seq": sequence}, what=what))
 
     async def delete_consumer(self, stream: str, name: str) -> None:
         """Delete a consumer."""

@@ -27,6 +27,12 @@ STAND_IN = "natsops.stand_in"
 SETTLING = "natsops.settling"
 #: In a stream: its last merge, as the words of `MergeNote`.
 MERGED = "natsops.merged"
+#: In a stream: a run is restoring it.
+MARKER = "natsops.restore"
+#: In a stream: it differed from its backup after a restore.
+DIFFERED = "natsops.differed"
+#: With or without these notes, a stream or consumer is the same.
+_INCIDENTAL = (MARKER, DIFFERED, MERGED, START, SETTLING)
 _FIELDS: dict[str, type] = {"deliver_policy": str, "opt_start_seq": int, "opt_start_time": str}
 
 
@@ -34,6 +40,17 @@ def with_notes(config: Json, live: Json) -> Json:
     """`config` with the notes of this collection that the `live` configuration has."""
     notes = {name: text for name, text in (live.get("metadata") or {}).items() if name.startswith(_OWN)}
     return {**config, "metadata": {**(config.get("metadata") or {}), **notes}} if notes else config
+
+
+def notes_of_work(config: Json) -> dict[str, str]:
+    """The notes of work that has changed a stream or consumer for a while, such as a fence or a hold."""
+    labels = config.get("metadata") or {}
+    return {name: text for name, text in labels.items() if name.startswith(_OWN) and name not in _INCIDENTAL}
+
+
+def own_labels(config: Json) -> dict[str, str]:
+    """The metadata that the application has set."""
+    return {name: text for name, text in (config.get("metadata") or {}).items() if not name.startswith(NOTES)}
 
 
 def without_note(config: Json, name: str) -> Json:

@@ -37,7 +37,9 @@ def _opt(shape: s.Shape, names: str) -> dict[str, s.Shape]:
 
 
 _ERROR = s.record({}, {"code": s.whole, "err_code": s.whole, "description": s.text})
-_REPLICA = s.record({}, {**_opt(s.text, "name peer"), **_opt(s.flag, "current offline pending"), "lag": s.count})
+_REPLICA = s.record(
+    {}, {**_opt(s.text, "name peer"), **_opt(s.flag, "current offline pending"), "lag": s.count, "active": s.whole}
+)
 CLUSTER = s.record({}, {**_opt(s.text, "name leader"), "replicas": s.listed(_REPLICA), "desired": s.mapping})
 _ORIGIN = s.record(
     {"name": s.name},
@@ -115,7 +117,7 @@ _BY_SUBJECT: tuple[tuple[str, s.Shape], ...] = (
     (r"STREAM\.MSG\.GET\..*", MESSAGE),
     (r"STREAM\.SNAPSHOT\..*", SNAPSHOT),
     (r"STREAM\.RESTORE\..*", s.record({}, {"deliver_subject": s.text})),
-    (r"CONSUMER\.(INFO|CREATE|DURABLE\.CREATE)\..*", CONSUMER),
+    (r"CONSUMER\.(INFO|CREATE|DURABLE\.CREATE|RESET)\..*", CONSUMER),
     (r"CONSUMER\.LIST\..*", _page("consumers", _LISTED_CONSUMER)),
     (r"CONSUMER\.NAMES\..*", _page("consumers", s.name)),
 )

@@ -38,7 +38,6 @@ from .._snapshot.rewrite.selection import Selection
 from .._snapshot.rewrite.stream_meta import StreamMeta
 from .._snapshot.states import time_ns
 from .._snapshot.v2.reader import Message
-from .live.consumers import reset_consumer
 from .origins import positions as holders
 from .origins.followers import UNSEEN, Fate, Owner, move_own_consumer
 from .origins.positions import Position, find_positions, pass_copied, read_traces
@@ -154,7 +153,7 @@ class Delivery:
         for name, floor in self._held.items():
             # If this fails, the copy is sent messages that it has, and ignores them.
             with contextlib.suppress(*UNSEEN):
-                await reset_consumer(self._js, self._name, name, floor + 1)
+                await self._js.reset_consumer(self._name, name, floor + 1, new=True)
         await holders.end_pauses(self._js, info)
 
     async def _move_users_consumers(self) -> None:

@@ -10,7 +10,7 @@ from collections.abc import Awaitable, Callable, Iterator
 from typing import Any, TypeVar
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._declared.declaration import parsed
-from ansible_collections.natsops.jetstream.plugins.module_utils._declared.fields import CONSUMER_FIELDS, STREAM_FIELDS
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.fields import CONSUMER_FIELDS, STREAM_FIELDS
 
 from integration.state.samples import CONSUMER, STREAM, Sample, filled
 from servers import Server, oracle

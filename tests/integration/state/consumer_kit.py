@@ -13,8 +13,8 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._declared.apply.
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._declared.apply.model import ConsumerPlan, Rules
 from ansible_collections.natsops.jetstream.plugins.module_utils._declared.declaration import parsed
-from ansible_collections.natsops.jetstream.plugins.module_utils._declared.fields import CONSUMER_FIELDS
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.api import JetStream
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.fields import CONSUMER_FIELDS
 
 from integration.state.reader import Reader
 

@@ -14,8 +14,8 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._declared.apply.
 from ansible_collections.natsops.jetstream.plugins.module_utils._declared.apply.consumer_record import remove_consumer
 from ansible_collections.natsops.jetstream.plugins.module_utils._declared.apply.model import ApplyError, Rules
 from ansible_collections.natsops.jetstream.plugins.module_utils._declared.declaration import parsed
-from ansible_collections.natsops.jetstream.plugins.module_utils._declared.fields import CONSUMER_FIELDS
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.api import JetStream
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.fields import CONSUMER_FIELDS
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.known_fields import unsupported_consumer_fields
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.options import make_options
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.session import Session

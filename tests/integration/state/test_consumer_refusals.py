@@ -20,9 +20,9 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._declared.declar
     parsed,
     wanted_consumer,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._declared.fields import CONSUMER_FIELDS
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.api import JetStream
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors import OptionsError
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.fields import CONSUMER_FIELDS
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.model import StreamState
 
 from integration.state.consumer_kit import make, plan

@@ -14,15 +14,15 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._declared.declar
     wanted_consumer,
     wanted_stream,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._declared.fields import CONSUMER_FIELDS, STREAM_FIELDS
-from ansible_collections.natsops.jetstream.plugins.module_utils._declared.normal import (
-    changes,
-    normal_consumer,
-    normal_stream,
-)
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.fields import CONSUMER_FIELDS, STREAM_FIELDS
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.known_fields import (
     unsupported_consumer_fields,
     unsupported_stream_fields,
+)
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.normal import (
+    changes,
+    normal_consumer,
+    normal_stream,
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.release_lines import Line
 

@@ -20,9 +20,9 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._declared.apply.
 from ansible_collections.natsops.jetstream.plugins.module_utils._declared.apply.recreate import back_up_and_delete
 from ansible_collections.natsops.jetstream.plugins.module_utils._declared.apply.stream import apply_stream, plan_stream
 from ansible_collections.natsops.jetstream.plugins.module_utils._declared.declaration import parsed
-from ansible_collections.natsops.jetstream.plugins.module_utils._declared.fields import STREAM_FIELDS
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.api import JetStream
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors import NatsError
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.fields import STREAM_FIELDS
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.known_fields import unsupported_stream_fields
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.options import make_options
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.session import Session

@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 import yaml
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.shared.declared import options_of
-from ansible_collections.natsops.jetstream.plugins.module_utils._declared.fields import (
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.fields import (
     CONSUMER_FIELDS,
     STREAM_FIELDS,
     Field,

@@ -13,7 +13,6 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._repository.chec
     config_differences,
     consumer_differences,
     keeps_position,
-    normal_config,
     unchanged_since,
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._restore.verify.counts import state_differences
@@ -27,13 +26,18 @@ from .makers import CONFIG, STATE, consumer, manifest, record, stream
         ({}, {"max_msgs": -1, "max_age": 0, "sealed": False, "description": "", "metadata": {}, "mirror": None}),
         ({}, {"compression": "none", "persist_mode": "default", "first_seq": 1}),
         ({"metadata": {"a": "b"}}, {"metadata": {"a": "b", "_nats.ver": "2.15.2", "_nats.req.level": "0"}}),
-        ({}, {"metadata": {"natsops.restore": "x"}}),
+        ({}, {"metadata": {"natsops.restore": "x", "natsops.settling": "yes"}}),
+        ({}, {"newer_limit": -1, "newer_mode": "default", "newer_group": {"size": 0}}),
         ({"sources": [{"name": "A"}]}, {"sources": [{"name": "A", "opt_start_seq": 0, "filter_subject": ""}]}),
     ],
 )
 def test_what_says_nothing_makes_no_difference(one: dict[str, Any], other: dict[str, Any]) -> None:
-    assert normal_config(one) == normal_config(other)
     assert config_differences({**CONFIG, **one}, {**CONFIG, **other}) == []
+
+
+def test_a_seal_is_named_with_what_it_changes() -> None:
+    found = config_differences({**CONFIG, "sealed": True}, CONFIG)
+    assert [line.partition(":")[0] for line in found] == ["deny_delete", "deny_purge", "discard", "sealed"]
 
 
 def test_a_field_that_one_side_lacks_is_called_not_set() -> None:
@@ -49,7 +53,11 @@ def test_a_field_that_one_side_lacks_is_called_not_set() -> None:
         ({"compression": "s2"}, "compression"),
         ({"first_seq": 2}, "first_seq"),
         ({"metadata": {"a": "c"}}, "metadata"),
-        ({"sealed": True}, "sealed"),
+        ({"metadata": {"natsops.fenced": "{}"}}, "metadata"),
+        ({"deny_purge": True}, "deny_purge"),
+        ({"newer_limit": 5}, "newer_limit"),
+        ({"sources": [{"name": "A", "opt_start_time": "soon", "subject_transforms": [1]}]}, "sources"),
+        ({"sources": [{"name": "A", "subject_transforms": 1}]}, "sources"),
         ({"num_replicas": 3}, "num_replicas"),
     ],
 )

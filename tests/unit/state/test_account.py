@@ -18,9 +18,9 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._declared.declar
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._declared.drift import differences
 from ansible_collections.natsops.jetstream.plugins.module_utils._declared.export import FoundStream, exported, written
-from ansible_collections.natsops.jetstream.plugins.module_utils._declared.fields import CONSUMER_FIELDS, STREAM_FIELDS
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats import metadata
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors import OptionsError
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.fields import CONSUMER_FIELDS, STREAM_FIELDS
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.release_lines import Line
 
 from integration.state.samples import CONSUMER, STREAM, filled

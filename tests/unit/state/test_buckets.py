@@ -18,9 +18,9 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._declared.bucket
     in_bucket_words,
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._declared.declaration import wanted_stream
-from ansible_collections.natsops.jetstream.plugins.module_utils._declared.fields import STREAM_FIELDS
-from ansible_collections.natsops.jetstream.plugins.module_utils._declared.normal import changes, normal_stream
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors import OptionsError
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.fields import STREAM_FIELDS
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.normal import changes, normal_stream
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.release_lines import Line
 from hypothesis import given, settings
 from hypothesis import strategies as st

@@ -8,8 +8,8 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._declared.fields import CONSUMER_FIELDS, STREAM_FIELDS
-from ansible_collections.natsops.jetstream.plugins.module_utils._declared.normal import changes, declared_words
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.fields import CONSUMER_FIELDS, STREAM_FIELDS
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.normal import changes, declared_words
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.release_lines import Line
 
 OLD, NEW = "2.10.29", "2.15.3"

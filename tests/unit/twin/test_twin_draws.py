@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._declared.buckets import KV, OBJECT
-from ansible_collections.natsops.jetstream.plugins.module_utils._declared.fields import CONSUMER_FIELDS, STREAM_FIELDS
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.fields import CONSUMER_FIELDS, STREAM_FIELDS
 
 import twin
 from twin.case import PHASES, Case

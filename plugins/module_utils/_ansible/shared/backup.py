@@ -12,7 +12,7 @@ import typing as t
 
 from ..._backup.options import BackupOptions, Transfer
 from ..._backup.stream import MOST_MOMENTS
-from ..._declared import units
+from ..._nats import units
 from ..._nats.errors import OptionsError
 from ..._nats.flow import USUAL
 from ..._nats.model import Json

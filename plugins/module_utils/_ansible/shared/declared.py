@@ -9,7 +9,7 @@ from __future__ import annotations
 import typing as t
 
 from ..._declared.apply.model import Rules
-from ..._declared.fields import Field
+from ..._nats.fields import Field
 from ..._repository.local.directory import normal_path
 from ..argspec import Spec
 

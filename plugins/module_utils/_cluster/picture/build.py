@@ -12,11 +12,12 @@ import typing as t
 
 from ..._base.times import SECOND, parse_ns
 from ..._nats.answers import Sample, meta_group, peer_id
+from ..._nats.replicas import GroupView, known_name
 from ..._snapshot.states import time_ns
 from ..errors import UnknownDomainError
 from ..quorum import Group, Meta, MetaView, Replica, majority
 from .model import Consumer, Copy, Picture, Server, Stream
-from .views import ConsumerView, GroupView, Json, Page, StreamView, known_name
+from .views import ConsumerView, Json, Page, StreamView
 
 NS = 1e9
 # Servers ping over a route that is idle every 30 s.

@@ -11,31 +11,10 @@ import typing as t
 
 from ..._base.times import SECOND
 from ..._nats.model import SILENT_ORIGIN, StreamState
-from ..._nats.release_lines import ServerText
+from ..._nats.replicas import GroupView, group_view
 from ..._snapshot.states import Traits, traits_of
 
 Json = dict[str, t.Any]
-
-
-class PeerView(t.NamedTuple):
-    """Another member of a raft group, as one server sees it."""
-
-    peer: str
-    name: str
-    current: bool
-    offline: bool
-    lag: int
-    # Assigned, but not (or no longer) a voter of the raft group.
-    pending: bool
-
-
-class GroupView(t.NamedTuple):
-    """A raft group as one of its members sees it. `leader` is a server name; `desired` a move that is under way."""
-
-    cluster: str
-    leader: str
-    others: tuple[PeerView, ...]
-    desired: Json | None
 
 
 class ConsumerView(t.NamedTuple):
@@ -104,35 +83,11 @@ class Page(t.NamedTuple):
 
 #: In the metadata of a stream or consumer: how many replicas it had before an evacuation gave it more for a while.
 DECLARED = "natsops.replicas"
-_NO_GROUP = GroupView("", "", (), None)
 
 
 def _declared(config: Json) -> int:
     text = str((config.get("metadata") or {}).get(DECLARED) or "")
     return int(text) if re.fullmatch(r"[1-5]", text) else 0
-
-
-def known_name(name: str) -> str:
-    """The server name, or nothing if the server wrote that it does not know it."""
-    return "" if name.startswith(ServerText.UNKNOWN_NAME) else name
-
-
-def group_view(cluster: Json | None) -> GroupView:
-    """Parse `cluster` of a stream or consumer."""
-    if not cluster:
-        return _NO_GROUP
-    others = tuple(
-        PeerView(
-            peer.get("peer") or "",
-            known_name(peer.get("name") or ""),
-            bool(peer.get("current")),
-            bool(peer.get("offline")),
-            int(peer.get("lag") or 0),
-            bool(peer.get("pending")),
-        )
-        for peer in cluster.get("replicas") or ()
-    )
-    return GroupView(cluster.get("name") or "", cluster.get("leader") or "", others, cluster.get("desired"))
 
 
 def _consumer_view(raw: Json, stream: Json) -> ConsumerView:

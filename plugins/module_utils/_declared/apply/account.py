@@ -16,6 +16,7 @@ from ..._nats.api import JetStream
 from ..._nats.errors import ConnectionLostError, NatsError, OptionsError, RequestTimeoutError
 from ..._nats.listing import AT_ONCE
 from ..._nats.model import Json, StreamInfo, StreamState
+from ..._nats.normal import normal_stream
 from ..._nats.session import Session
 from ..._repository.errors import BackupError
 from ..._restore.origins.sources import origins
@@ -23,7 +24,6 @@ from ..account import DeclaredAccount, DeclaredStream
 from ..buckets import in_bucket_words
 from ..declaration import request, wanted_stream
 from ..live import LiveAccount, LiveStream
-from ..normal import normal_stream
 from .claims import Claim
 from .consumer import apply_consumer, plan_step
 from .consumer_checks import require_still_safe

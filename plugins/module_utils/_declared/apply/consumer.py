@@ -13,9 +13,11 @@ from ..._base.text import count
 from ..._base.waiting import Deadline, retried
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, ConnectionLostError, NatsError, PermissionDeniedError, RequestTimeoutError
+from ..._nats.fields import CONSUMER_FIELDS
 from ..._nats.listing import subject_pages
 from ..._nats.metadata import SETTLING, has_note, live_start, starting_at, with_note, with_notes, without_note
 from ..._nats.model import ConsumerInfo, Json, StreamInfo, is_queue
+from ..._nats.normal import changes, normal_consumer
 from ..._nats.subjects import check_consumer_name, filters_of
 from ..._repository.errors import LockedError
 from ..._restore.live.consumers import create_at
@@ -23,9 +25,7 @@ from ..._restore.live.marker import RestoreLock
 from ..._restore.live.position import position
 from ..declaration import consumer_request
 from ..desired import Doubt, compare_consumer
-from ..fields import CONSUMER_FIELDS
 from ..limits import compared, is_highest
-from ..normal import changes, normal_consumer
 from .claims import takes
 from .consumer_checks import (
     beyond,

@@ -13,8 +13,8 @@ import typing as t
 from ..._base.notes import Note
 from ..._base.text import count
 from ..._nats.model import ConsumerInfo, Json, StreamInfo
+from ..._nats.normal import Change
 from ..._repository.errors import BackupError
-from ..normal import Change
 from .claims import may_have_given_up
 from .consumer_record import Record
 

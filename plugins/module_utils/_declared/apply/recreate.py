@@ -24,6 +24,7 @@ from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, ConnectionLostError, NatsError, PermissionDeniedError
 from ..._nats.metadata import with_notes
 from ..._nats.model import ConsumerInfo, Json, Listing, StreamInfo, StreamState
+from ..._nats.normal import Change, normal_consumer
 from ..._nats.session import Session
 from ..._repository.checks import compare
 from ..._repository.checks.backup import Backup, inspect
@@ -42,7 +43,6 @@ from ..._restore.preflight.trial import ask_once, try_with_probe
 from ..._restore.stream import restore_stream
 from ..._snapshot.errors import FormatError
 from ..declaration import request
-from ..normal import Change, normal_consumer
 from .consumer_checks import check_consumer
 from .model import Applied, ApplyError, Loss, Rules, StreamPlan
 from .stream_checks import refused, require_whole

@@ -11,30 +11,28 @@ import time
 import typing as t
 
 from ..._base.progress import meter
-from ..._base.text import count, listing
 from ..._base.waiting import until
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, PermissionDeniedError, RequestTimeoutError
-from ..._nats.model import ConsumerInfo, Json, StreamInfo
+from ..._nats.model import StreamInfo
+from ..._nats.replicas import SECOND_REQUEST, why_not_replicated
 from ..._restore.origins.stalled import resume_copying
 from .model import ApplyError
 
 #: The fields whose change moves data between servers.
 MOVING = frozenset(("num_replicas", "placement"))
-# Before 2.15, a new replica can miss its leader and ask again after 5 s. Until then it is empty, and called current.
-_SECOND_REQUEST = 5.5
 _PAUSE = 0.25
 
 
 async def wait_for_stream(js: JetStream, stream: StreamInfo, timeout: float, *, copies: bool = True) -> None:
     """Wait for a stream and its durable consumers. `copies`: new replicas have to get messages. Raises ApplyError."""
-    replicas = _replicas(stream)
+    replicas = int(stream.config.get("num_replicas") or 1)
     unsure = copies and replicas > 1 and stream.state.messages and not js.line.shows_new_replicas
-    sure_at = time.monotonic() + (_SECOND_REQUEST if unsure else 0)
+    sure_at = time.monotonic() + (SECOND_REQUEST if unsure else 0)
 
     async def missing() -> str:
         now = await js.stream_info(stream.name)
-        found = why_not_whole(now.cluster, _replicas(now), (now.config.get("placement") or {}).get("cluster"))
+        found = why_not_replicated(now)
         if not found and time.monotonic() < sure_at:
             return "its new replicas may not have asked for their data yet"
         return found or await _of_consumers(js, now)
@@ -48,34 +46,10 @@ async def wait_for_consumer(js: JetStream, stream: StreamInfo, name: str, timeou
     """Wait for one consumer. Raises ApplyError."""
 
     async def missing() -> str:
-        return _of_consumer(await js.consumer_info(stream.name, name), await js.stream_info(stream.name))
+        consumer = await js.consumer_info(stream.name, name)
+        return why_not_replicated(await js.stream_info(stream.name), consumer)
 
     await _wait(f"consumer {stream.name} > {name}", missing, timeout)
-
-
-def why_not_whole(group: Json | None, wanted: int, cluster: str | None = None) -> str:
-    """What a group lacks, as a part of a sentence. Empty if it has `wanted` current members, in that `cluster`."""
-    group = group or {}
-    peers = group.get("replicas") or []
-    behind = [str(one.get("name")) for one in peers if not one.get("current") or one.get("offline")]
-    if not group.get("leader"):
-        return "it has no leader"
-    if behind:
-        return f"its replicas on {listing(behind)} are not current"
-    if len(peers) + 1 != wanted:
-        return f"it is on {count(len(peers) + 1, 'server')} instead of {wanted}"
-    if group.get("desired") or (cluster and group.get("name") != cluster):
-        return "the servers still move it"
-    return ""
-
-
-def _replicas(stream: StreamInfo) -> int:
-    return int(stream.config.get("num_replicas") or 1)
-
-
-def _of_consumer(consumer: ConsumerInfo, stream: StreamInfo) -> str:
-    most = _replicas(stream)
-    return why_not_whole(consumer.cluster, min(int(consumer.config.get("num_replicas") or most), most))
 
 
 async def _of_consumers(js: JetStream, stream: StreamInfo) -> str:
@@ -85,7 +59,7 @@ async def _of_consumers(js: JetStream, stream: StreamInfo) -> str:
             for name in (*found.missing, *found.offline):
                 return f"its consumer {name} does not answer"
             for one in found.items:
-                if one.durable and not one.config.get("sourcing") and (why := _of_consumer(one, stream)):
+                if one.durable and not one.config.get("sourcing") and (why := why_not_replicated(stream, one)):
                     return f"its consumer {one.name}: {why}"
     return ""
 

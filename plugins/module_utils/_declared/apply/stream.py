@@ -17,9 +17,11 @@ from ..._base.times import parse_ns
 from ..._base.waiting import until
 from ..._nats.api import JetStream
 from ..._nats.errors import PermissionDeniedError, RequestTimeoutError, TooLargeError
+from ..._nats.fields import STREAM_FIELDS
 from ..._nats.listing import subject_pages
 from ..._nats.metadata import SETTLING, has_note, with_note, with_notes, without_note
 from ..._nats.model import Json, StoredMessage, StreamInfo
+from ..._nats.normal import Change, changes, normal_stream
 from ..._nats.subjects import check_stream_name
 from ..._repository.checks.backup import Backup
 from ..._repository.errors import VerificationError
@@ -29,9 +31,7 @@ from ..._restore.live.marker import RestoreLock, marker_of
 from ..._restore.live.position import last_before
 from ..declaration import request, with_live_starts
 from ..desired import Comparison, compare_stream
-from ..fields import STREAM_FIELDS
 from ..limits import compared
-from ..normal import Change, changes, normal_stream
 from .claims import Claim, Release
 from .consumer_checks import claims_after, unclaimed
 from .model import UNKNOWN, Applied, ApplyError, Loss, Rules, StreamPlan, Unknown, lost_json, require_consent

@@ -22,6 +22,7 @@ from ..._nats.fence import is_fenced
 from ..._nats.hops import is_far
 from ..._nats.known_fields import unsupported_stream_fields
 from ..._nats.model import Json, StreamInfo
+from ..._nats.normal import Change
 from ..._repository.checks.compare import HELD
 from ..._restore.live.configuration import before_sealing
 from ..._restore.live.marker import marker_of
@@ -29,7 +30,6 @@ from ..._restore.live.reservation import reserved_for
 from ..._restore.preflight import checks
 from ..._restore.preflight.checks import placement_text
 from ..declaration import request
-from ..normal import Change
 from .model import ApplyError
 
 _LIMITED = {"max_bytes", "num_replicas", "storage", "max_consumers"}

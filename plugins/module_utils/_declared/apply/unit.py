@@ -14,18 +14,18 @@ from ..._base.notes import Note
 from ..._base.text import count, listing
 from ..._nats.api import JetStream
 from ..._nats.errors import OptionsError
+from ..._nats.fields import STREAM_FIELDS
 from ..._nats.metadata import closed_subjects, with_notes
 from ..._nats.model import ConsumerInfo, Json, Listing, StreamInfo, StreamState, is_queue
+from ..._nats.normal import changes, normal_stream
 from ..._nats.subjects import filters_of
 from ..._repository.errors import BackupError
 from ..._repository.manifest import source_key
 from ..account import DeclaredStream
 from ..declaration import request
 from ..desired import NO_LIMITS, compare_consumer
-from ..fields import STREAM_FIELDS
 from ..limits import SHORTEST_WINDOW
 from ..live import LiveStream
-from ..normal import changes, normal_stream
 from .claims import Claim, Release
 from .consumer import plan_step
 from .consumer_checks import can_lose, claims_after, refused, release_of, unclaimed, with_losses

@@ -8,56 +8,33 @@ from __future__ import annotations
 
 import typing as t
 
-from ..._base.times import ZERO
-from ..._nats.metadata import MERGED, merged_at
+from ..._nats import metadata
+from ..._nats.metadata import merged_at
 from ..._nats.model import ConsumerInfo, Json, StreamInfo, StreamState
+from ..._nats.normal import EMPTY, Change, consumer_changes, stream_changes
 from ..._snapshot.states import is_recreated, of_backup, on_conflict_for
 from ..manifest import ConsumerRecord, Manifest, sequences
 
-# Defaults that some servers write out and others leave out.
-_DEFAULTS: dict[str, t.Any] = {"compression": "none", "persist_mode": "default", "first_seq": 1}
 _STATE = ("messages", "first_seq", "last_seq", "first_ts", "last_ts", "bytes")
-#: Metadata of a stream that a run is restoring; see `restore_marker`.
-MARKER = "natsops.restore"
-#: Metadata of a stream that differed from its backup after a restore; see `restored.verify_restored`.
-DIFFERED = "natsops.differed"
+MARKER, DIFFERED = metadata.MARKER, metadata.DIFFERED
 #: Metadata of a held stream: the subjects that it gets back when it is restored, as JSON.
 HELD = "natsops.held"
-# Metadata of a consumer that starts by sequence for its position's sake: its own deliver policy.
-_START = "natsops.start"
-
-
-def normal_config(config: Json) -> Json:
-    """A configuration without unset fields, defaults, and the metadata that servers add."""
-    result: Json = {}
-    for key, value in config.items():
-        if isinstance(value, dict):
-            value = normal_config(value)
-        elif isinstance(value, list):
-            value = [normal_config(item) if isinstance(item, dict) else item for item in value]
-        if value in (None, 0, -1, "", [], {}, ZERO) or _DEFAULTS.get(key) == value:
-            continue
-        if key.startswith("_nats.") or key in (MARKER, DIFFERED, MERGED, _START):
-            continue
-        result[key] = value
-    return result
+# A restore sets these fields of a consumer for its position's sake.
+_OF_POSITION = ("pause_until", "opt_start_seq", "opt_start_time")
 
 
 def config_differences(wanted: Json, found: Json) -> list[str]:
-    """The fields in which two configurations differ, as `"field: backup X, stream Y"`."""
-    keys = {key for key in {*wanted, *found} if wanted.get(key) != found.get(key)}
-    if wanted.get("mirror") and found.get("mirror"):
-        keys.discard("duplicate_window")  # servers drop the window of a mirror: a cluster at once, others at a restart
-    one, other = (normal_config({key: config.get(key) for key in keys}) for config in (wanted, found))
-    return [
-        f"{key}: backup {_shown(one.get(key))}, stream {_shown(other.get(key))}"
-        for key in sorted({*one, *other})
-        if one.get(key) != other.get(key)
-    ]
+    """How a stream's configuration differs from that of its backup, as `"field: backup X, stream Y"`."""
+    return _described(stream_changes(found, wanted))
+
+
+def _described(changes: t.Iterable[Change]) -> list[str]:
+    ordered = sorted(changes, key=lambda one: one.name)
+    return [f"{one.name}: backup {_shown(one.after)}, stream {_shown(one.before)}" for one in ordered]
 
 
 def _shown(value: t.Any) -> str:
-    return "not set" if value is None else repr(value)
+    return "not set" if value in (*EMPTY, -1) else repr(value)
 
 
 def keeps_position(config: Json) -> bool:
@@ -85,20 +62,18 @@ def stays_behind_given_up(record: ConsumerRecord, consumer: ConsumerInfo) -> boo
     return may_give_up(record) and 0 < int(record.ack_floor["consumer_seq"]) <= counted
 
 
-def _positions(consumers: t.Iterable[ConsumerInfo | ConsumerRecord]) -> list[t.Any]:
-    """The consumers' configurations and positions, sorted by name: a backup is current while they stay the same."""
-    return [
-        (
-            c.name,
-            normal_config(c.config),
-            sequences(c.delivered),
-            sequences(c.ack_floor),
-            c.num_ack_pending,
-            c.num_redelivered,
-        )
-        for c in sorted(consumers, key=lambda c: c.name)
-        if keeps_position(c.config)
-    ]
+def _same_consumers(records: t.Iterable[ConsumerRecord], consumers: t.Iterable[ConsumerInfo]) -> bool:
+    """Whether the consumers have the configurations and positions of their records."""
+    before = {one.name: one for one in records if keeps_position(one.config)}
+    now = {one.name: one for one in consumers if keeps_position(one.config)}
+    return before.keys() == now.keys() and all(
+        _position(one) == _position(before[name]) and not consumer_changes(one.config, before[name].config)
+        for name, one in now.items()
+    )
+
+
+def _position(one: ConsumerInfo | ConsumerRecord) -> tuple[t.Any, ...]:
+    return sequences(one.delivered), sequences(one.ack_floor), one.num_ack_pending, one.num_redelivered
 
 
 def unchanged_since(manifest: Manifest, info: StreamInfo, consumers: t.Sequence[ConsumerInfo] | None) -> bool:
@@ -109,11 +84,11 @@ def unchanged_since(manifest: Manifest, info: StreamInfo, consumers: t.Sequence[
     keys = (*_STATE, "num_deleted", "num_subjects")
     if any(manifest.state.get(key) != info.state.get(key) for key in keys if key in manifest.state):
         return False
-    if manifest.created != info.created or config_differences(manifest.config, info.config):
+    if manifest.created != info.created or stream_changes(info.config, manifest.config):
         return False
     if manifest.with_consumers != (consumers is not None):
         return False
-    return _positions(manifest.consumers) == _positions(consumers or ())
+    return _same_consumers(manifest.consumers, consumers or ())
 
 
 def went_back(manifest: Manifest, state: StreamState, config: Json | None = None) -> bool:
@@ -164,10 +139,10 @@ def consumer_differences(
         if consumer is None:
             absent.append(record)
             continue
-        starts_at = ("deliver_policy:",) if _starts_behind_floor(record, consumer) else ()
-        for line in config_differences(record.config, consumer.config):
-            if not line.startswith(("name:", "pause_until:", "opt_start", *starts_at)):
-                differences.append(f"consumer {record.name}: {line}")
+        starts_at = ("deliver_policy",) if _starts_behind_floor(record, consumer) else ()
+        changes = consumer_changes(consumer.config, record.config)
+        for line in _described(one for one in changes if one.name not in (*_OF_POSITION, *starts_at)):
+            differences.append(f"consumer {record.name}: {line}")
         # Positions before the stream's first message mean the same. Servers move some of them up.
         floors = (record.ack_floor["stream_seq"], consumer.ack_floor.get("stream_seq") or 0)
         want, have = (max(int(floor), first_seq - 1) for floor in floors)
@@ -198,5 +173,5 @@ def recovery_unfinished(live: StreamInfo | None) -> bool:
     """Whether a stream is held, and still empty or half restored: its recovery is not finished."""
     if live is None:
         return False
-    metadata = live.config.get("metadata") or {}
-    return HELD in metadata and (MARKER in metadata or not live.last_seq)
+    labels = live.config.get("metadata") or {}
+    return HELD in labels and (MARKER in labels or not live.last_seq)

@@ -17,7 +17,8 @@ from ..._base.notes import Note
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, RequestTimeoutError
 from ..._nats.model import Json, StreamInfo
-from ..._repository.checks.compare import MARKER, normal_config
+from ..._nats.normal import stream_changes
+from ..._repository.checks.compare import MARKER
 from ..._repository.errors import RestoreError
 from ..origins.wait import wait_for_replicas
 from .consumers import wait_for_consumers
@@ -140,4 +141,4 @@ def _with(config: Json, key: str, value: t.Any) -> Json:
 
 
 def _differ(key: str, one: Json, other: Json) -> bool:
-    return normal_config({key: one.get(key)}) != normal_config({key: other.get(key)})
+    return any(change.name == key for change in stream_changes(one, other))

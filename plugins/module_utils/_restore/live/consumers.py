@@ -34,8 +34,6 @@ _PATIENCE_PENDING = 10.0
 _ASK_AGAIN = (0.4, 0.6, 1.0)
 # Consumers with these deliver policies cannot be moved.
 _NO_POSITION = ("new", "last", "last_per_subject")
-# Seconds to wait for an answer before the request is sent again.
-_RESET_AGAIN = (0.25, 1.0)
 # The pause ends by itself if this run is killed.
 _PAUSE = 60 * SECOND
 
@@ -245,7 +243,7 @@ async def create_at(js: JetStream, stream: str, config: Json, sequence: int) -> 
     name = config["name"]
     until = format_time(time.time_ns() + _PAUSE, 0)
     await js.create_consumer(stream, {**config, "pause_until": until})
-    info = await reset_consumer(js, stream, name, sequence)
+    info = await js.reset_consumer(stream, name, sequence, new=True)
     if int(info.ack_floor.get("stream_seq") or 0) != sequence - 1:
         raise RequestTimeoutError(f"consumer {stream} > {name} did not move to its position.")
     own = str(config.get("pause_until") or ZERO)
@@ -255,17 +253,6 @@ async def create_at(js: JetStream, stream: str, config: Json, sequence: int) -> 
     except (ApiError, PermissionDeniedError, RequestTimeoutError) as exc:
         return Difference(Change.PAUSED, str(exc), until)
     return None
-
-
-async def reset_consumer(js: JetStream, stream: str, name: str, sequence: int) -> ConsumerInfo:
-    """Move a consumer. In a cluster, nobody answers until its new leader listens."""
-    subject, what = f"CONSUMER.RESET.{stream}.{name}", f"reset of consumer {stream} > {name}"
-    for patience in _RESET_AGAIN if js.clustered else ():
-        try:
-            return ConsumerInfo.parse(await js.call(subject, {"seq": sequence}, timeout=patience, what=what))
-        except RequestTimeoutError:
-            continue
-    return ConsumerInfo.parse(await js.call(subject, {"seq": sequence}, what=what))
 
 
 def recreated_warning(record: ConsumerRecord, stream: str, difference: Difference | None) -> Note:

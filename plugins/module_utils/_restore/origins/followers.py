@@ -375,5 +375,4 @@ async def move_own_consumer(js: JetStream, stream: str, entry: Json, copied: int
             config = consumer.config
             own = Owner.of(config) == Owner(stream, account, _domain(js))
             if own and _is_for(config, entry, origin) and consumer.ack_floor.get("stream_seq", 0) != copied:
-                subject = f"CONSUMER.RESET.{origin}.{consumer.name}"
-                await js.call(subject, {"seq": copied + 1}, what=f"reset of consumer {origin} > {consumer.name}")
+                await js.reset_consumer(origin, consumer.name, copied + 1)

@@ -140,8 +140,7 @@ async def pass_copied(js: JetStream, position: Position) -> bool:
             # If it was not restored but created again, its sequences mean other messages.
             copied = min(copied, await last_until(js, origin, time_ns(origin.created)))
         if int((await js.consumer_info(name, consumer)).ack_floor.get("stream_seq") or 0) < copied:
-            what = f"reset of consumer {name} > {consumer}"
-            await js.call(f"CONSUMER.RESET.{name}.{consumer}", {"seq": copied + 1}, what=what)
+            await js.reset_consumer(name, consumer, copied + 1)
     except UNSEEN:
         return False
     return True

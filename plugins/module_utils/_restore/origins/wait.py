@@ -25,13 +25,11 @@ from ..._nats.errors import (
     RequestTimeoutError,
 )
 from ..._nats.model import Json, StreamInfo
+from ..._nats.replicas import SECOND_REQUEST, why_not_replicated
 from .stalled import resume_copying
 
 # Seconds to wait for an origin that does not answer. The server goes on trying afterwards.
 _SILENT = 5.0
-# A replica often asks for the data before its new leader listens, and asks again after 5 s. Until then it is empty,
-# and the leader calls it current.
-_SECOND_REQUEST = 5.5
 _ASK = 2.0
 _PARALLEL = 32
 _FIRST_PAUSE, _LAST_PAUSE = 0.25, 2.0
@@ -153,36 +151,28 @@ class _Replicas(_Wait):
 
     _what = "the replicas"
 
-    @staticmethod
-    def _behind(info: StreamInfo) -> int:
-        replicas = (info.cluster or {}).get("replicas") or []
-        current = [peer for peer in replicas if peer.get("current") and not peer.get("offline")]
-        wanted = int(info.config.get("num_replicas") or 1) - 1
-        # While 2.15 adds replicas, it calls them current before they have anything, and refuses new consumers.
-        return wanted if (info.cluster or {}).get("desired") else wanted - len(current)
-
     def _waits(self, info: StreamInfo) -> bool:
-        return self._behind(info) > 0
+        return replicas_of(info.config) > 1 and bool(why_not_replicated(info))
 
     async def run(self) -> dict[str, list[Note]]:
         """Wait; returns warnings by stream."""
-        return {info.name: [self._warning(info)] for info in await self._watch() if self._behind(info) > 0}
+        return {info.name: [self._warning(info)] for info in await self._watch() if self._waits(info)}
 
     async def after_restore(self) -> dict[str, list[Note]]:
         """`run`, but not before the leaders know which replicas have no data yet."""
         names = [name for name, one in self._infos.items() if replicas_of(one.config) > 1 and one.state.messages]
         if names:
             with meter.waiting(f"Waiting for the replicas of {listing(names)}"):
-                await asyncio.sleep(min(_SECOND_REQUEST, self._timeout))
+                await asyncio.sleep(min(SECOND_REQUEST, self._timeout))
             self._infos.update({now.name: now for now in await asyncio.gather(*map(self._look, names)) if now})
         return await self.run()
 
     def _warning(self, info: StreamInfo) -> Note:
-        behind = f"{self._behind(info)} of its {int(info.config['num_replicas'])} replicas"
         return Note(
             "replicas_behind",
-            f"stream {info.name}: {behind} did not catch up within {self._timeout:g} s. Until they do, the failure of"
-            " one server can lose the stream. Check them with nats stream info.",
+            f"stream {info.name}: its replicas did not catch up within {self._timeout:g} s:"
+            f" {why_not_replicated(info)}. Until they do, the failure of one server can lose the stream. Check them"
+            " with nats stream info.",
         )
 
 

@@ -467,8 +467,7 @@ async def _move(js: JetStream, info: StreamInfo, record: ConsumerRecord, live: C
 async def _reset(js: JetStream, stream: str, record: ConsumerRecord, retention: str, seq: int) -> None:
     if js.line.resets_consumers:
         try:
-            subject = f"CONSUMER.RESET.{stream}.{record.name}"
-            await js.call(subject, {"seq": seq}, what=f"reset consumer {stream} > {record.name}")
+            await js.reset_consumer(stream, record.name, seq)
         except ApiError:
             # Some deliver policies and older servers of a mixed cluster do not allow it.
             pass

@@ -11,14 +11,17 @@ import re
 
 from ..._nats.errors import OptionsError
 from ..._nats.known_fields import unsupported_stream_fields, without_unused
+from ..._nats.metadata import own_labels
 from ..._nats.model import BUCKETS, Json, StreamInfo
+from ..._nats.normal import EMPTY, stream_changes
 from ..._nats.release_lines import Line
-from ..._repository.checks.compare import normal_config
 from ..promotion.plan import fixed_at_creation
 from ..settings import settings
 
 # The inactive_threshold of the consumer with which a mirror copies.
 _INACTIVE_NS = 10 * 10**9
+# Defaults that only some servers write out.
+_UNSAID = (("compression", "none"), ("persist_mode", "default"))
 #: What no mirror copies, for people.
 NOT_COPIED = (
     "Deletions and purges at the origin. The mirror keeps these messages until it is promoted.",
@@ -54,12 +57,13 @@ def mirror_config(
         # Without consumers, such a mirror would delete every message.
         config["retention"] = "limits"
     config["discard"] = "old"
-    metadata = {key: value for key, value in (origin.get("metadata") or {}).items() if not key.startswith("_nats.")}
-    config["metadata"] = metadata
+    config["metadata"] = own_labels(origin)
     config["num_replicas"] = choices.replicas or (int(origin.get("num_replicas") or 1) if clustered else 1)
     if choices.placement:
         config["placement"] = choices.placement
-    return {**normal_config({**config, **choices.config}), "name": name, "mirror": mirror}
+    config.update(choices.config)
+    said = {key: value for key, value in config.items() if value not in (*EMPTY, -1) and (key, value) not in _UNSAID}
+    return {**said, "name": name, "mirror": mirror}
 
 
 def updated_config(existing: Json, wanted: Json, choices: Choices) -> Json | None:
@@ -71,12 +75,9 @@ def updated_config(existing: Json, wanted: Json, choices: Choices) -> Json | Non
     for option, key in (("replicas", "num_replicas"), ("placement", "placement")):
         if getattr(choices, option):
             kept.remove(key)
-    one, other = (
-        {key: value for key, value in normal_config(config).items() if key not in kept} for config in (existing, wanted)
-    )
-    if one == other:
-        return None
-    return {**{key: existing[key] for key in kept if key in existing}, **other}
+    config = {key: value for key, value in wanted.items() if key not in kept}
+    config.update({key: existing[key] for key in kept if key in existing})
+    return config if stream_changes(existing, config) else None
 
 
 def same_mirror(existing: Json, mirror: Json) -> bool:
@@ -140,8 +141,8 @@ def why_stopped(origin: Json, line: Line) -> str:
 def set_at_promotion(origin: Json) -> list[str]:
     """The settings of the origin that its mirror does not have, and that take effect only after a promotion."""
     usual = ("subjects", "duplicate_window", "sealed")
-    config = {key: value for key, value in normal_config(origin).items() if (key, value) != ("discard", "old")}
-    return sorted(key for key in config.keys() & settings("promoted", "restored", origin=origin) if key not in usual)
+    later = settings("promoted", "restored", origin=origin).difference(usual)
+    return sorted(one.name for one in stream_changes(origin, {}) if one.name in later)
 
 
 def unsupported(config: Json, line: Line) -> str:

@@ -10,8 +10,9 @@ import dataclasses
 import typing as t
 
 from ..._nats.fence import unfenced_config
+from ..._nats.known_fields import says_nothing
 from ..._nats.model import Json, StreamState
-from ..._repository.checks.compare import normal_config
+from ..._nats.normal import stream_changes
 from ..._snapshot.ranges import Ranges
 from ..records import Origin
 from ..settings import PER_SUBJECT, SIZES, settings
@@ -130,9 +131,9 @@ def promoted_config(mirror: Json, state: StreamState, origin: Json, *, interest:
 
 def fixed_at_creation(mirror: Json, origin: Json) -> Json:
     """The fields of the origin that only a restore can give to the promoted stream."""
-    one, other = normal_config(origin), normal_config(mirror)
-    found = {name: one[name] for name in _FIXED if name in one and one[name] != other.get(name)}
-    if one.get("retention") == "workqueue" and other.get("retention") != "workqueue":
+    differing = {one.name: one.after for one in stream_changes(mirror, origin)}
+    found = {name: differing[name] for name in _FIXED if not says_nothing(differing.get(name))}
+    if differing.get("retention") == "workqueue":
         found["retention"] = "workqueue"
     return found
 
@@ -147,8 +148,7 @@ def not_adopted(origin: Json, promoted: Json) -> list[str]:
     """The fields that a promoted stream should have taken from its origin, and does not have."""
     names = {*_ADOPTED, *SIZES, *_OWN_LIMITS, *_FIXED, "retention", "storage", "max_consumers", "allow_msg_ttl"}
     names -= {"sources", "duplicate_window"}
-    one, other = normal_config(origin), normal_config(promoted)
-    return sorted(name for name in names if one.get(name) != other.get(name))
+    return sorted(one.name for one in stream_changes(promoted, origin) if one.name in names)
 
 
 def following(old: Json, successor: Json) -> Json:

@@ -11,7 +11,7 @@ import typing as t
 from .._base import values
 from .._base.choices import InputError
 from .._base.times import ZERO, format_ns
-from .._nats.errors import OptionsError
+from .errors import OptionsError
 
 
 def duration(value: t.Any, option: str) -> int:

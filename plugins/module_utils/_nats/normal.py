@@ -2,20 +2,23 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The normal form of a configuration, and how a live one differs from the declared one."""
+"""The normal form of a configuration, and the one comparison of two."""
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import json
 import time
 import typing as t
 
 from .._base.times import ZERO, parse_ns
-from .._nats.metadata import NOTES, declared_start
-from .._nats.model import Json
-from .._nats.release_lines import Line
+from .errors import OptionsError
 from .fields import CONSUMER_FIELDS, STREAM_FIELDS, Field
+from .known_fields import says_nothing
+from .metadata import NOTES, declared_start, notes_of_work
+from .model import Json
+from .release_lines import Line
 
 #: Values that mean the same as a missing field.
 EMPTY: tuple[t.Any, ...] = (None, False, 0, "", [], {})
@@ -82,8 +85,9 @@ def normal_consumer(config: Json, limits: Json | None = None) -> Json:
     found["sample_freq"] = str(found["sample_freq"])
     if found["priority_policy"] == "pinned_client":
         found["priority_timeout"] = found["priority_timeout"] or _PINNED
-    if found["pause_until"] and parse_ns(found["pause_until"]) <= time.time_ns():
-        found["pause_until"] = None
+    with contextlib.suppress(ValueError):
+        if found["pause_until"] and parse_ns(found["pause_until"]) <= time.time_ns():
+            found["pause_until"] = None
     return found
 
 
@@ -111,22 +115,25 @@ def _value(field: Field, value: t.Any) -> t.Any:
         return sorted(value or [])
     if field.kind == "mapping":
         return _mapping(field, value or {})
-    if field.kind == "mappings":
+    if field.kind == "mappings" and isinstance(value or [], list):
         return sorted((_mapping(field, one) for one in value or []), key=lambda one: json.dumps(one, sort_keys=True))
     if field.kind == "time":
-        return None if value in (*EMPTY, ZERO) else field.parsed(value)
+        with contextlib.suppress(OptionsError):
+            return None if value in (*EMPTY, ZERO) else field.parsed(value)
     return value or field.default
 
 
-def _mapping(field: Field, value: Json) -> Json:
+def _mapping(field: Field, value: t.Any) -> t.Any:
     """What a mapping says. An empty one is the same as none."""
+    if not isinstance(value, dict):
+        return value
     known = {one.name: one for one in field.fields}
     found = {name: _value(known[name], one) if name in known else one for name, one in value.items()}
     return {name: one for name, one in found.items() if one not in EMPTY}
 
 
 # ------------------------------------------------------------
-# The differences between a live configuration and the declared one, and what an update can do about each.
+# The differences between a live configuration and the wanted one, and what an update can do about each.
 
 
 @dataclasses.dataclass(frozen=True)
@@ -182,11 +189,47 @@ def changes(live: Json, wanted: Json, fields: t.Sequence[Field]) -> list[Change]
     taken = {"mirror_direct"} if wanted.get("mirror") and not wanted["mirror"].get("external") else set()
     if wanted.get("mirror") and live.get("mirror") and not live.get("duplicate_window"):
         taken.add("duplicate_window")  # servers drop the window of a mirror: a cluster at once, others at a restart
+    if {live.get("first_seq"), wanted.get("first_seq")} == {0, 1}:
+        taken.add("first_seq")
+    # A newer server fills in fields that the table does not know.
+    taken.update(name for name in live.keys() - wanted.keys() - known.keys() if _is_unset(live[name]))
     return [
         Change(name, live.get(name), wanted.get(name), known.get(name))
         for name in names
         if name not in taken and live.get(name) != wanted.get(name)
     ]
+
+
+def _is_unset(value: t.Any) -> bool:
+    return value == -1 or says_nothing(value)
+
+
+def stream_changes(live: Json, wanted: Json) -> list[Change]:
+    """`changes` for two configurations in the server's form, such as that of a stream and that of its backup.
+
+    Unlike a declaration, these can have notes of unfinished work, which count as metadata.
+    """
+    if live == wanted:
+        return []
+    # The server that has written `live` decides what is filled in. Those of 2.10 do not name their version.
+    line = Line.of(str((live.get("metadata") or {}).get("_nats.ver") or "2.10"))
+    before, after = (_with_notes(normal_stream(one, line), one) for one in (live, wanted))
+    return changes(before, after, STREAM_FIELDS)
+
+
+def consumer_changes(live: Json, wanted: Json) -> list[Change]:
+    """The same for a consumer. Declared consumers are durable; these need not be."""
+    if live == wanted:
+        return []
+    before, after = (
+        {**_with_notes(normal_consumer(one), one), "durable_name": one.get("durable_name") or ""}
+        for one in (live, wanted)
+    )
+    return changes(before, after, CONSUMER_FIELDS)
+
+
+def _with_notes(normal: Json, config: Json) -> Json:
+    return {**normal, "metadata": {**normal["metadata"], **notes_of_work(config)}}
 
 
 def difference(found: t.Sequence[Change]) -> Json:
