@@ -128,7 +128,8 @@ options:
         C(<safety_path>/<account>/<stream>/replaced-<time>). This module and the C(nats) command line can restore it.
       - By default C(/var/lib/natsops/safety) for root, and C(~/.local/state/natsops/safety) for other users.
         Without a writable home, that directory is below C(/var/tmp/natsops-<uid>).
-      - It must not be inside a backup, or inside the directory of an account with sets.
+      - It must not be inside a backup, inside the directory of an account with sets, or directly in a repository. It
+        can be beside them.
       - If not set, the value of the environment variable E(NATSOPS_SAFETY_PATH) is used.
     type: path
   config:

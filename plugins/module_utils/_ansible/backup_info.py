@@ -22,6 +22,7 @@ from .._repository.checks.records import checked_json, drilled_json, last_drill
 from .._repository.local.as_of import restorable
 from .._repository.local.damage import loss_warnings, with_empty_warning
 from .._repository.local.directory import looks_like_backup, normal_path
+from .._repository.local.safety import is_safety_backup
 from .._repository.local.sets import BackupSet, listed_sets, sets_of
 from .._repository.local.wrong_path import REPOSITORY, SETS, STREAM, STREAMS, account_path, no_sets, wrong_path_error
 from .argspec import OPENS, PROGRESS, ArgumentSpec
@@ -80,6 +81,10 @@ async def backup_info(context: Context) -> Outcome:
         found += [] if accounts == [path] else sorted(below(path, without=accounts))
     else:
         found = all_backups(path)
+    if accounts:
+        # Safety backups can be beside the sets. They are listed only if `path` names their own directory.
+        in_sets = tuple(os.path.join(account, "") for account in accounts)
+        found = [one for one in found if one.startswith(in_sets) or not is_safety_backup(one)]
     known: dict[str, BackupSet | None] = {}
     looked = check_backups(
         found, level, share, write=not context.check_mode, stop=stop.is_set, read=inspect if selects else survey

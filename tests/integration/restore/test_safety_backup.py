@@ -463,3 +463,30 @@ def test_put_back_in_a_cluster(version: str, server_version: str, tmp_path: Path
     assert oracle.compare(before["BIG"]["messages"], after["BIG"]["messages"]) == []
     assert set(after["BIG"]["consumers"]) == {"one", "two"}
     assert after["BIG"]["config"]["num_replicas"] == 3
+
+
+def test_beside_the_backups(server_version: str, tmp_path: Path) -> None:
+    backups, safety = tmp_path / "nats-backup", tmp_path / "nats-safety"
+    with Server(Options(version=server_version)) as server:
+        oracle.ask(server, "$JS.API.STREAM.CREATE.ORDERS", {"name": "ORDERS", "subjects": ["ORDERS.>"]})
+        publish(server, "ORDERS", 1, 10)
+        assert run_module("jetstream_account_backup", {**server.connection(), "path": str(backups), "sets": True})[
+            "changed"
+        ]
+        publish(server, "ORDERS", 1, 10)
+        options = {"path": str(backups), "set": "latest", "on_conflict": "replace", "safety_path": str(safety)}
+        done = run_module("jetstream_account_restore", {**server.connection(), **options})
+        assert not done.get("failed"), done
+        assert len(oracle.fetch(server, "ORDERS")) == 1
+    saved = tree(safety)
+
+    def listed(path: Path) -> list[str]:
+        found = run_module("jetstream_backup_info", {"path": str(path)})["backups"]
+        return [Path(one["path"]).relative_to(tmp_path).parts[0] for one in found]
+
+    assert (listed(tmp_path), listed(backups), listed(safety)) == (["nats-backup"], ["nats-backup"], ["nats-safety"])
+    assert not run_module("jetstream_backup_prune", {"path": str(backups), "keep_last": 1}).get("failed")
+    for wrong in (tmp_path, tmp_path / "nats-bakup"):
+        refused = run_module("jetstream_backup_prune", {"path": str(wrong), "keep_last": 1})
+        assert f"Give {backups}." in refused["msg"]
+    assert tree(safety) == saved

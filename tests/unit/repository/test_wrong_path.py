@@ -78,3 +78,11 @@ def test_safety_backups_stay_out_of_a_repository(top: Path, path: str, inside: s
     with pytest.raises(PathError, match=f"is inside the repository {top / inside},"):
         safety.check_root(str(top / path), backup)
     safety.check_root(str(top / "safety"), backup)
+
+
+def test_safety_backups_can_be_beside_a_directory_that_a_person_named(top: Path) -> None:
+    backup = write_set(top / "nats-backup", SET, {"ORDERS": b"x"}) / "ORDERS"
+    safety.check_root(str(top / "nats-safety"), str(backup))
+    for inside in (top / "nats-backup", backup.parent, backup):
+        with pytest.raises(PathError, match="is inside the repository"):
+            safety.check_root(str(inside / "safety"), str(backup))

@@ -16,6 +16,7 @@ import datetime
 import hashlib
 import json
 import os
+import re
 import typing as t
 
 from ..._base import files, paths
@@ -28,7 +29,7 @@ from ..._nats.model import Json
 from ..errors import BackupError, LockedError, PathError
 from ..formats import require_known
 from .directory import Staging, check_directory_path, interrupted_below, looks_like_backup, os_errors
-from .sets import holds_sets
+from .sets import holds_sets, listed_sets, newest
 
 _PREFIX = "replaced-"
 _SYSTEM = "/var/lib/natsops/safety"
@@ -55,7 +56,7 @@ def check_root(root: str, backup: str, option: str = "safety_path") -> None:
             break
         above = os.path.dirname(above)
     beside = os.path.dirname(real)
-    if not inside and _shows(lambda path: any(_shows(holds_sets, entry.path) for entry in entries(path)), beside):
+    if not inside and _shows(lambda path: any(_shows(_is_account, entry.path) for entry in entries(path)), beside):
         inside = beside
     if inside:
         raise PathError(
@@ -63,6 +64,22 @@ def check_root(root: str, backup: str, option: str = "safety_path") -> None:
             " backups. Give a directory outside of all repositories.",
             error="path_invalid",
         )
+
+
+def _is_account(path: str) -> bool:
+    """Whether a directory has sets, and the name of their account. Only that makes its parent a repository.
+
+    With a name that a person chose, such as `~/nats-backup`, the parent is just where that person keeps things.
+    """
+    last = newest(listed_sets(path)) if holds_sets(path) else None
+    if last is None or last.about is None:
+        return False
+    return last.about.of(paths.account_of(os.path.basename(path), (last.about.account, last.about.account_name)))
+
+
+def is_safety_backup(path: str) -> bool:
+    """Whether a directory has the name of a safety backup."""
+    return re.fullmatch(rf"{_PREFIX}\d{{8}}T\d{{6}}Z(-\d+)?", os.path.basename(path)) is not None
 
 
 def _shows(test: t.Callable[[str], bool], path: str) -> bool:
