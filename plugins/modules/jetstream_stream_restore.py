@@ -27,6 +27,9 @@ options:
     description:
       - New name for the restored stream. Without it, the stream gets its own name.
       - The stream keeps its subjects. If the original stream still exists, set other subjects in O(config).
+      - A key-value bucket that is restored as C(KV_<bucket>), or an object store as C(OBJ_<bucket>), gets the subjects
+        of that bucket instead, also in its messages and consumers. Clients can then use it beside the original.
+        O(subjects) and O(exclude_subjects) can use either name of the bucket.
     type: str
     aliases: [name]
 extends_documentation_fragment:

@@ -22,6 +22,8 @@ quick:
   - integration/releases/test_stored.py::test_consistent_sets
   - integration/releases/test_stored.py::test_merge_notes
   - integration/releases/test_stored.py::test_accepted_losses
+  # A bucket under another name.
+  - integration/restore/test_renamed_buckets.py::test_clients_use_the_new_bucket_beside_the_old_one
   # Kill and rollback.
   - integration/restore/test_safety_backup.py::test_module_killed[V2-fenced]
   - integration/restore/test_safety_backup.py::test_module_killed[V2-sending]

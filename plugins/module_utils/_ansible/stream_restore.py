@@ -21,6 +21,7 @@ from .._repository.local.sets import held_backup
 from .._repository.local.wrong_path import STREAM, wrong_path_error
 from .._repository.results import restore_json
 from .._restore.model import RestoreOptions
+from .._restore.renamed_bucket import notes_on_name
 from .._restore.stream import restore_stream
 from .argspec import ArgumentSpec
 from .module import Context, Outcome
@@ -43,13 +44,14 @@ async def stream_restore(context: Context) -> Outcome:
         options = dataclasses.replace(options, strays=strays)
         with meter.stream(options.stream or backup.stream, backup.size):
             result = await restore_stream(session, backup, options, check=context.check_mode)
+    plain = notes_on_name(backup.config, options.stream, options.config)
     values = restore_json(result)
     values.pop("warnings", None)
     return Outcome(
         result.changed,
         values,
         diff=restore_diff([result]),
-        warnings=(*unmatched_subjects([result], options.selection), *result.warnings, *notes),
+        warnings=(*unmatched_subjects([result], options.selection), *result.warnings, *plain, *notes),
         sentence=restore_sentence([result], context.took),
     )
 

@@ -20,6 +20,7 @@ from .._snapshot.states import State
 from .live.reservation import has_room
 from .preflight.consumers import ServerLimits
 from .preflight.relax import Requests
+from .renamed_bucket import renamed_config
 from .send import Upload
 
 if t.TYPE_CHECKING:
@@ -68,7 +69,7 @@ class RestoreOptions:
 
 def wanted_config(backup: Backup, options: RestoreOptions) -> Json:
     """The configuration of the backup, with the changes that the options ask for."""
-    config = {**backup.config, **options.config}
+    config = renamed_config(backup.config, options.stream, options.config)
     if options.stream:
         config["name"] = options.stream
     if options.replicas is not None:

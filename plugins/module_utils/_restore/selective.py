@@ -32,6 +32,7 @@ from .errors import require_selected
 from .job import RestoreJob
 from .model import RestoreOptions, wanted_config
 from .preflight.checks import check_storage, supported_config
+from .renamed_bucket import Renaming, renaming_of, require_room
 
 if t.TYPE_CHECKING:
     from .._snapshot.increments.chain import ChainSnapshot
@@ -52,7 +53,7 @@ def why_rewrite(js: JetStream, backup: Backup, options: RestoreOptions) -> str:
     if not options.selection.everything:
         check_storage(config, js)
         return "a part is wanted"
-    if options.edit:
+    if options.edit or _renaming(backup.config, options):
         return "its messages are edited"
     if chained(backup):
         check_storage(config, js)
@@ -67,6 +68,10 @@ def why_rewrite(js: JetStream, backup: Backup, options: RestoreOptions) -> str:
     if backup.format == "V1" and (in_memory or config["name"] != backup.stream):
         return "a V1 archive cannot be renamed or moved to memory"
     return ""
+
+
+def _renaming(config: Json, options: RestoreOptions) -> Renaming | None:
+    return renaming_of(config, options.stream, options.config)
 
 
 def _index_version(backup: Backup) -> int:
@@ -122,7 +127,12 @@ async def selected_part(js: JetStream, job: RestoreJob) -> t.AsyncIterator[Part]
         snapshot, rewritten = await to_its_end(lambda stop: _rewritten(job, meta, file, stop))
         if not job.may_be_empty:
             require_selected(backup.stream, selection, summary(snapshot, rewritten))
-        derived = selected_backup(backup, snapshot, selection, rewritten, path_of(file) if file else "")
+        renaming = _renaming(_config_at(backup, snapshot), job.options)
+        chosen = renaming.selection(selection) if renaming else selection
+        derived = selected_backup(backup, snapshot, chosen, rewritten, path_of(file) if file else "")
+        if renaming:
+            require_room(backup, rewritten.state, wanted_config(derived, job.options))
+            derived = renaming.records(derived)
         yield Part(job, derived, snapshot, rewritten)
 
 
@@ -185,7 +195,11 @@ def _rewritten_from(
         snapshot = whole_snapshot(snapshot, backup, stop)
         snapshot = options.edit(snapshot) if options.edit else snapshot
         selection = selection_in(snapshot, options.selection)
-        return snapshot, rewrite(snapshot, selection, options.consumers_ahead, file, time.time_ns(), stop, meta)
+        renaming = _renaming(_config_at(backup, snapshot), options)
+        if renaming:
+            snapshot, selection = renaming.snapshot(snapshot), renaming.selection(selection)
+        written = rewrite(snapshot, selection, options.consumers_ahead, file, time.time_ns(), stop, meta)
+        return snapshot, renaming.in_old_terms(written, options.selection) if renaming else written
     except FormatError as exc:
         raise InvalidBackupError(
             f"The backup {backup.path} is damaged: {exc.error} ({exc.place}): {exc.message}. Nothing was restored. Use"
@@ -221,18 +235,22 @@ def selected_backup(
     )
     return dataclasses.replace(
         backup,
-        # With increments, the configuration may be that of an earlier moment.
-        config=snapshot.config or backup.config if chained(backup) else backup.config,
+        config=_config_at(backup, snapshot),
         state=rewritten.state,
         manifest=manifest_of(backup.manifest, snapshot, rewritten) if backup.manifest else None,
         data=data or backup.data,
         size=file_size(data or backup.data, DATA),
-        unwritten=None if data else (backup, selection),
+        unwritten=None if data else (backup, selection, snapshot.edit),
         report=report,
         derived=True,
         fitted=backup.fitted if backup.manifest else _with_absent(snapshot, rewritten),
         copied=backup.copied if backup.manifest else up_to((), rewritten.copied, rewritten.state.last_seq),
     )
+
+
+def _config_at(backup: Backup, snapshot: Snapshot) -> Json:
+    """With increments, the configuration may be that of an earlier moment."""
+    return snapshot.config or backup.config if chained(backup) else backup.config
 
 
 def _with_absent(snapshot: Snapshot, rewritten: Rewritten) -> tuple[ConsumerRecord, ...] | None:

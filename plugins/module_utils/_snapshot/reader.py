@@ -6,7 +6,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -54,6 +54,7 @@ class Snapshot:
     - knows_deleted: False if messages can return that the stream had deleted, because a server's index is missing.
     - least: the stream certainly reached this sequence at the wanted moment. least_ns: when it did.
     - decode: decodes the blocks with its messages.
+    - edit: changes each message that is read. Then none of its blocks can be copied.
     """
 
     path: Path
@@ -68,6 +69,7 @@ class Snapshot:
     least: int = 0
     least_ns: int = 0
     decode: Decode = decode_frame
+    edit: Callable[[Message], Message] | None = None
 
     @property
     def end_for_consumers(self) -> int:
@@ -81,6 +83,9 @@ class Snapshot:
 
         Without payloads, the payloads of V2 are None. Raises FormatError for damage, and OSError.
         """
+        return map(self.edit, self._stored(True, stop)) if self.edit else self._stored(payloads, stop)
+
+    def _stored(self, payloads: bool, stop: Stop) -> Iterator[Message]:
         if self.format == "V2":
             return walk(
                 self.path, payloads=payloads, stop=stop, allowed=allowance(self.path, self.known), decode=self.decode

@@ -500,7 +500,8 @@ controller_templates:
           max: 16384
           default: ""
         - question_name: Stream name
-          question_description: Another name for the restored stream. Then restore_streams must be one stream of one account.
+          question_description: Another name for the restored stream. Then restore_streams must be one stream of one account. A bucket that is restored
+            as KV_<bucket> or OBJ_<bucket> can be used beside the original.
           variable: restore_stream_name_text
           required: false
           type: text
@@ -655,7 +656,8 @@ controller_templates:
           max: 16384
           default: ""
         - question_name: Stream name
-          question_description: Another name for the restored stream. Then restore_streams must be one stream of one account.
+          question_description: Another name for the restored stream. Then restore_streams must be one stream of one account. A bucket that is restored
+            as KV_<bucket> or OBJ_<bucket> can be used beside the original.
           variable: restore_stream_name_text
           required: false
           type: text

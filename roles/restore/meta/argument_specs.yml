@@ -70,6 +70,7 @@ argument_specs:
       restore_stream_name:
         description:
           - Another name for the restored stream. Then O(restore_streams) must be one stream of one account.
+          - A bucket that is restored as C(KV_<bucket>) or C(OBJ_<bucket>) can be used beside the original.
         type: str
         default: ""
       restore_on_conflict:

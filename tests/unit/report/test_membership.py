@@ -523,6 +523,15 @@ def test_consumers_that_only_the_dead_server_had_are_losses() -> None:
     assert report["sentence"].endswith(f"These consumers lost their position: APP > S > a, APP > S > b.{UNCOMPARED}")
 
 
+@pytest.mark.parametrize(("stream", "own_subjects"), [("BUSY", True), ("KV_busy", False)])
+def test_a_bucket_beside_the_live_one_needs_no_subjects(stream: str, own_subjects: bool) -> None:
+    done = {"removed": REMOVED, "held": {"results": [recovery(stream, "held")]}}
+    done["recovered"] = {"results": [recovery(stream, "behind")]}
+    (beside,) = play("node_loss", without_n2(only(stream)), done, **GONE)["next"]
+    assert f"restore_stream_name={stream}_BACKUP" in beside
+    assert ("subjects" in beside) is own_subjects
+
+
 def test_a_backup_that_was_not_restored_comes_with_its_command() -> None:
     older = {"account": "APP", "stream": "OLD", "set": "20261120T020000Z", "path": "/r/APP/20261120T020000Z/OLD"}
     host = without_n2(only("OLD"), only("BUSY"), backup_info={"backups": [older]})

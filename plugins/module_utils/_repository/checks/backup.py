@@ -31,6 +31,7 @@ from .suspect import SUSPECT
 
 if t.TYPE_CHECKING:
     from ..._snapshot.rewrite.selection import Selection
+    from ..._snapshot.v2.reader import Message
 
 #: What each problem of a directory means for a restore. Problems of the archive are in _snapshot/report.py.
 MEANINGS = {
@@ -57,8 +58,8 @@ class Backup:
     `level`: of the check just done. `config` and `state`: from backup.json, empty if it cannot be read. `report` is
     `None` if the data was not read. `derived`: `data` is a temporary file made from the backup. `place`: device and
     inode of the directory. `fitted`: the consumers as the restored stream can have them. `unwritten`: in check
-    mode, a derived backup has no file of its own. Then this is the backup that it is a part of, and which part.
-    `copied`: the positions of the sources, where no manifest has them.
+    mode, a derived backup has no file of its own. Then this is the backup that it is a part of, which part, and how
+    its messages are edited. `copied`: the positions of the sources, where no manifest has them.
     """
 
     path: str
@@ -74,7 +75,7 @@ class Backup:
     derived: bool = False
     place: tuple[int, int] | None = None
     fitted: tuple[ConsumerRecord, ...] | None = None
-    unwritten: tuple[Backup, Selection] | None = None
+    unwritten: tuple[Backup, Selection, t.Callable[[Message], Message] | None] | None = None
     copied: tuple[SourceRecord, ...] = ()
 
     @property

@@ -117,7 +117,7 @@ class _Chooser:
         """The choice if all missing messages return, and the backup's state says which these are."""
         stored, rules, question = self._stored, self._rules, self._question
         held, state = stored.stated, stored.snapshot.state
-        if held is None or not stored.selection.everything:
+        if held is None or not stored.selection.everything or stored.snapshot.edit:
             return None
         missing = held.without(self._shared)
         missing = missing if question.within is None else missing.common(question.within)
@@ -165,7 +165,9 @@ class _Chooser:
         if tally.sequences and await self._were_pushed_out(tally.sequences):
             self._removed["max_msgs" if self._rules.max_msgs else "max_bytes"] += tally.sequences.count
             tally = Tally()
-        return Choice(tally, held, self._selected, dict(self._removed), self._replaced, self._unmatched)
+        return Choice(
+            tally, held, self._selected, dict(self._removed), self._replaced, self._stored.as_given(self._unmatched)
+        )
 
     async def _were_pushed_out(self, missing: Ranges) -> bool:
         """Whether the stream has room only because a rollup made some, right after its limit had removed these."""

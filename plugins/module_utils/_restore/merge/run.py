@@ -29,6 +29,7 @@ from ..plan import preflight
 from ..preflight.consumers import with_fitting_replicas
 from ..preflight.permissions import require_rights
 from ..preflight.relax import Requests, relax
+from ..renamed_bucket import renaming_of
 from ..selective import notes_on_moment
 from . import guards, result
 from .live import MergedStream
@@ -46,7 +47,8 @@ async def plan_as_merge(js: JetStream, job: RestoreJob, info: StreamInfo, files:
     info = dataclasses.replace(info, config=with_own_subjects(info.config) or info.config)
     data = lasting_path(files.enter_context(open_data(backup)), backup.data)
     with reading(backup), meter.waiting(f"Comparing {info.name} with its backup"):
-        stored = await to_its_end(functools.partial(Stored, backup, data, job.options.selection))
+        renaming = renaming_of(backup.config, info.name, {"mirror": None, **info.config})
+        stored = await to_its_end(functools.partial(Stored, backup, data, job.options.selection, renaming=renaming))
         merge = await plan_merge(js, job, stored, info)
     requests, found = Requests(merge.config, merge.config), _described(job, merge, info)
     plan = Plan(Action.NONE, backup, requests, found, existing=info, existing_consumers=merge.listed, merge=merge)

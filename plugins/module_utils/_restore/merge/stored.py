@@ -21,6 +21,7 @@ from ..._snapshot.ranges import Ranges
 from ..._snapshot.reader import Consumer, Snapshot, open_snapshot
 from ..._snapshot.rewrite.selection import Selection
 from ..._snapshot.v2.reader import Message
+from ..renamed_bucket import Renaming
 from ..verify.missing import stated_sequences
 
 Stop = t.Callable[[], bool]
@@ -31,11 +32,14 @@ class Stored:
 
     `data`: the path of its data file. `whole`: no option selects a part.
     `consumers`: all, with their whole states. `stated`: the sequences of its
-    messages, if they are known without reading these.
+    messages, if they are known without reading these. `renaming`: the live stream is this bucket under another name.
     """
 
-    def __init__(self, backup: Backup, data: str, selection: Selection, stop: Stop) -> None:
+    def __init__(
+        self, backup: Backup, data: str, selection: Selection, stop: Stop, *, renaming: Renaming | None = None
+    ) -> None:
         self.backup, self.whole = backup, selection.everything
+        self._given, self._renaming = selection, renaming
         self.stated: Ranges | None = None
         self.snapshot: Snapshot
         if chained(backup):
@@ -56,6 +60,13 @@ class Stored:
         self.consumers: tuple[Consumer, ...] = tuple(
             one for some in completed(self.snapshot, backup, stop) for one in some
         )
+        if renaming:
+            self.snapshot, self.selection = renaming.snapshot(self.snapshot), renaming.selection(self.selection)
+            self.consumers = renaming.consumers(self.consumers)
+
+    def as_given(self, filters: frozenset[str]) -> frozenset[str]:
+        """These filters of `selection` as the user wrote them."""
+        return self._renaming.as_given(filters, self._given) if self._renaming else filters
 
     def messages(self, stop: Stop, *, among: Ranges | None = None, payloads: bool = False) -> t.Iterator[Message]:
         """Its messages, or those with the sequences `among`."""

@@ -316,13 +316,13 @@ class Content:
     """The snapshot that a restore of the backup sends. Use it in a thread. Raises FormatError and OSError."""
 
     def __init__(self, backup: Backup, stop: t.Callable[[], bool]) -> None:
-        source, selection = backup.unwritten or (backup, Selection())
+        source, selection, edit = backup.unwritten or (backup, Selection(), None)
         snapshot: Snapshot = (
             open_backup(source, source.data, selection.until_ns, stop)
             if chained(source)
             else open_snapshot(source.data, stop, source.known_bytes)
         )
-        self.archive = dataclasses.replace(snapshot, decode=choose(source.known_bytes).decode)
+        self.archive = dataclasses.replace(snapshot, decode=choose(source.known_bytes).decode, edit=edit)
         self._source = source
         self._selection = selection_in(self.archive, selection)
         self._figures = Figures.of(backup.state)

@@ -75,7 +75,7 @@ class ChainSnapshot(Snapshot):
         least, least_ns = max((self.least, self.least_ns), (between.reached, between.reached_ns))
         return replace(self, between=between, config=between.config, least=least, least_ns=least_ns, records=records)
 
-    def messages(self, payloads: bool = True, stop: Stop = None) -> Iterator[Message]:
+    def _stored(self, payloads: bool, stop: Stop) -> Iterator[Message]:
         """Return every message that the stream had, by rising sequence. See Snapshot.messages.
 
         Between two moments, those that may have been there are returned, and those that came after the wanted time.
@@ -96,7 +96,7 @@ class ChainSnapshot(Snapshot):
             raise FormatError("chain_incomplete", f"there are {found} messages, and the stream had {wanted}")
 
     def _all(self, payloads: bool, stop: Stop) -> Iterator[Message]:
-        for message in super().messages(payloads, stop):
+        for message in super()._stored(payloads, stop):
             # The server may have added messages during the backup. They are also in the first increment.
             if message.sequence > self.after:
                 break

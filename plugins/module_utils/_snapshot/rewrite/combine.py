@@ -41,7 +41,7 @@ class Part(NamedTuple):
         snapshot, kept, offset = replace(self.snapshot, decode=decode), self.kept, self.offset
         if not kept:
             return
-        if isinstance(snapshot, ChainSnapshot) and kept.first > snapshot.after:
+        if isinstance(snapshot, ChainSnapshot) and kept.first > snapshot.after and snapshot.edit is None:
             found = snapshot.new_messages(True, stop)
         else:
             found = snapshot.messages(True, stop)

@@ -78,7 +78,7 @@ def _base_end(snapshot: Snapshot) -> int:
 def can_copy(snapshot: Snapshot) -> bool:
     """Return whether `copy` can read the snapshot. It must have the format V2."""
     overlaps = isinstance(snapshot, ChainSnapshot) and snapshot.after != snapshot.base_last
-    return snapshot.format == "V2" and not overlaps
+    return snapshot.format == "V2" and not overlaps and snapshot.edit is None
 
 
 def copy(snapshot: Snapshot, kept: Ranges, writer: V2Writer, stop: Stop = None) -> int:
@@ -186,6 +186,7 @@ def can_copy_v1(snapshot: Snapshot, meta: StreamMeta) -> bool:
     return (
         snapshot.format == "V1"
         and snapshot.index is not None
+        and snapshot.edit is None
         and (snapshot.config or {}).get("name") == meta.config["name"]
     )
 

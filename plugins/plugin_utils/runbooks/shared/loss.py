@@ -12,6 +12,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base import tex
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import account_directory_name
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.model import BUCKETS
 from ansible_collections.natsops.jetstream.plugins.module_utils._render.report import RESTORED, only_perhaps
 
 from ..report import Json, Loss, ResultEntry, Step, result_entry, sentence_of
@@ -314,12 +315,13 @@ def remedies(
     for key, one in zip(keys, lost):
         if streams.get(key, {}).get("status") == "behind" and key not in merging:
             beside = f"{one['stream']}_BACKUP"
-            variables = {
+            variables: dict[str, t.Any] = {
                 "restore_repository": repository,
                 "restore_account": one["account"],
                 "restore_streams": [one["stream"]],
                 "restore_stream_name": beside,
-                "restore_options": {"config": {"subjects": [beside]}},
             }
+            if not beside.startswith(BUCKETS):  # a bucket gets its subjects from its name
+                variables["restore_options"] = {"config": {"subjects": [beside]}}
             found.append(commands.run("restore", variables))
     return found
