@@ -52,7 +52,7 @@ class Options:
         (with auth=jwt: `{"APP": {"limits": {...}}}`, JWT claims).
     user_claims: with auth=jwt, laid over the claims of users, by name, such as `{"app": {"payload": 65536}}`,
         and with `exp` and `nbf`.
-    tags, node_extra: by server name; extra, node_extra: laid over the server's configuration, deep.
+    tags, versions, node_extra: by server name; extra, node_extra: laid over the server's configuration, deep.
     """
 
     version: str = DEFAULT_SERVER
@@ -70,6 +70,7 @@ class Options:
     encryption: Literal["aes", "chacha"] | None = None
     user_claims: dict[str, Any] = field(default_factory=dict)
     tags: dict[str, list[str]] = field(default_factory=dict)
+    versions: dict[str, str] = field(default_factory=dict)
     extra: dict[str, Any] = field(default_factory=dict)
     node_extra: dict[str, dict[str, Any]] = field(default_factory=dict)
     debug: bool = False

@@ -109,7 +109,7 @@ class Server(Endpoint):
         self.frozen = False
         self._process: subprocess.Popen[bytes] | None = None
         self._started_before = False
-        self._program = nats_server(self.setup.options.version)
+        self._program = nats_server(self.setup.options.versions.get(name, self.setup.options.version))
         self._finalizer = weakref.finalize(self, _finish, [])
 
     def __repr__(self) -> str:

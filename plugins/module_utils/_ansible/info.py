@@ -34,6 +34,7 @@ async def info(context: Context) -> Outcome:
         api = JetStream(connection)
         account = await api.start()
         user = await api.user_info()
+        await api.survey()
         streams, unanswered, idle = await _streams(api, context.params)
     finally:
         await connection.close()

@@ -139,6 +139,7 @@ async def _of_stream(context: Context) -> Outcome:
     try:
         api = JetStream(connection)
         await api.start()
+        await api.survey()
         return await _with_api(context, api)
     finally:
         await connection.close()

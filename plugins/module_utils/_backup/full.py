@@ -230,7 +230,7 @@ def _write_manifest(
         created=source.info.created,
         consumers=records,
         with_consumers=source.consumers is not None,
-        server=server_of(js),
+        server=server_of(js, source.info),
         started_at=started,
         finished_at=now(),
         verified=options.verify,

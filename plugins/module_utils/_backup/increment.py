@@ -114,7 +114,7 @@ async def take_increment(
             state=state,
             exact=True,
             consumers=records,
-            server=server_of(js),
+            server=server_of(js, source.info),
             started_at=started,
             finished_at=now(),
             max_payload=_payload(js, manifest),
@@ -179,8 +179,8 @@ async def from_messages(js: JetStream, source: Source, config: Json | None, stag
     result = await take_increment(js, source, empty, stage, worker, config, AT_ANY_COST)
     if isinstance(result, str):
         raise SnapshotError(
-            f"stream {source.info.name} is kept in memory, so nats-server {js.line} makes no snapshot of it. Its"
-            f" messages cannot be read either: {result}",
+            f"stream {source.info.name} is kept in memory, so nats-server {js.line_of(source.info)} makes no snapshot"
+            f" of it. Its messages cannot be read either: {result}",
             error="memory_stream_unsupported",
         )
     await worker.call(lambda: remove_path(directory))
@@ -205,7 +205,7 @@ def _empty_backup(js: JetStream, source: Source, directory: str) -> Backup:
         created=info.created,
         consumers=(),
         with_consumers=source.consumers is not None,
-        server=server_of(js),
+        server=server_of(js, source.info),
         started_at=moment,
         finished_at=moment,
         verified="none",
@@ -268,7 +268,7 @@ async def with_given_up(
     """The records, with `given_up` where it is needed and can be had. `stage`: a directory for the snapshot."""
     unclear = _unclear(info, records)
     clustered = js.clustered or bool((info.cluster or {}).get("name"))
-    if not unclear or info.bytes > _SMALL or (clustered and js.line.writes_v2):
+    if not unclear or info.bytes > _SMALL or (clustered and js.line_of(info).writes_v2):
         return tuple(records)
     path = os.path.join(stage, "consumers")
     try:

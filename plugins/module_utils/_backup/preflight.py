@@ -17,7 +17,9 @@ from .._base.notes import Critical, Note
 from .._nats.api import JetStream
 from .._nats.errors import ConnectionLostError, NatsError
 from .._nats.model import ConsumerInfo, Json, StreamInfo, is_queue
+from .._nats.release_lines import Line
 from .._nats.replicas import group_view
+from .._nats.servers import PING
 from .._repository.checks.compare import recovery_unfinished
 from .._repository.errors import BackupError, CriticalWarningError, SnapshotError
 from .._repository.manifest import SourceRecord, source_records
@@ -26,8 +28,8 @@ from .._repository.manifest import SourceRecord, source_records
 _LOOKS, _PAUSE = 10, 1.0
 # Nanoseconds. A leader hears a live follower every second, or never if the follower has a longer log.
 _HEARD = 3_000_000_000
-# Every live server answers this to any account.
-_PING, _ANSWER = "$SYS.REQ.ACCOUNT.PING.CONNZ", 2.0
+# Seconds for a live server to answer.
+_ANSWER = 2.0
 #: The servers that did not answer. A dead one would cost that time for each empty stream.
 _SILENT: weakref.WeakKeyDictionary[JetStream, set[str]] = weakref.WeakKeyDictionary()
 
@@ -53,7 +55,8 @@ async def read_sources(js: JetStream, info: StreamInfo) -> tuple[SourceRecord, .
     """
     if not info.config.get("sources"):
         return ()
-    return source_records(await js.stream_info(info.name), with_identity=js.line.source_identity)
+    now = await js.stream_info(info.name)
+    return source_records(now, with_identity=js.line_of(now).source_identity)
 
 
 async def read_stream(
@@ -103,9 +106,11 @@ async def _held(js: JetStream, info: StreamInfo, positions: tuple[ConsumerInfo, 
     return (*answered, *(earlier[name] for name in (*listing.missing, *listing.offline) if name in earlier))
 
 
-def server_of(js: JetStream) -> Json:
-    """The server that answers, for a manifest."""
-    info = js.connection.info
+def server_of(js: JetStream, stream: StreamInfo) -> Json:
+    """The server that answers, for a manifest. The version is that of the stream's leader, which writes the data."""
+    info, line = js.connection.info, js.line_of(stream)
+    if line.version != Line.of(str(info.get("version"))).version:
+        info["version"] = str(line)
     return {key: info.get(key) for key in ("version", "server_name", "cluster", "domain") if info.get(key)}
 
 
@@ -141,15 +146,15 @@ def _check_held(info: StreamInfo) -> None:
 
 def lacks_snapshots(js: JetStream, info: StreamInfo) -> bool:
     """Whether this server version makes no snapshot of a stream, because it is in memory."""
-    return info.config.get("storage") == "memory" and not js.line.memory_snapshots
+    return info.config.get("storage") == "memory" and not js.line_of(info).memory_snapshots
 
 
 def check_memory(js: JetStream, info: StreamInfo) -> None:
     """Refuse a memory stream if this server version cannot back it up. Raises SnapshotError."""
     if lacks_snapshots(js, info):
         raise SnapshotError(
-            f"stream {info.name} is kept in memory, and nats-server {js.line} cannot back up such a stream (2.15 can)."
-            " Mirror it into a stream with file storage, or upgrade.",
+            f"stream {info.name} is kept in memory, and nats-server {js.line_of(info)} cannot back up such a stream"
+            " (2.15 can). Mirror it into a stream with file storage, or upgrade.",
             error="memory_stream_unsupported",
         )
 
@@ -178,7 +183,7 @@ async def _answers(js: JetStream, server: str) -> bool:
     if server not in silent:
         request = json.dumps({"limit": 1, "server_name": server}).encode()
         try:
-            await js.connection.request(_PING, request, timeout=_ANSWER, accept=from_it)
+            await js.connection.request(PING, request, timeout=_ANSWER, accept=from_it)
         except ConnectionLostError:
             raise
         except NatsError:

@@ -81,7 +81,7 @@ async def fitted(js: JetStream, info: StreamInfo, transfer: Transfer) -> t.Async
         return
     # Only the link to the first server is measured.
     beyond = is_far(js) or (info.cluster or {}).get("name") not in (None, js.connection.info.get("cluster"))
-    fixed = js.line.version < _TAKES_WINDOW
+    fixed = js.line_of(info).version < _TAKES_WINDOW
     # An older server saves up acknowledgements, and sends a second window for them.
     least = 2 * USUAL if fixed else transfer.chunk_size
     async with open_window(js, info.bytes, USUAL if beyond or fixed else MOST, least=least) as window:
@@ -103,7 +103,7 @@ class Receiver:
     """Receives one snapshot into a file. One use only."""
 
     def __init__(self, js: JetStream, info: StreamInfo, transfer: Transfer, worker: Worker) -> None:
-        self._js = js
+        self._js, self._line = js, js.line_of(info)
         self._stream = stream = info.name
         self._large = info.bytes > _CHUNK
         self._transfer = transfer
@@ -155,7 +155,7 @@ class Receiver:
             "jsck": health_check,
             "chunk_size": self._size,
         }
-        if self._js.line.version >= _TAKES_WINDOW:
+        if self._line.version >= _TAKES_WINDOW:
             request["window_size"] = self._transfer.window_size
         # With a health check the server reads everything before it answers.
         timeout = max(self._transfer.stall_timeout, self._js.connection.options.request_timeout)
@@ -186,7 +186,7 @@ class Receiver:
     async def _wait(self) -> None:
         stall, total = self._transfer.stall_timeout, self._transfer.timeout
         end = time.monotonic() + total if total else float("inf")
-        every = _ACK_EVERY if self._js.line.version >= _TAKES_WINDOW else _ACK_OLDER_EVERY
+        every = _ACK_EVERY if self._line.version >= _TAKES_WINDOW else _ACK_OLDER_EVERY
         most = max(_MOST_WAITING, self._transfer.window_size + 2 * HIGH_WATER)
         while not self._done.done():
             now = time.monotonic()
@@ -224,7 +224,7 @@ class Receiver:
 
     def _keep_alive(self) -> None:
         """Let the server send one more chunk. An older one does so only when less than its window is open."""
-        left = sum(size for _reply, size in self._held) if self._js.line.version < _TAKES_WINDOW else 0
+        left = sum(size for _reply, size in self._held) if self._line.version < _TAKES_WINDOW else 0
         while True:
             reply, size = self._held.popleft()
             self._acknowledge(reply)

@@ -46,7 +46,7 @@ class Slots:
 
     def _has_small_snapshot(self, info: StreamInfo) -> bool:
         # Before 2.15, it also has the deleted messages of each block.
-        return info.bytes < _BYTES and (self._js.line.writes_v2 or info.state.messages == info.last_seq)
+        return info.bytes < _BYTES and (self._js.line_of(info).writes_v2 or info.state.messages == info.last_seq)
 
     def _has_small_increment(self, info: StreamInfo, before: Manifest) -> bool:
         if is_queue(info.config) or self._js.imported:

@@ -20,7 +20,7 @@ _KINDS = {"memory": ("memory", 10028), "file": ("storage", 10047)}
 class Refusal:
     """Why a server would refuse a stream: the reason, the remedy, and the word and code of the error.
 
-    in_config: the remedy ends with a field of the stream's configuration.
+    in_config: the remedy ends with a field of the stream's configuration. shortage: what has to be raised.
     """
 
     reason: str
@@ -28,23 +28,42 @@ class Refusal:
     error: str
     err_code: int
     in_config: bool = False
+    shortage: str = "the limit"
+
+
+def for_snapshot(refusal: Refusal, what: str) -> Refusal:
+    """Return a refusal for a stream that would fit, but not with its snapshot. `what`: the thing to raise."""
+    remedy = f"Raise {what} for the time of the restore, free room, or leave out the oldest messages with since"
+    return dataclasses.replace(refusal, remedy=remedy, in_config=False, shortage=what)
 
 
 @dataclasses.dataclass(frozen=True)
 class Need:
-    """The space that an archive needs. `tar`: size of the files in a V1 archive.
+    """The space that a snapshot needs. `bytes`: of the restored stream. `tar`: of the files in a V1 snapshot.
 
-    `bytes`: size of the restored stream.
+    `sent`: of the transfer.
     """
 
     format: str | None
     bytes: int
     tar: int = 0
+    sent: int = 0
+
+    def beside(self, config: Json) -> int:
+        """The bytes that must be free of reservations while a stream is restored with this configuration."""
+        own = reserved_by(config) or 1
+        return own + self.tar if self.format == "V1" else max(own, self.bytes)
 
 
 def replicas_of(config: Json) -> int:
     """Return the number of replicas in a configuration."""
     return max(int(config.get("num_replicas") or 1), 1)
+
+
+def tiers_of(account: Json) -> set[int]:
+    """Return the numbers of replicas that an account has limits for; none without tiers."""
+    tiers = (account.get("tiers") or {}).items()
+    return {int(name[1:]) for name, tier in tiers if name[1:].isdecimal() and any((tier.get("limits") or {}).values())}
 
 
 def wants_max_bytes(account: Json) -> bool:
@@ -53,12 +72,17 @@ def wants_max_bytes(account: Json) -> bool:
     return any((one.get("limits") or {}).get("max_bytes_required") for one in every)
 
 
-def _reserves(config: Json) -> int:
+def reserved_by(config: Json) -> int:
+    """Return the bytes that a stream reserves on each of its servers."""
     return max(int(config.get("max_bytes") or -1), 0)
 
 
 class Allowance:
-    """The limits for a stream with `config`: those of the account, or of the tier for its replicas."""
+    """The limits for a stream with `config`: those of the account, or of the tier for its replicas.
+
+    `planned`: streams that take the place of those in `streams`. `complete`: `streams` are all, so their sizes count.
+    The usage that a cluster reports is up to two seconds old.
+    """
 
     def __init__(
         self,
@@ -67,6 +91,8 @@ class Allowance:
         streams: t.Iterable[StreamInfo],
         line: Line,
         planned: t.Mapping[str, StreamInfo],
+        *,
+        complete: bool = False,
     ) -> None:
         self._config = config
         self.replicas = replicas_of(config)
@@ -76,7 +102,11 @@ class Allowance:
         self._file = config.get("storage") != "memory"
         self.kind, self._code = _KINDS["file" if self._file else "memory"]
         self._line = line
+        if not self.is_limited and self._number("max_streams") <= 0:
+            streams, planned = (), {}  # an account can have thousands
         there = {one.name: one for one in streams}
+        self._reported = int(self._mine.get(self.kind) or 0)
+        self._used = sum(map(self._uses, there.values())) if complete and self.is_limited else self._reported
         # Add the streams that this run plans, and subtract those that it replaces.
         self._planned = sum(
             self._uses(one) - self._uses(there.get(name)) for name, one in planned.items() if name != config["name"]
@@ -85,6 +115,11 @@ class Allowance:
         counted = [one for one in there.values() if not self._tiers or replicas_of(one.config) == self.replicas]
         self._others = [one for one in counted if one.name != config["name"]]
         self._same = next((one for one in counted if one.name == config["name"]), None)
+
+    @property
+    def is_limited(self) -> bool:
+        """Whether this storage has a quota."""
+        return self._number(f"max_{self.kind}") >= 0
 
     def _uses(self, info: StreamInfo | None) -> int:
         """Return the bytes that a stream uses of this storage, with all replicas."""
@@ -105,13 +140,13 @@ class Allowance:
     def _counted(self, config: Json, size: int) -> int:
         """Return how much of a limit a reservation uses. All replicas count, except in a tier.
 
-        Version 2.10 makes mistakes here, and this function repeats them.
+        Older versions make mistakes here, and this function repeats them.
         """
         if self._tiers:
             return size
-        if self._line.version >= (2, 11, 0):
-            return size * replicas_of(config)
-        return size if config is self._config else size * max(replicas_of(config), self.replicas)
+        if config is self._config:
+            return size * self.replicas if self._line.reserves_own_replicas else size
+        return size * max(replicas_of(config), self.replicas if self._line.version < (2, 11, 0) else 1)
 
     def _is_file(self, info: StreamInfo) -> bool:
         return info.config.get("storage") != "memory"
@@ -140,7 +175,7 @@ class Allowance:
         return self._of_config() or self._of_reservation(need) or self._of_use(need)
 
     def _of_config(self) -> Refusal | None:
-        wanted = _reserves(self._config)
+        wanted = reserved_by(self._config)
         if self.limits.get("max_bytes_required") and not wanted:
             text = f"{self._account} wants max_bytes for every stream, and this one has none"
             return Refusal(text, "Set max_bytes", "invalid_config", 10113, in_config=True)
@@ -159,16 +194,12 @@ class Allowance:
         if limit < 0:
             return None
         same_kind = (one for one in self._others if self._is_file(one) == self._file)
-        reserved = sum(self._counted(one.config, _reserves(one.config)) for one in same_kind)
-        own = _reserves(self._config) or 1
-        if need.format == "V1":
-            own += need.tar
-        else:
-            own = max(own, need.bytes)
-        wanted = self._counted(self._config, own)
+        reserved = sum(self._counted(one.config, reserved_by(one.config)) for one in same_kind)
+        wanted = self._counted(self._config, need.beside(self._config))
         if reserved + wanted <= limit:
             return None
-        return self._full(f"{limit - reserved} of {limit} bytes of {self.kind} are not reserved", wanted)
+        refusal = self._full(f"{limit - reserved} of {limit} bytes of {self.kind} are not reserved", wanted)
+        return for_snapshot(refusal, f"the limit by {reserved + wanted - limit} bytes") if need.format else refusal
 
     def _of_use(self, need: Need) -> Refusal | None:
         """Refuse an archive that needs more than the unused bytes. Servers check that for V2 archives only."""
@@ -179,12 +210,23 @@ class Allowance:
 
     def left(self) -> int | None:
         """Return the unused bytes of the account after the stream of that name is deleted, with all replicas."""
-        limit = self._number(f"max_{self.kind}")
-        if limit < 0:
+        if not self.is_limited:
             return None
-        used = int(self._mine.get(self.kind) or 0) + self._planned - self._uses(self._same)
+        return self._quota - max(self._used + self._planned - self._uses(self._same), 0)
+
+    @property
+    def _quota(self) -> int:
         # A tier counts the use of all replicas, but its limit is for one replica.
-        return limit * (self.replicas if self._tiers else 1) - max(used, 0)
+        return self._number(f"max_{self.kind}") * (self.replicas if self._tiers else 1)
+
+    def needs_fresh_usage(self, need: Need) -> bool:
+        """Return whether a server refuses the snapshot for as long as it counts the usage that was reported."""
+        return need.format == "V2" and self.is_limited and self._reported + self._planned + need.bytes > self._quota
+
+    def overflow(self, need: Need) -> Refusal | None:
+        """Return why the stream with all its replicas would take the account over its quota, or `None`."""
+        left, wanted = self.left(), need.bytes * self.replicas
+        return None if left is None or wanted <= left else self._full(f"{max(left, 0)} bytes are left", wanted)
 
     def _full(self, room: str, wanted: int) -> Refusal:
         reason = f"it needs {wanted} bytes of {self.kind}, and in {self._account} {room}"

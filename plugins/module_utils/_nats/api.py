@@ -7,6 +7,7 @@
 from __future__ import annotations
 
 import contextlib
+import copy
 import dataclasses
 import json
 import re
@@ -30,8 +31,9 @@ from .leafnodes import Link
 from .model import ConsumerInfo, Json, Listing, StoredMessage, StreamInfo
 from .pages import read_pages
 from .release_lines import Line
+from .servers import PING, Survey
 from .shapes import USER, decoded, read_answer, shape_of
-from .subjects import check_stream_name
+from .subjects import check_stream_name, may_publish
 
 # In a cluster, a list waits 4 s for silent servers. Then it names what is missing.
 LIST_TIMEOUT = 6.0
@@ -61,16 +63,38 @@ class JetStream:
             self.prefix = options.api_prefix.rstrip(".")
         else:
             self.prefix = f"$JS.{options.domain}.API" if options.domain else "$JS.API"
-        self.line = Line.of(str(connection.info.get("version", "")))
+        self.servers = Survey(connection)
+        #: Where the streams go that this API creates. See `placed`.
+        self.placement: Json = {}
         self._losses = connection.losses
-        self._led = False
+        self._led = self._surveyed = self._asked_user = False
+        # The API level of the meta leader.
+        self._level: int | None = None
         # When each stream was created, as last seen.
         self._created: dict[str, str] = {}
-        self.api_level = 0
         self.domain = ""
         self.permissions: Json = {}
         self.knows_user = False
         self.link = Link(self)
+
+    @property
+    def line(self) -> Line:
+        """What all servers accept that may do the work. For work on an existing stream, ask `line_of`."""
+        return self.servers.line(self.placement)
+
+    def line_of(self, info: StreamInfo) -> Line:
+        """The version of the server that leads a stream."""
+        return self.servers.line_of(info)
+
+    async def placed(self, placement: Json | None) -> JetStream:
+        """The same API, whose `line` is that of the servers which fit a placement."""
+        placement = placement if isinstance(placement, dict) else {}
+        if placement == self.placement or not self.servers.found:
+            return self
+        await self.servers.widen(placement)
+        view = copy.copy(self)
+        view.placement = placement
+        return view
 
     @property
     def clustered(self) -> bool:
@@ -138,17 +162,31 @@ class JetStream:
         losses = self.connection.losses
         if self._losses == losses:
             return
-        self.line = Line.of(str(self.connection.info.get("version", "")))
+        info: Json = {}
         if self._led:
             # If it stays silent, the request that follows says so.
             with contextlib.suppress(*_NOT_READY):
-                await retried(
+                info = await retried(
                     lambda: self._send("INFO", None, None, ""),
                     lambda exc: isinstance(exc, _NOT_READY),
                     _ELECTION,
                     pause=0.5,
                 )
         self._losses = losses
+        if self._surveyed:
+            await self.survey(info)  # the connection may have been lost to an upgrade
+
+    async def survey(self, account: Json | None = None) -> None:
+        """Find out the versions of the servers. Without `start`, give the response to INFO as `account`."""
+        self._note_account(account or {})
+        if (self.clustered or self.linked) and not self._asked_user:
+            await self.user_info()  # a request without permission would be logged as a violation
+        may_ask, self._surveyed = may_publish(self.permissions, PING), True
+        await self.servers.take(self.domain, self._level, clustered=self.clustered, linked=self.linked, may_ask=may_ask)
+
+    def _note_account(self, info: Json) -> None:
+        if info:
+            self.domain, self._level = str(info.get("domain") or ""), int((info.get("api") or {}).get("level") or 0)
 
     async def _send(self, subject: str, request: Json | None, timeout: float | None, what: str) -> Json:
         payload = b"" if request is None else json.dumps(request).encode()
@@ -193,8 +231,7 @@ class JetStream:
                 ) from exc
             raise
         self._led = not leaderless
-        self.api_level = int((info.get("api") or {}).get("level") or 0)
-        self.domain = str(info.get("domain") or "")
+        self._note_account(info)
         return info
 
     @staticmethod
@@ -211,7 +248,7 @@ class JetStream:
         connected server, which then gets the question back over the link of the system account, and answers about that
         link. So only an answer that is its own and also the first counts.
         """
-        subject = "$SYS.REQ.USER.INFO"
+        subject, self._asked_user = "$SYS.REQ.USER.INFO", True
 
         async def ask() -> Json:
             for _time in range(_USER_ASKS):

@@ -12,6 +12,7 @@ from __future__ import annotations
 import dataclasses
 import enum
 import re
+import typing as t
 
 Version = tuple[int, int, int]
 
@@ -26,10 +27,14 @@ class ServerText(str, enum.Enum):
     # Restores. With a V1 archive, all of them have the code 10062.
     CLOSED_PIPE = "closed pipe"
     OTHER_STORE = "does not match store"
+    NOT_A_TAR = "invalid tar header"
     CYCLE = "forms a cycle"
     REPUBLISH = "republish"
     MIRROR_MESSAGE_SIZE = "must have max message size"
     MAX_CONSUMERS = "maximum consumers limit"
+    # Placement (10005), and restores.
+    NO_STORAGE = "insufficient storage"
+    NO_MEMORY = "insufficient memory"
     # A rescue (10224).
     LEADER_KNOWN = "leader is known"
     LOG_EMPTY = "log is empty"
@@ -50,21 +55,45 @@ CONSUMER_LIMIT = r"limit of (\d+)"
 WAITING_FOR_CONSUMER = r"waiting for consumer '(.+)' to migrate"
 
 
+#: Stands for an unknown server that cannot read V2.
+WITHOUT_V2: Version = (2, 14, 0)
+
+
 def parse_version(text: str) -> Version:
     """Parse `"2.12.15-RC.1"` as `(2, 12, 15)`. Return `(0, 0, 0)` for a text without a version."""
     match = re.match(r"v?(\d+)\.(\d+)(?:\.(\d+))?", text)
     return (int(match[1]), int(match[2]), int(match[3] or 0)) if match else (0, 0, 0)
 
 
+def oldest_with_api_level(level: int) -> Version:
+    """The oldest supported version that reports this `api.level` in its account info."""
+    return next(version for least, version in _API_LEVELS if level >= least)
+
+
 @dataclasses.dataclass(frozen=True)
 class Line:
-    """The abilities of one server version."""
+    """The behaviour of one server version, or of several that share the work.
+
+    `version` is the oldest one. An ability counts if all of them have it, and a hazard if any has it. `certain` is
+    false if there can be further versions.
+    """
 
     version: Version
+    newer: tuple[Version, ...] = ()
+    certain: bool = True
 
     @classmethod
     def of(cls, text: str) -> Line:
         return cls(parse_version(text))
+
+    @classmethod
+    def spanning(cls, versions: t.Iterable[Version], *, certain: bool = True) -> Line:
+        oldest, *newer = sorted(set(versions))
+        return cls(oldest, tuple(newer), certain)
+
+    @property
+    def versions(self) -> tuple[Version, ...]:
+        return (self.version, *self.newer)
 
     def __str__(self) -> str:
         return ".".join(str(part) for part in self.version)
@@ -74,10 +103,8 @@ class Line:
 
         Later release lines have the fix.
         """
-        for first in fixed:
-            if self.version[:2] == first[:2]:
-                return self.version >= first
-        return self.version > max(fixed)
+        by_series = {first[:2]: first for first in fixed}
+        return all(one >= by_series.get(one[:2], max(fixed)) for one in self.versions)
 
     @property
     def writes_v2(self) -> bool:
@@ -100,7 +127,22 @@ class Line:
     @property
     def source_identity(self) -> bool:
         """Copied messages carry a hash of their origin's creation time. So a restored origin counts as a new one."""
-        return self.version >= (2, 15, 0)
+        return self.versions[-1] >= (2, 15, 0)
+
+    @property
+    def scales_streams(self) -> bool:
+        """A stream can get more replicas. That stalls while only some servers have 2.15."""
+        return not self.version < (2, 15, 0) <= self.versions[-1]
+
+    @property
+    def stages_restores(self) -> bool:
+        """A restore's transfer counts as data on the server's disk. 2.12.15 is the oldest that was seen without it."""
+        return self.version < (2, 12, 15)
+
+    @property
+    def reserves_own_replicas(self) -> bool:
+        """Without tiers, an account needs room for each replica of a new stream. Up to 2.12.0, one is enough."""
+        return self.versions[-1] > (2, 12, 0)
 
     @property
     def copies_stall(self) -> bool:
@@ -151,7 +193,7 @@ class Line:
     @property
     def mirrors_refuse_schedules(self) -> bool:
         """A mirror refuses a message with a schedule (10188), and cannot be allowed to take it."""
-        return (2, 12, 0) <= self.version < (2, 14, 0)
+        return any((2, 12, 0) <= one < (2, 14, 0) for one in self.versions)
 
     @property
     def batched_gets(self) -> bool:
@@ -208,6 +250,7 @@ class Line:
         return not self._has((2, 11, 12), (2, 12, 3), (2, 14, 0))
 
 
+_API_LEVELS = ((5, (2, 15, 0)), (4, (2, 14, 0)), (3, (2, 12, 1)), (2, (2, 12, 0)), (1, (2, 11, 0)), (0, (2, 10, 0)))
 _INDEX_VERSIONS = (((2, 14, 0), 4), ((2, 12, 0), 3), ((2, 11, 0), 2))
 # Fields of a stream that older release lines never change: "can not change MaxConsumers", "mirror configuration can not
 # be updated" (measured on 2.10.29 and 2.11.17).

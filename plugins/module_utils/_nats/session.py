@@ -35,6 +35,7 @@ class Session:
     async def __aenter__(self) -> Session:
         self._js = await self._open(self._options)
         user = await self._js.user_info()
+        await self._js.survey()
         self.account = str(user.get("account", ""))
         self.account_name = str(user.get("account_name", ""))
         return self

@@ -17,9 +17,11 @@ from .._base.lookup import is_dir, names_in
 from .._base.notes import Note
 from .._base.progress import meter
 from .._base.threads import in_thread
+from .._nats.account_limits import reserved_by
 from .._nats.errors import ConnectionLostError, NatsError, OptionsError
-from .._nats.model import Json
+from .._nats.model import Json, StreamInfo, StreamState
 from .._nats.session import Session
+from .._nats.stream_shapes import wrong_in_config
 from .._repository.checks.backup import Backup, inspect
 from .._repository.checks.files import read_backup_json
 from .._repository.errors import InvalidBackupError, PathError, RestoreError
@@ -33,11 +35,12 @@ from .._repository.results import RestoreResult, SkipCause
 from .._repository.selection import Selector
 from .._snapshot.errors import FormatError
 from .errors import no_backup_there
-from .model import RestoreOptions, Target
+from .model import RestoreOptions, Target, with_options
 from .order import Member, end_of, restore_order
 from .origins.sources import origins, sourced
 from .origins.wait import wait_for_names
 from .plan import look_at_target
+from .preflight.room import all_fit
 from .selective import why_rewrite
 from .stream import restore_stream
 
@@ -46,6 +49,8 @@ if t.TYPE_CHECKING:
 
 # How many streams to check or send at once.
 _AHEAD = 32
+# With these values of on_conflict, a stream that exists takes no more space.
+_KEEP = ("fail", "skip")
 
 
 class AccountRestore:
@@ -75,6 +80,10 @@ class AccountRestore:
         target = await look_at_target(self._session.js)
         also = sourced(member.config for member in members)
         target = dataclasses.replace(target, sourced=target.sourced | also, coming=tuple(m.config for m in members))
+        if len(members) > 1:
+            target = dataclasses.replace(target, roomy=await self._all_fit(members, target))
+        if target.roomy is False:
+            self._ahead = asyncio.Semaphore(1)
         size = self._options.arrivals.size if self._options.arrivals else bytes_in
         self._sizes = {member.name: size(member.path) for member in members}
         meter.plan(list(self._sizes.values()))
@@ -82,6 +91,17 @@ class AccountRestore:
         if self._options.stream.origins and not self._check:
             results = await self._settle(results)
         return sorted(map(self._with_age, results), key=lambda result: result.stream)
+
+    async def _all_fit(self, members: t.Sequence[Member], target: Target) -> bool | None:
+        """Whether the streams that the run may restore fit all at once."""
+        options, live = self._options.stream, target.streams.names
+        streams = [
+            StreamInfo(with_options(dict(one.config), options), StreamState(bytes=one.size), "")
+            for one in members
+            if one.config.get("name") == one.name and (one.name not in live or options.on_conflict not in _KEEP)
+        ]
+        streams = [one for one in streams if not wrong_in_config(one.config)]
+        return await self._session.run(lambda js: all_fit(js, target, streams, check=self._check)) if streams else None
 
     async def _in_order(self, members: t.Sequence[Member], target: Target) -> dict[str, RestoreResult]:
         """Restore the streams, origins first. A restored origin can make the later messages of its copies wrong.
@@ -93,6 +113,9 @@ class AccountRestore:
         levels = restore_order(members)
         while levels:
             for level in levels:
+                if target.roomy is False:
+                    # A full stream needs more than its own reservation for a moment. The later ones still leave it.
+                    level.sort(key=lambda member: reserved_by(dict(member.config)) - member.size)
                 found = await asyncio.gather(*(self._one(member, target, slots) for member in level))
                 results.update((result.stream, result) for result in found)
                 gone_back = {**target.gone_back, **{r.stream: e for r in found for e in end_of(r)}}
@@ -151,6 +174,7 @@ class AccountRestore:
                 with meter.stream(member.name, self._sizes[member.name]):
                     return await self._restore(member, target, slots)
             except (NatsError, FormatError, OSError) as exc:
+                target.planned.pop(member.name, None)  # it leaves its space to the next streams
                 self._stop = self._options.on_error == "stop"
                 return RestoreResult(member.name, "failed", member.path, reason=str(exc), failure=exc)
 
@@ -270,18 +294,20 @@ def find_members(path: str, options: AccountRestoreOptions) -> Found:
         if left_out:
             results.append(left_out)
         else:
-            members.append(Member(name, directory, _config_in(directory)))
+            members.append(Member(name, directory, *_described_in(directory)))
     results += _absent(path, selector, {m.name for m in members} | {r.stream for r in results}, described)
     if not members and not results:
         raise no_backup_there(path, described)
     return Found(members, results, {**carried, **options.carried}, selector)
 
 
-def _config_in(directory: str) -> Json:
-    """The configuration in a backup, for the order of the streams. The check of the backup comes later."""
+def _described_in(directory: str) -> tuple[Json, int]:
+    """The configuration and the size in a backup, for the order of the streams. The check of the backup comes later."""
     if has_increments(directory):
-        return inspect(directory, "none").config  # only the manifest has the newest one
-    return read_backup_json(directory)[0].get("config") or {}
+        found = inspect(directory, "none")  # only the manifest has the newest ones
+        return found.config, found.state.bytes
+    content = read_backup_json(directory)[0]
+    return content.get("config") or {}, StreamState(content.get("state") or {}).bytes
 
 
 def _absent(path: str, selector: Selector, found: set[str], described: SetFile | None) -> list[RestoreResult]:

@@ -365,7 +365,7 @@ class Delivery:
 
         manifest = self.backup.manifest
         created = manifest.created if manifest and self._name == manifest.stream else ""
-        v1 = None if self._js.line.writes_v2 else StreamMeta(self.config, created)
+        v1 = None if self.backup.format == "V2" else StreamMeta(self.config, created)
         rewrite(snapshot, Selection(), "move", file, time.time_ns(), stop, v1)
 
     def _edited(self, path: str, snapshot: Snapshot) -> list[Edit]:

@@ -12,6 +12,7 @@ import dataclasses
 import time
 
 from .._base.notes import Note
+from .._base.progress import meter
 from .._nats.account_limits import replicas_of
 from .._nats.api import JetStream
 from .._nats.errors import ApiError, ConnectionLostError, MisdirectedError, RequestTimeoutError
@@ -40,7 +41,7 @@ from .origins.followers import (
 from .origins.positions import remove_placeholders
 from .origins.sources import same_but_starts
 from .origins.wait import reaches_origins, wait_for_streams
-from .preflight.relax import keep_publishers_out
+from .preflight.requests import plan_rollback, room_for, tried_out
 from .preflight.trial import try_with_probe
 from .recover.recreated import held_subjects
 from .send import Sender, fitted
@@ -55,7 +56,7 @@ _ORIGIN = 10.0
 class Execution:
     """One attempt at a plan. What it opens and locks is released with `held`.
 
-    `requests` and `upload` start as planned. After a refusal, `retry.py` can change them for another `send`.
+    `choice` and `upload` start as planned. After a refusal, `retry.py` can change them for another `send`.
     """
 
     _delivery: Delivery
@@ -68,9 +69,10 @@ class Execution:
     ) -> None:
         self._js, self._job, self._lock, self._held = js, job, lock, held
         self.plan, self.phase = plan, Phase.PREPARE
-        self.requests, self.upload = keep_publishers_out(plan.requests), job.options.upload
+        self.choice, self.upload = plan.choice, job.options.upload
         #: The server may have begun the restore.
         self.announced = False
+        self._paused = False
         self._old = job.replaced.present()
         self._slot = contextlib.AsyncExitStack()
         held.push_async_exit(self._slot)
@@ -94,8 +96,8 @@ class Execution:
             if not plan.leftover:
                 await self._old.back_up(js, plan.existing, plan.existing_consumers)
         await self._slot.enter_async_context(job.slot)
-        if plan.deletes and not plan.leftover and self._old.first is None:
-            await try_with_probe(js, plan.backup.consumers, plan.config, plan.existing)
+        if not plan.leftover and self._old.first is None:
+            await self._try_out()
 
     async def fence(self) -> None:
         """Keep publishers out of the old stream. A leftover has none, and only its subjects are reserved."""
@@ -110,12 +112,19 @@ class Execution:
         self.phase = Phase.SAFETY_BACKUP
         if not self.plan.leftover:
             await self._old.complete(self._js, self.plan.config)
+        old, last = self.plan.existing, self._old.last
+        if self.plan.rollback is not None and old is not None and last is not None and last.bytes > old.bytes:
+            grown = dataclasses.replace(old, state=last.state)
+            await plan_rollback(self._js, self._job, grown, self.plan.existing_consumers)
 
     async def delete(self) -> None:
         """Delete the old stream."""
         self.phase = Phase.DELETE
         await delete_old(self._js, self.plan)
         self._old.note_deleted()
+        proven = [one.requests.peak for one in (self.choice, self.plan.rollback) if one is not None and one.proven]
+        held = room_for(self._js, self._job, self.plan.existing).held(self.plan.config)
+        self._job.replaced.room = max(self._job.replaced.room, held, *proven)
 
     async def send(self) -> None:
         """Send the snapshot. After a refusal by the server, it can be called again."""
@@ -125,7 +134,12 @@ class Execution:
             self._warnings += await skip_copied(js, name, self._followers)
             await delivery.move_own_consumers()
             self.phase = Phase.SEND
-        config = delivery.request(self._with_starts(self.requests.restore))
+        requests = self.choice.requests
+        if requests.pause and not self._paused:
+            self._paused = True
+            with meter.waiting(f"Waiting until the cluster has released the space of {name}"):
+                await asyncio.sleep(requests.pause)
+        config = delivery.request(self._with_starts(requests.restore))
         # Before the request: after it, the server waits only 5 s for data.
         async with fitted(js, self.plan.backup.size, self.upload) as (upload, arrived):
             subject = await self._announce(config)
@@ -197,6 +211,13 @@ class Execution:
         """Whether the stream is one of a restore, and does not only lack consumers."""
         return self.plan.sends or bool(marker_of(self.plan.existing))
 
+    async def _try_out(self) -> None:
+        """Let the server show with empty trial streams what no request could ask."""
+        plan = self.plan
+        self.choice = await tried_out(self._js, self._job, plan)
+        if plan.deletes:
+            await try_with_probe(self._js, plan.backup.consumers, plan.config, plan.existing)
+
     async def _take_up_restored(self) -> None:
         """An earlier run has restored the data: only the rest is left to do."""
         if self.plan.absent:
@@ -249,8 +270,8 @@ class Execution:
             Note(
                 "configuration_changed",
                 f"stream {info.name}: opt_start_seq of its sources was set ({', '.join(self._delivery.starts)}), so"
-                " that it does not copy messages a second time from restored origins. Remove it only after a new message"
-                " from each origin has arrived.",
+                " that it does not copy messages a second time from restored origins. Remove it only after a new"
+                " message from each origin has arrived.",
             )
         )
         return self._with_starts(config)
@@ -261,7 +282,7 @@ class Execution:
             " then, sourcing streams copy new messages again whenever the leader changes. Restart the servers one by"
             " one."
         )
-        return [Note("restart_needed", text)] if self.plan.sends and self.requests.identity_splits else []
+        return [Note("restart_needed", text)] if self.plan.sends and self.choice.requests.identity_splits else []
 
     async def _announce(self, config: Json) -> str:
         """Ask the server to restore the stream. Returns the subject that takes the data."""

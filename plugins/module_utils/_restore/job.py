@@ -52,6 +52,10 @@ class RestoreJob:
         """The live stream, as `target` shows it."""
         return next((info for info in self.target.streams.items if info.name == self.name), None)
 
+    def rewritten_as(self, form: str) -> RestoreJob:
+        """The job with a snapshot that is written again in this format."""
+        return dataclasses.replace(self, options=dataclasses.replace(self.options, rewrite_as=form))
+
     def with_live(self, info: StreamInfo | None) -> RestoreJob:
         """The job with a newer state of the live stream."""
         if info is self.listed:

@@ -60,6 +60,8 @@ class RestoreOptions:
     edit: t.Callable[[Snapshot], Snapshot] | None = None
     redeliver: bool = False
     allow_data_loss: bool = False
+    #: The format in which the snapshot is written again, because it does not fit the limits as it is.
+    rewrite_as: str = ""
 
     def replaces(self, existing: StreamInfo | None) -> bool:
         """Whether the user allows to replace this stream if it differs."""
@@ -69,7 +71,12 @@ class RestoreOptions:
 
 def wanted_config(backup: Backup, options: RestoreOptions) -> Json:
     """The configuration of the backup, with the changes that the options ask for."""
-    config = renamed_config(backup.config, options.stream, options.config)
+    return with_options(backup.config, options)
+
+
+def with_options(config: Json, options: RestoreOptions) -> Json:
+    """A stream's configuration with the changes that the options ask for."""
+    config = renamed_config(config, options.stream, options.config)
     if options.stream:
         config["name"] = options.stream
     if options.replicas is not None:
@@ -101,6 +108,9 @@ class Target:
     changed: frozenset[str] = frozenset()
     coming: tuple[t.Mapping[str, t.Any], ...] = ()
     reserved: t.Mapping[str, Json] = dataclasses.field(default_factory=dict)
+    #: Whether all streams of this run fit at once with space to spare; `None` if nobody knows. If they do not, they are
+    #: restored one by one, and `planned` has them outside of check mode too.
+    roomy: bool | None = None
 
     def with_stream(self, name: str, info: StreamInfo | None) -> Target:
         """The account with a newer state of one stream; `None` if it does not exist."""
@@ -143,13 +153,27 @@ class Action(enum.Enum):
 
 
 @dataclasses.dataclass(frozen=True)
+class Choice:
+    """The requests that fit the limits, and others for the same snapshot in case a server has less space."""
+
+    requests: Requests
+    fallbacks: tuple[Requests, ...] = ()
+    #: The servers have said that they have the space. A cluster often does not.
+    proven: bool = False
+
+    @property
+    def ways(self) -> tuple[Requests, ...]:
+        return (self.requests, *self.fallbacks)
+
+
+@dataclasses.dataclass(frozen=True)
 class Plan:
     """What a restore will do, and with which requests. Check mode, preflight, execution and rollback all use it."""
 
     action: Action
     #: What is sent: the job's backup, or a snapshot that was written from it.
     backup: Backup
-    requests: Requests
+    choice: Choice
     #: What check mode returns. The execution completes it.
     result: RestoreResult
     #: The status of the result after the execution.
@@ -162,11 +186,13 @@ class Plan:
     #: An interrupted run left the existing stream with only a part of its data. It needs no safety backup.
     leftover: bool = False
     merge: MergePlan | None = None
+    #: How the existing stream would return from its safety backup.
+    rollback: Choice | None = None
 
     @property
     def config(self) -> Json:
         """The configuration that the stream has at the end."""
-        return self.requests.final
+        return self.choice.requests.final
 
     @property
     def name(self) -> str:

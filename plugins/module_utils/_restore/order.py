@@ -20,6 +20,8 @@ class Member:
     name: str
     path: str
     config: t.Mapping[str, t.Any]
+    #: Bytes of its messages.
+    size: int = 0
 
 
 def restore_order(members: t.Sequence[Member]) -> list[list[Member]]:

@@ -11,7 +11,7 @@ import dataclasses
 import typing as t
 
 from .._base.notes import Note
-from .._nats.account_limits import Allowance
+from .._nats.account_limits import tiers_of
 from .._nats.api import JetStream
 from .._nats.hops import is_far
 from .._nats.model import ConsumerInfo, Listing, StreamInfo
@@ -26,15 +26,17 @@ from .live.consumers import expected_consumers, wait_for_consumers
 from .live.fence import with_own_subjects
 from .live.marker import marker_of
 from .live.reservation import reserved_for
-from .model import Action, Plan, Target, wanted_config
+from .model import Action, Choice, Plan, Target, wanted_config
 from .origins.sources import same_but_starts, sourced
 from .outcome import with_outcome
 from .preflight import checks
-from .preflight.consumers import ConsumerCheck, ask_limits, with_fitting_replicas
-from .preflight.relax import possible_config, relax
-from .preflight.trial import ask_if_restorable, consumers_of, predict_room
+from .preflight.consumers import ConsumerCheck, ask_limits, of_clients, with_fitting_replicas
+from .preflight.relax import possible_config
+from .preflight.requests import choose_requests, notes_on_unproven, plain_requests, plan_rollback, room_for
+from .preflight.room import NoRoomError
+from .preflight.trial import ask_if_restorable
 from .resume import require_recovered
-from .selective import Part, selected_part, why_rewrite
+from .selective import Part, accepts_v2, selected_part, why_rewrite
 from .verify.restored import compare_live_stream, published_since
 
 # Seconds to wait for the consumers of an existing stream. One may be electing its leader.
@@ -59,32 +61,31 @@ class Parts:
         self._last: Part | None = None
 
     async def of(self, js: JetStream, job: RestoreJob) -> Part:
-        if self._last is None or self._last.job.backup is not job.backup:
-            self._last = await self.files.enter_async_context(selected_part(js, job))
-        return self._last
+        form, last = "V2" if accepts_v2(js, job.backup, job.options) else "V1", self._last
+        if last is None or last.job.backup is not job.backup or last.backup.format != form:
+            last = self._last = await self.files.enter_async_context(selected_part(js, job))
+        return last
 
 
 async def plan_restore(js: JetStream, job: RestoreJob, parts: Parts) -> Plan:
     """Decide what the restore does. Raises RestoreError if it is impossible, or if the options do not allow it."""
-    if not why_rewrite(js, job.backup, job.options):
-        return await _plan(js, job)
-    if job.listed is not None and job.options.selection.everything and not chained(job.backup):
-        # If the stream has the whole backup already, nothing has to be converted.
-        plan, _fitted = await _compared(js, job)
-        if not plan.changes:
-            return with_outcome(js, job, plan)
-    part = await parts.of(js, job)
-    plan = await _plan(js, dataclasses.replace(job, backup=part.backup))
-    return dataclasses.replace(plan, result=part.described_in(plan.result))
-
-
-async def _plan(js: JetStream, job: RestoreJob) -> Plan:
-    plan, fitted = await _compared(js, job)
-    allowed = plan.action is Action.CREATE or plan.leftover or job.options.replaces(plan.existing)
-    if plan.sends and allowed and job.options.preflight:
+    part = None
+    if why_rewrite(js, job.backup, job.options):
+        if job.listed is not None and job.options.selection.everything and not chained(job.backup):
+            # If the stream has the whole backup already, nothing has to be converted.
+            plan, _fitted = await _compared(js, job)
+            if not plan.changes:
+                return with_outcome(js, job, plan)
+        part = await parts.of(js, job)
+    plan, fitted = await _compared(js, dataclasses.replace(job, backup=part.backup) if part else job)
+    if plan.sends and (plan.action is Action.CREATE or plan.leftover or job.options.replaces(plan.existing)):
         plan = await preflight(js, job, plan)
+        requests = plan.choice.requests
+        if requests.rewrite:
+            return await plan_restore(js, job.rewritten_as(str(requests.need.format)), parts)
     plan = with_outcome(js, job, plan)
-    return plan.with_result(*fitted) if plan.changes else plan
+    plan = plan.with_result(*fitted) if plan.changes else plan
+    return dataclasses.replace(plan, result=part.described_in(plan.result)) if part else plan
 
 
 async def _compared(js: JetStream, job: RestoreJob) -> tuple[Plan, list[Note]]:
@@ -94,13 +95,12 @@ async def _compared(js: JetStream, job: RestoreJob) -> tuple[Plan, list[Note]]:
     config = wanted_config(job.backup, options)
     check_stream_name(config["name"])
     checks.check_shape(config)
-    backup, fitted = with_fitting_replicas(job.backup, config)
+    backup, fitted = with_fitting_replicas(job.backup, config, tiers_of(job.target.account))
     config, notes = checks.supported_config(config, backup.consumers, js, options.drop_unsupported)
     config, relaxed = await possible_config(js, config, job.target.streams)
     notes = [*warnings_of(backup), *notes, *(relaxed_warning(job.name, field) for field in relaxed)]
     result = RestoreResult(job.name, "unchanged", backup.path, after=config, warnings=tuple(notes), relaxed=relaxed)
-    requests = relax(config, backup, js.line, is_origin=job.name in job.target.sourced)
-    create = Plan(Action.CREATE, backup, requests, result)
+    create = Plan(Action.CREATE, backup, Choice(plain_requests(js, config, backup)), result)
     plan = await _examine(js, job, create, job.listed)
     if plan.changes and job.listed is not None:
         # The list can be seconds old, so decide with the newest state.
@@ -111,25 +111,31 @@ async def _compared(js: JetStream, job: RestoreJob) -> tuple[Plan, list[Note]]:
 
 
 async def preflight(js: JetStream, job: RestoreJob, plan: Plan) -> Plan:
-    """Find what makes the plan impossible, and raise RestoreError for it. Returns the plan with its warnings."""
-    backup, config, existing, target = plan.backup, plan.config, plan.existing, job.target
+    """The plan with the requests that fit the limits. Raises RestoreError for what makes it impossible."""
+    backup, config, target = plan.backup, plan.config, job.target
+    if not job.options.preflight:
+        with contextlib.suppress(NoRoomError):
+            return dataclasses.replace(plan, choice=await choose_requests(js, job, plan))
+        return plan
     checks.check_storage(config, js)
     checks.check_interest(config, backup)
-    checks.check_name(backup, existing, js)
+    checks.check_name(backup, plan.existing, js)
     await checks.check_replicas(config, js)
     checks.check_subjects(config, target.streams.items)
-    allow = Allowance(config, target.account, target.streams.items, js.line, target.planned)
-    need = await checks.need_of(backup, allow)
-    notes = checks.check_limits(config, allow, need, target.streams)
-    clustered = js.clustered or is_far(js)
-    ConsumerCheck(config, allow, target.limits, counted=not clustered).check(list(consumers_of(backup)))
-    if job.check:
-        target.planned[plan.name] = StreamInfo(config, backup.state, "")
-        notes += await predict_room(js, config, target.streams.items, target.planned)
+    plan = dataclasses.replace(plan, choice=await choose_requests(js, job, plan))
+    allow = room_for(js, job, plan.existing).allowance(config)
+    ConsumerCheck(config, allow, target.limits, counted=not (js.clustered or is_far(js))).check(
+        of_clients(backup.consumers)
+    )
     await checks.check_message_size(backup, js)
-    if existing is not None:
-        await ask_if_restorable(js, plan.requests, existing)
-    return plan.with_result(*notes)
+    if plan.existing is not None:
+        await ask_if_restorable(js, plan.choice.requests)
+        rollback = None if plan.leftover else await plan_rollback(js, job, plan.existing, plan.existing_consumers)
+        plan = dataclasses.replace(plan, rollback=rollback)
+    if job.check or target.roomy is False:
+        target.planned[plan.name] = StreamInfo(config, backup.state, "")
+    unproven = notes_on_unproven(plan) if job.check else []
+    return plan.with_result(*checks.notes_on_quota(config, allow, backup.state.bytes), *unproven)
 
 
 async def _examine(js: JetStream, job: RestoreJob, create: Plan, existing: StreamInfo | None) -> Plan:

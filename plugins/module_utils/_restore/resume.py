@@ -13,11 +13,12 @@ from .._nats.api import JetStream
 from .._nats.model import StreamInfo
 from .errors import OccupiedError
 from .job import RestoreJob
-from .live.delete import clear_probe
+from .live.delete import delete_if_there
 from .live.fence import give_subjects_back, with_own_subjects
 from .live.marker import RestoreLock, marker_of, require_other_run_ended
 from .live.reservation import Reservation
 from .origins.positions import remove_placeholders
+from .preflight.relax import probe_name
 
 Lock = t.Callable[[], t.Awaitable[RestoreLock]]
 
@@ -33,9 +34,13 @@ async def recover(js: JetStream, job: RestoreJob, reservation: Reservation, lock
         info = await js.find_stream(name)
     if info is not None and marker_of(info):
         info = await _after_other_run(js, info, check=job.check)
+    probe = probe_name(name)
+    if any(one.name == probe and marker_of(one) for one in streams.items):
+        job = dataclasses.replace(job, target=job.target.with_stream(probe, None))
+        if not job.check:
+            await delete_if_there(js, probe)
     if job.check:
         return job.with_live(info)
-    await clear_probe(js, name, job.target)
     if info is not None and not marker_of(info):
         # A merge compares for a long time, and nobody may restore the stream meanwhile.
         if merges or reservation.made or name in job.target.reserved or _interrupted(info):

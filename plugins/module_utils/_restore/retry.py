@@ -9,17 +9,23 @@ from __future__ import annotations
 import asyncio
 import dataclasses
 
+from .._base.progress import meter
 from .._base.waiting import Deadline
+from .._nats.account_limits import reserved_by
 from .._nats.api import JetStream
 from .._nats.errors import ApiError, ConnectionLostError, MisdirectedError, NatsError
-from .._nats.release_lines import ServerText
+from .._nats.release_lines import WITHOUT_V2, ServerText
+from .._nats.space import STALE_STATS, is_stale, lacks_space
 from .._repository.errors import ConflictError, RestoreError
 from .errors import OccupiedError
 from .execute import SMALL, Execution
 from .job import RestoreJob
 from .live.marker import marker_of, seconds_until_dropped
-from .model import Phase
+from .model import Choice, Phase
 from .preflight.relax import relax_after
+from .preflight.requests import can_rewrite, is_returning
+from .preflight.server_room import is_single
+from .preflight.sizing import SIZED
 
 # Attempts after lost connections, against others who change the stream, and at one transfer.
 _CONNECTIONS, _RACES, _SENDS = 3, 4, 4
@@ -27,7 +33,9 @@ _CONNECTIONS, _RACES, _SENDS = 3, 4, 4
 _INSIST = 30.0
 # Seconds that the files of a deleted stream may need. The second pause is twice as long.
 _PAUSE = 2.0
-_NO_ROOM = ("insufficient_resources", "maximum_streams_limit")
+# Seconds to wait for a cluster to place a stream whose old one this run has deleted. Early versions of 2.10 report
+# their free space every 30 s.
+_PLACING = 45.0
 
 
 class Retries:
@@ -36,17 +44,20 @@ class Retries:
     def __init__(self) -> None:
         self.began = ""
         self._losses = self._races = self._sends = 0
+        #: The next plan writes the snapshot again, as V1.
+        self.as_v1 = False
         self._insist: Deadline | None = None
+        self._placing: Deadline | None = None
+        self._waited = False
         self._last_chance = True
 
     async def after(self, exc: NatsError, js: JetStream, job: RestoreJob, execution: Execution | None) -> Phase:
         """The phase to go on with, SEND or RECOVER, once the server is ready for it. Otherwise raises."""
         try:
-            if isinstance(exc, ApiError) and execution is not None and execution.phase is Phase.SEND:
-                if await self._sends_again(exc, js, job, execution):
-                    return Phase.SEND
-                exc = OccupiedError(exc.message)
-            await self._start_over(exc, js, job)
+            if not (isinstance(exc, ApiError) and execution is not None and execution.phase is Phase.SEND):
+                await self._start_over(exc, js, job)
+            elif await self._after_refusal(exc, js, job, execution) is Phase.SEND:
+                return Phase.SEND
         except ConnectionLostError as lost:
             if lost is exc:
                 raise
@@ -78,32 +89,79 @@ class Retries:
                 " application or controller, then run again."
             ) from exc
 
-    async def _sends_again(self, exc: ApiError, js: JetStream, job: RestoreJob, execution: Execution) -> bool:
-        """Adapt a transfer that the server refused. Returns false if the name is taken; raises without a remedy."""
+    async def _after_refusal(self, exc: ApiError, js: JetStream, job: RestoreJob, execution: Execution) -> Phase:
+        """Adapt a transfer that the server has refused, or prepare another plan. Raises without a remedy."""
         # A single server holds the name only once data has come.
         found = await js.find_stream(job.name) if job.replaced.gone else None
         if found is not None and not marker_of(found):
-            return False
-        if not await self._may_pass(exc, js, job, execution):
-            relaxed = relax_after(exc, execution.requests)
+            await self._start_over(OccupiedError(exc.message), js, job)
+            return Phase.RECOVER
+        if ServerText.NOT_A_TAR in exc.description and execution.plan.backup.format == "V2" and js.line.writes_v2:
+            js.servers.note_version(WITHOUT_V2)
+            return Phase.RECOVER
+        if lacks_space(exc) or exc.error == "maximum_streams_limit":
+            return await self._find_space(exc, js, job, execution)
+        if not await self._may_pass(exc, js, execution):
+            relaxed = relax_after(exc, execution.choice.requests)
             if relaxed is None and exc.error == "stream_exists":
                 self.began = execution.plan.status if execution.announced else self.began
-                return False
+                await self._start_over(OccupiedError(exc.message), js, job)
+                return Phase.RECOVER
             if relaxed is None:
                 raise exc
-            execution.requests = relaxed
+            execution.choice = dataclasses.replace(execution.choice, requests=relaxed)
         self._sends += 1
         if self._sends >= _SENDS:
             raise RestoreError(f"stream {job.name}: the server refused every way to restore it.") from exc
-        return True
+        return Phase.SEND
 
-    async def _may_pass(self, exc: ApiError, js: JetStream, job: RestoreJob, execution: Execution) -> bool:
+    async def _find_space(self, exc: ApiError, js: JetStream, job: RestoreJob, execution: Execution) -> Phase:
+        """A server has less space than the plan could see, or has not yet noticed that the old stream is gone."""
+        deleted, choice, plan = job.replaced.gone or job.rolls_back, execution.choice, execution.plan
+        waiting = meter.waiting(f"Waiting until the cluster has released the space of {job.name}")
+        unplaced, now = is_stale(exc), choice.requests
+        if job.replaced.reservation.made and (job.replaced.reservation.reserves or not unplaced):
+            await job.replaced.reservation.end(js)
+            return Phase.SEND
+        if unplaced:
+            # A smaller max_bytes passes the placement. That helps only if the servers can reserve the final one.
+            ends_well = reserved_by(plan.config) <= job.replaced.room
+            smaller = [
+                way for way in choice.fallbacks if ends_well and reserved_by(way.restore) < reserved_by(now.restore)
+            ]
+            self._placing = self._placing or Deadline(_PLACING if deleted and not smaller else STALE_STATS)
+            with waiting:
+                if await self._placing.pause(1.0):
+                    return Phase.SEND
+        else:
+            smaller = [way for way in choice.fallbacks if way.peak < now.peak]
+        if smaller:
+            sized = {key: value for key, value in smaller[0].restore.items() if key in SIZED}
+            restore = {**{key: value for key, value in now.restore.items() if key not in SIZED}, **sized}
+            execution.choice = Choice(dataclasses.replace(smaller[0], restore=restore), tuple(smaller[1:]))
+            return Phase.SEND
+        if unplaced:
+            raise exc
+        if deleted and not (self._waited or is_single(js)):
+            self._waited = True
+            with waiting:
+                await asyncio.sleep(STALE_STATS)
+            return Phase.SEND
+        # A server lets its data exceed its limit by a little, and checks that limit only for V2. In V1 of ours, deleted
+        # messages take no space.
+        ours = plan.backup.derived and plan.backup.format == "V1"
+        if can_rewrite(job, plan) and is_returning(job, plan) and not (ours or self.as_v1):
+            self.as_v1 = True
+            return Phase.RECOVER
+        raise exc
+
+    async def _may_pass(self, exc: ApiError, js: JetStream, execution: Execution) -> bool:
         """Whether the same request is worth another try. Returns when the server is ready for it."""
         if ServerText.CLOSED_PIPE in exc.description:
             # Another restore of the stream, perhaps an aborted one. Or a chunk with thousands of consumers, which kept
             # the server busy for more than 5 s.
             if self._sends:
-                raise _dropped(job.name, exc) from exc
+                raise _dropped(execution.plan.name, exc) from exc
             small = min(execution.upload.chunk_size or SMALL, SMALL)
             execution.upload = dataclasses.replace(execution.upload, chunk_size=small)
             await asyncio.sleep(seconds_until_dropped(js))
@@ -111,9 +169,6 @@ class Retries:
         if ServerText.OTHER_STORE in exc.description and self._sends < _SENDS - 1:
             # The server answers before it has deleted the files of the old stream.
             await asyncio.sleep(_PAUSE * (self._sends + 1))
-            return True
-        if exc.error in _NO_ROOM and job.replaced.reservation.made:
-            await job.replaced.reservation.end(js)
             return True
         return isinstance(exc, MisdirectedError) and self._sends < _SENDS // 2
 

@@ -80,7 +80,7 @@ class Run:
             else:
                 self.replaced.note_end(js, KEPT)
                 self._merge = None
-        job = self._job
+        job = self._job.rewritten_as("V1") if self._retries.as_v1 else self._job
         cleared = await clear_strays(js, job.backup, job.options, check=job.check)
         if cleared and job.check:
             return cleared
@@ -88,7 +88,9 @@ class Run:
             self._losses, job = js.connection.losses, dataclasses.replace(job, target=await look_at_target(js))
         again, self._attempts = self._attempts > 0, self._attempts + 1
         job = job.with_live(None) if cleared else job
-        self._job = await recover(js, job, self.replaced.reservation, self._locked, again=again)
+        self._job = job = await recover(js, job, self.replaced.reservation, self._locked, again=again)
+        like = job.listed.config if job.listed and job.options.on_conflict == "merge" else job.backup.config
+        self._js = await js.placed(like.get("placement") if job.options.placement is None else job.options.placement)
         return None
 
     async def _plan(self) -> Plan:

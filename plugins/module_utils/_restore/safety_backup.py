@@ -71,6 +71,10 @@ class ReplacedStream:
         self.reservation: Reservation = first.reservation if first else Reservation(self.stream)
         self.deleting = self.gone = self.arrived = self.sent = self.held = False
         self.opened_at = 0.0
+        #: Bytes that the servers have for this stream once the old one is gone, as far as the plan could prove it.
+        self.room: int = first.room if first else 0
+        #: The old stream behind the fence.
+        self.last: StreamInfo | None = None
         #: The old stream when the fence began, and whether it lost its subjects.
         self._closing: StreamInfo | None = None
         self._fenced = False
@@ -239,6 +243,7 @@ class ReplacedStream:
             info = await self._closed(js, new, fenced=fenced)
             if info is None:
                 return
+            self.last = info
             self.lost = {"messages": info.state.messages, "last_seq": info.state.last_seq}
             self.lost["consumers"] = [consumer.name for consumer in self.consumers]
             if self.options.on_conflict == "replace_empty" and info.state.last_seq:

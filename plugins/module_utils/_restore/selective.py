@@ -58,7 +58,9 @@ def why_rewrite(js: JetStream, backup: Backup, options: RestoreOptions) -> str:
     if chained(backup):
         check_storage(config, js)
         return "the backup has increments"
-    if not js.line.writes_v2:
+    if options.rewrite_as:
+        return "it does not fit the limits as it is"
+    if not accepts_v2(js, backup, options):
         if in_memory:
             return ""
         if backup.format == "V2":
@@ -68,6 +70,21 @@ def why_rewrite(js: JetStream, backup: Backup, options: RestoreOptions) -> str:
     if backup.format == "V1" and (in_memory or config["name"] != backup.stream):
         return "a V1 archive cannot be renamed or moved to memory"
     return ""
+
+
+def accepts_v2(js: JetStream, backup: Backup, options: RestoreOptions) -> bool:
+    """Whether the snapshot may be sent as V2.
+
+    Where a server that nobody can see may be older, V1 is sent, unless that is impossible for this stream or this host.
+    """
+    if not js.line.writes_v2 or options.rewrite_as == "V1":
+        return False
+    if js.line.certain or wanted_config(backup, options).get("storage") == "memory":
+        return True
+    try:
+        return bool(lacking_room(options.temp_path or temporary_directory(), backup.known_bytes + _HEADROOM))
+    except OSError:
+        return True
 
 
 def _renaming(config: Json, options: RestoreOptions) -> Renaming | None:
@@ -81,8 +98,8 @@ def _index_version(backup: Backup) -> int:
 
 
 def _meta(js: JetStream, backup: Backup, options: RestoreOptions) -> StreamMeta | None:
-    """The stream for a V1 snapshot; `None` if this server version reads V2."""
-    if js.line.writes_v2:
+    """The stream for a V1 snapshot; `None` if V2 is written."""
+    if accepts_v2(js, backup, options):
         return None
     config, _notes = supported_config(wanted_config(backup, options), (), js, drop=True)
     same = options.selection.everything and config["name"] == backup.stream

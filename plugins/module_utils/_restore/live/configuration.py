@@ -14,10 +14,12 @@ import asyncio
 import typing as t
 
 from ..._base.notes import Note
+from ..._base.waiting import retried
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, RequestTimeoutError
 from ..._nats.model import Json, StreamInfo
 from ..._nats.normal import stream_changes
+from ..._nats.space import STALE_STATS, is_stale
 from ..._repository.checks.compare import MARKER
 from ..._repository.errors import RestoreError
 from ..origins.wait import wait_for_replicas
@@ -51,10 +53,10 @@ async def restore_config(
 
 
 async def _update(js: JetStream, config: Json) -> StreamInfo:
-    """Update a stream; try again while it has no leader."""
+    """Update a stream; try again while it has no leader, or while the servers of its new replicas still look full."""
     for attempt in range(_ATTEMPTS):
         try:
-            return await js.update_stream(before_sealing(config))
+            return await retried(lambda: js.update_stream(before_sealing(config)), is_stale, STALE_STATS, pause=1.0)
         except (ApiError, RequestTimeoutError) as exc:
             passing = isinstance(exc, RequestTimeoutError) or exc.code == 503
             if not passing or attempt + 1 == _ATTEMPTS:
@@ -114,6 +116,8 @@ def relaxed_warning(stream: str, field: Json) -> Note:
     remedy = "Correct the reason, then set it with nats stream edit."
     if field["field"] == "sealed":
         remedy = "Until the reason is gone, do not seal it: take the permission to publish away instead."
+    if field["field"] == "max_bytes":
+        remedy = f"In a cluster, the meta leader needs the space too, also if it holds no replica. {remedy}"
     return Note(
         "configuration_changed",
         f"stream {stream}: {field['field']} is {field['stream']!r} instead of {field['backup']!r}, because the server"

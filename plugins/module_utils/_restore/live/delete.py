@@ -10,10 +10,8 @@ from ..._base.waiting import Deadline
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, NatsError, PermissionDeniedError, RequestTimeoutError
 from ..._nats.model import Json
-from ..._repository.checks.compare import MARKER
 from ..._repository.errors import ConflictError, LockedError
-from ..model import Plan, Target
-from ..preflight.relax import probe_name
+from ..model import Plan
 from .marker import RestoreLock, marker_of, seconds_until_dropped
 
 _CLEAN_UP = 20.0
@@ -26,13 +24,6 @@ async def delete_if_there(js: JetStream, name: str) -> None:
     except ApiError as exc:
         if exc.error != "stream_not_found":
             raise
-
-
-async def clear_probe(js: JetStream, name: str, target: Target) -> None:
-    """Delete the trial stream for `name`, if a killed run left it."""
-    probe = probe_name(name)
-    if any(info.name == probe and MARKER in (info.config.get("metadata") or {}) for info in target.streams.items):
-        await delete_if_there(js, probe)
 
 
 async def delete_old(js: JetStream, plan: Plan) -> None:

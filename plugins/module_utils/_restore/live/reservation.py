@@ -61,7 +61,13 @@ class Reservation:
         self.name = probe_name(stream)
         self.made = False
         self.allowed = True
+        self._size = 0
         self.notes: Json = {}
+
+    @property
+    def reserves(self) -> bool:
+        """Whether it also takes space. That is one byte, in an account that requires `max_bytes`."""
+        return self.made and self._size > 0
 
     async def make(self, js: JetStream, old: Json, new: Json) -> None:
         """Reserve the subjects of the configuration `old`, where `new` would be placed. Ignores a refusal."""
@@ -73,11 +79,11 @@ class Reservation:
         config.update(
             name=self.name, subjects=subjects, no_ack=True, max_msgs=1, metadata={RESERVED: self._stream, **self.notes}
         )
-        for size in ({}, {"max_bytes": 1}):
-            self.made = True
+        for size in (-1, 1):
+            self.made, self._size = True, size
             try:
                 with contextlib.suppress(RequestTimeoutError):  # the meta group refuses others also without its leader
-                    await js.create_stream({**config, **size})
+                    await js.create_stream({**config, "max_bytes": size})
             except (ApiError, PermissionDeniedError) as exc:
                 self.made = False
                 if exc.err_code == _WANTS_MAX_BYTES:

@@ -19,6 +19,7 @@ import typing as t
 from ..._base.files import DATA, file_size
 from ..._base.progress import meter
 from ..._base.threads import to_its_end
+from ..._nats.account_limits import tiers_of
 from ..._nats.api import JetStream
 from ..._nats.metadata import MergeNote, merged_at, with_merge
 from ..._nats.model import StreamInfo
@@ -31,11 +32,10 @@ from ..execute import Execution
 from ..job import RestoreJob
 from ..live.consumers import recreate_consumer, recreated_warning
 from ..live.marker import RestoreLock
-from ..model import Plan
+from ..model import Choice, Plan
 from ..origins.followers import wait_until_deletable
 from ..preflight.consumers import with_fitting_replicas
-from ..preflight.relax import keep_publishers_out, relax
-from ..preflight.trial import try_with_probe
+from ..preflight.requests import choose_requests
 from ..selective import path_of, scratch
 from . import guards, result
 from .choice import choose_messages, has_limits
@@ -111,7 +111,7 @@ class MergeExecution(Execution):
         file = self._files.enter_context(scratch(job, self._merge.state().bytes))
         self._data = path_of(file)
         self._output = Output(file, StreamMeta(plan.config, self._created()) if plan.backup.format == "V1" else None)
-        await try_with_probe(js, plan.backup.consumers, plan.config, self._existing)
+        await self._try_out()
         await live.back_up(js, self._existing, plan.existing_consumers)
         await self._write()
         info = await live.now(js)
@@ -124,12 +124,15 @@ class MergeExecution(Execution):
         await super().complete_safety_backup()
         await self._complete()
         sending = self._restore_job()
+        self.plan = dataclasses.replace(self.plan, backup=sending.backup)
+        # The merged stream has the messages and consumers that came since the plan.
+        again = await choose_requests(self._js, self._job, self.plan)
+        skipped = len(self.plan.choice.ways) - len(self.choice.ways)
+        first, *later = again.ways[0 if again.proven else min(skipped, len(again.fallbacks)) :]
+        self.choice = Choice(first, tuple(later), again.proven)
         await self.live.require_saved(self._js)
         self.live.note_deletion(self._js, sending)
         self.sending = self._job = sending
-        self.plan = dataclasses.replace(self.plan, backup=sending.backup)
-        is_origin = self.plan.name in sending.target.sourced
-        self.requests = keep_publishers_out(relax(self.plan.config, sending.backup, self._js.line, is_origin=is_origin))
 
     async def delete(self) -> None:
         await super().delete()
@@ -207,7 +210,7 @@ class MergeExecution(Execution):
         )
         return dataclasses.replace(
             self._job,
-            backup=with_fitting_replicas(merged, config)[0],
+            backup=with_fitting_replicas(merged, config, tiers_of(self._job.target.account))[0],
             options=options,
             follower=functools.partial(guards.renumbered, self._merge),
         )

@@ -126,7 +126,7 @@ async def notes_on_stranded(js: JetStream, job: RestoreJob, plan: MergePlan) -> 
     notes = []
     for one in await _followers_of_old_life(js, job, plan):
         # Before 2.15, only its messages say how far a stream has copied.
-        unseen = one.may_be_further and not js.line.source_identity
+        unseen = one.may_be_further and not js.line_of(one.info).source_identity
         last = max(one.last, plan.question.stored.backup.up_to) if unseen else one.last
         if last > plan.live.last_seq:
             text = (

@@ -84,7 +84,7 @@ class MergedStream(ReplacedStream):
         config = t.cast("StreamInfo", self.old).config
         if not fenced and takes_publishers(config) and config["subjects"] != held_subjects(self.stream):
             raise self._busy("the server does not let this run take its subjects away", "Correct its configuration")
-        await self._closed(js, new, fenced=fenced)
+        self.last = await self._closed(js, new, fenced=fenced)
 
     async def now(self, js: JetStream) -> StreamInfo:
         """The live stream. Raises ConflictError if it is gone."""

@@ -13,6 +13,7 @@ import typing as t
 
 from ..._base.progress import meter
 from ..._base.threads import to_its_end
+from ..._nats.account_limits import tiers_of
 from ..._nats.api import JetStream
 from ..._nats.metadata import with_merge
 from ..._nats.model import StreamInfo
@@ -23,14 +24,15 @@ from ..._repository.results import RestoreResult
 from ..errors import require_selected
 from ..job import RestoreJob
 from ..live.fence import with_own_subjects
-from ..model import Action, Plan
+from ..model import Action, Choice, Plan
 from ..outcome import application_notes, check_warnings
 from ..plan import preflight
 from ..preflight.consumers import with_fitting_replicas
 from ..preflight.permissions import require_rights
-from ..preflight.relax import Requests, relax
+from ..preflight.relax import Requests
+from ..preflight.requests import plain_requests
 from ..renamed_bucket import renaming_of
-from ..selective import notes_on_moment
+from ..selective import accepts_v2, notes_on_moment
 from . import guards, result
 from .live import MergedStream
 from .plan import MergePlan, plan_merge
@@ -50,8 +52,8 @@ async def plan_as_merge(js: JetStream, job: RestoreJob, info: StreamInfo, files:
         renaming = renaming_of(backup.config, info.name, {"mirror": None, **info.config})
         stored = await to_its_end(functools.partial(Stored, backup, data, job.options.selection, renaming=renaming))
         merge = await plan_merge(js, job, stored, info)
-    requests, found = Requests(merge.config, merge.config), _described(job, merge, info)
-    plan = Plan(Action.NONE, backup, requests, found, existing=info, existing_consumers=merge.listed, merge=merge)
+    choice, found = Choice(Requests(merge.config, merge.config)), _described(job, merge, info)
+    plan = Plan(Action.NONE, backup, choice, found, existing=info, existing_consumers=merge.listed, merge=merge)
     if merge.rewrites:
         plan = await _with_sending(js, job, plan, merge, info)
     else:
@@ -70,11 +72,12 @@ async def _with_sending(js: JetStream, job: RestoreJob, plan: Plan, merge: Merge
     await guards.require_possible(js, job, merge)
     guards.require_consent(merge, job)
     require_rights(js, merge.name, replaces=True, keeps=True)
-    expected = merge.as_backup("V2" if js.line.writes_v2 else "V1", job.backup.data, 0)
-    expected, notes = with_fitting_replicas(expected, merge.config)
-    config = with_merge(merge.config, merge.note())
-    requests = relax(config, expected, js.line, is_origin=merge.name in job.target.sourced)
-    plan = dataclasses.replace(plan, action=Action.MERGE, backup=expected, requests=requests, status="merged")
+    expected = merge.as_backup("V2", job.backup.data, 0)
+    if not accepts_v2(js, expected, job.options):
+        expected = merge.as_backup("V1", job.backup.data, 0)
+    expected, notes = with_fitting_replicas(expected, merge.config, tiers_of(job.target.account))
+    choice = Choice(plain_requests(js, with_merge(merge.config, merge.note()), expected))
+    plan = dataclasses.replace(plan, action=Action.MERGE, backup=expected, choice=choice, status="merged")
     plan = await preflight(js, job, plan.with_result(*notes))
     return plan.with_result(
         *await guards.notes_on_followers(js, job, merge),

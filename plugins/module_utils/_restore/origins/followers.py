@@ -157,7 +157,7 @@ async def continue_after_restore(
         if follower.last <= last:
             # Before 2.15, only its messages say how far a stream has copied.
             had = before.last_seq
-            if had > last and follower.may_be_further and not js.line.source_identity:
+            if had > last and follower.may_be_further and not js.line_of(follower.info).source_identity:
                 text = (
                     f"stream {follower.info.name}: its source {origin.name} went back from sequence {had} to {last},"
                     " and its messages do not show how far it had copied. It may miss new messages up to sequence"
@@ -195,7 +195,7 @@ async def _moved_to(js: JetStream, origin: StreamInfo, last: int, follower: Foll
     """Make a sourcing stream continue after `last`. Returns false if its server would ignore that."""
     identity = name_hash(origin.created)
     known = {key: one for key, one in follower.copied.items() if one.identity and one.identity != identity}
-    if not js.line.source_identity or not known:
+    if not js.line_of(follower.info).source_identity or not known:
         return False
     info = await js.find_stream(follower.info.name)
     if info is None:

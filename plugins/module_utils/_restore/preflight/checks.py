@@ -7,36 +7,25 @@
 from __future__ import annotations
 
 import asyncio
-import dataclasses
 import functools
 import typing as t
 
 from ..._base.notes import Note
-from ..._base.shapes import parse_json
-from ..._base.waiting import within
 from ..._nats import known_fields
-from ..._nats.account_limits import Allowance, Need
-from ..._nats.answers import placement_obstacle
+from ..._nats.account_limits import Allowance
 from ..._nats.api import JetStream
-from ..._nats.errors import NatsError
 from ..._nats.hops import is_far
-from ..._nats.model import Json, Listing, StreamInfo
+from ..._nats.model import Json, StreamInfo
+from ..._nats.servers import PING, Server, ping
 from ..._nats.stream_shapes import wrong_in_config
 from ..._nats.subjects import overlaps
 from ..._repository.checks.backup import Backup
 from ..._repository.errors import RestoreError
 from ..._repository.manifest import ConsumerRecord
-from ..._snapshot.v1.blocks import files_size
 from ..._snapshot.v2.reader import walk
 
 # What a file's name can have.
 _LONGEST_NAME = 255
-# About the size of a configuration with its checksum.
-_META_SIZE = 4096
-# Every server answers with its name, cluster and tags. The limit keeps its list of connections short.
-_QUESTION = "$SYS.REQ.ACCOUNT.PING.CONNZ"
-_REQUEST = b'{"limit":1}'
-_QUIET = 1.0
 _LOOKS = 2
 SILENT = "none of its servers answers"
 _START = "Start a server that fits, then run again"
@@ -45,7 +34,10 @@ _REMEDY = "Set placement, or start a server that fits, then run again."
 
 
 class Servers:
-    """The live servers. They are asked when needed, and a second time before the answer is that none fits."""
+    """The live servers. They are asked when needed, and a second time before the answer is that none fits.
+
+    The meta group counts a dead server for minutes, so it cannot say that.
+    """
 
     def __init__(self, js: JetStream) -> None:
         self._js = js
@@ -91,7 +83,7 @@ class Servers:
         if not self._found and given:
             return (
                 None,
-                f"no server answered {_QUESTION}, so no placement can be checked. Allow this user to publish there",
+                f"no server answered {PING}, so no placement can be checked. Allow this user to publish there",
             )
         if not self._found or self._any_fits(own):
             return None, ""
@@ -105,7 +97,8 @@ class Servers:
     async def _look(self, looked: int) -> None:
         async with self._lock:
             if self._looks == looked:
-                self._found.update(await self._js.connection.repeated(lambda: _answers(self._js), whole=True))
+                js = self._js
+                self._found.update(await js.connection.repeated(lambda: ping(js.connection, js.domain)))
                 self._looks += 1
 
 
@@ -224,28 +217,9 @@ def check_subjects(config: Json, others: t.Iterable[StreamInfo]) -> None:
                     )
 
 
-async def need_of(backup: Backup, allow: Allowance) -> Need:
-    """The storage that the snapshot needs. The files of a V1 snapshot are measured only if the account has a limit."""
-    need = Need(backup.format, backup.state.bytes)
-    if backup.format != "V1" or allow.left() is None:
-        return need
-    if backup.derived or not backup.data:
-        return dataclasses.replace(need, tar=need.bytes + _META_SIZE * (1 + len(backup.consumers)))
-    size = await asyncio.get_running_loop().run_in_executor(None, files_size, backup.data)
-    return dataclasses.replace(need, tar=size)
-
-
-def check_limits(config: Json, allow: Allowance, need: Need, streams: Listing[StreamInfo]) -> list[Note]:
-    """Refuse a stream that the account's limits do not allow; returns warnings. Raises RestoreError."""
-    unknown = {*streams.missing, *streams.offline} - {config["name"]}
-    refusal = allow.refusal(need, offline=len(unknown))
-    if refusal is not None:
-        raise RestoreError(
-            f"stream {config['name']}: {refusal.reason}. {refusal.remedy}{' in config' if refusal.in_config else ''}.",
-            error=refusal.error,
-            err_code=refusal.err_code,
-        )
-    left, wanted = allow.left(), need.bytes * allow.replicas
+def notes_on_quota(config: Json, allow: Allowance, size: int) -> list[Note]:
+    """A warning if a stream of `size` bytes takes the account over its quota."""
+    left, wanted = allow.left(), size * allow.replicas
     if left is None or wanted <= left:
         return []
     return [_over(config["name"], allow.kind, wanted, max(left, 0))]
@@ -301,7 +275,11 @@ def check_name(backup: Backup, existing: StreamInfo | None, js: JetStream) -> No
 def require_removable(existing: StreamInfo, js: JetStream) -> None:
     """Refuse a stream whose files a server cannot remove, because its name is too long. Raises RestoreError."""
     name = existing.name
-    if js.line.writes_v2 and existing.config.get("storage") != "memory" and len(name.encode()) >= _LONGEST_NAME:
+    if (
+        js.line_of(existing).writes_v2
+        and existing.config.get("storage") != "memory"
+        and len(name.encode()) >= _LONGEST_NAME
+    ):
         raise RestoreError(
             f"stream {name}: its name has {_LONGEST_NAME} bytes, and with such a long name a server cannot remove the"
             " stream's files. So it cannot be replaced. Restore it under another name with the option stream.",
@@ -318,54 +296,6 @@ def check_interest(config: Json, backup: Backup) -> None:
             f" would drop all its messages ({messages:,}). To keep them, set retention to limits in config.",
             error="consumers_missing",
         )
-
-
-# ------------------------------------------------------------
-# Finds out which live servers fit a placement, with the permissions of an ordinary account.
-#
-# The meta group counts a dead server for minutes, so it cannot answer that.
-
-
-@dataclasses.dataclass(frozen=True)
-class Server:
-    """A live server with JetStream. Its tags are in lower case."""
-
-    cluster: str
-    tags: frozenset[str]
-
-    def fits(self, placement: Json) -> bool:
-        """Whether the placement allows this server. Free space does not count."""
-        return not placement_obstacle(placement, self.cluster, self.tags)
-
-
-async def _answers(js: JetStream) -> dict[str, Server]:
-    found: dict[str, Server] = {}
-    arrived = asyncio.Event()
-
-    async def take(message: t.Any) -> None:
-        try:
-            answer = parse_json(message.data)
-        except ValueError:
-            return
-        about = answer.get("server") if isinstance(answer, dict) else None
-        if not isinstance(about, dict) or not about.get("jetstream") or about.get("domain", "") != js.domain:
-            return
-        tags = about.get("tags") if isinstance(about.get("tags"), list) else []
-        lower = frozenset(str(tag).lower() for tag in tags or ())
-        found[str(about.get("id"))] = Server(str(about.get("cluster") or ""), lower)
-        arrived.set()
-
-    inbox = js.connection.new_inbox()
-    subscription = await js.connection.subscribe(inbox, take)
-    try:
-        await js.connection.publish(_QUESTION, _REQUEST, reply=inbox)
-        while True:
-            arrived.clear()
-            await within(arrived.wait(), _QUIET)
-    except (asyncio.TimeoutError, NatsError):
-        return found  # all have answered, or this user may not ask
-    finally:
-        await js.connection.unsubscribe(subscription)
 
 
 def placement_text(placement: Json) -> str:

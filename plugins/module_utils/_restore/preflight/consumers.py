@@ -17,7 +17,7 @@ from ..._base.text import count, listing
 from ..._nats.account_limits import Allowance, replicas_of
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, NatsError
-from ..._nats.model import Json, StreamInfo
+from ..._nats.model import ConsumerInfo, Json, StreamInfo
 from ..._nats.release_lines import CONSUMER_LIMIT
 from ..._repository.checks.backup import Backup
 from ..._repository.errors import RestoreError
@@ -71,6 +71,11 @@ async def _asked(js: JetStream, stream: str, wish: Json, code: int) -> int:
     return 0
 
 
+def of_clients(consumers: t.Iterable[ConsumerInfo | ConsumerRecord]) -> list[tuple[str, Json]]:
+    """Name and configuration of each consumer that a client created."""
+    return [(one.name, one.config) for one in consumers if not (one.config.get("sourcing") or one.config.get("direct"))]
+
+
 class ConsumerCheck:
     """Compares consumers with the limits of the account (`allow`), the stream (`config`) and the server."""
 
@@ -120,13 +125,16 @@ class ConsumerCheck:
 # Lowers the replicas of consumers, because no consumer may have more replicas than its stream.
 
 
-def with_fitting_replicas(backup: Backup, config: Json) -> tuple[Backup, list[Note]]:
-    """The backup with consumers that a stream with `config` can have, and a warning that names the changed ones."""
+def with_fitting_replicas(backup: Backup, config: Json, tiers: t.Collection[int] = ()) -> tuple[Backup, list[Note]]:
+    """The backup with consumers that a stream with `config` can have, and a warning that names the changed ones.
+
+    `tiers`: the numbers of replicas that the account allows, if it does not allow all.
+    """
     replicas, exact = replicas_of(config), config.get("retention") in _EXACT
     records, changed = [], []
     for record in backup.consumers:
         own = int(record.config.get("num_replicas") or 0)
-        if own > replicas or (exact and own not in (0, replicas)):
+        if own > replicas or (own not in (0, replicas) and (exact or (tiers and own not in tiers))):
             record = _with(record, replicas)
             changed.append(record.name)
         records.append(record)

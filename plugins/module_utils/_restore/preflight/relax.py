@@ -9,6 +9,7 @@ from __future__ import annotations
 import dataclasses
 import hashlib
 
+from ..._nats.account_limits import Need, replicas_of, reserved_by
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError
 from ..._nats.model import Json, Listing, StreamInfo
@@ -68,31 +69,34 @@ async def possible_config(js: JetStream, wanted: Json, streams: Listing[StreamIn
 
 @dataclasses.dataclass(frozen=True)
 class Requests:
-    """What a restore sends: `restore` is the configuration in STREAM.RESTORE, `final` that of the last update.
-
-    `identity_splits`: the replicas will have different creation times. Whenever the leader changes, sourcing streams
-    then take it for another stream.
-    """
+    """What a restore sends: `restore` is the configuration in STREAM.RESTORE, `final` that of the last update."""
 
     final: Json
     restore: Json
+    #: The snapshot that follows the request.
+    need: Need = dataclasses.field(default_factory=lambda: Need(None, 0))
+    #: The snapshot does not fit as it is, and has to be written again first.
+    rewrite: bool = False
+    #: The account and the servers would also take the stream with one replica, and give it the others afterwards.
+    may_scale: bool = False
+    #: The replicas will have different creation times. Whenever the leader changes, sourcing streams then take the
+    #: stream for another one.
     identity_splits: bool = False
+    #: Seconds to wait before the request, until the cluster has noticed that the old stream is gone.
+    pause: float = 0.0
+
+    @property
+    def peak(self) -> int:
+        """The most bytes that must be free of other reservations on a server of the stream, at any step."""
+        return max(self.need.beside(self.restore), reserved_by(self.final))
 
 
-def relax(wanted: Json, backup: Backup, line: Line, *, is_origin: bool) -> Requests:
+def relax(wanted: Json, backup: Backup, line: Line) -> Requests:
     """Relax every limit that would certainly make the restore fail. An update follows anyway, so this costs nothing.
 
-    `is_origin`: other streams source from it.
+    Replicas and `max_bytes` depend on the free space: see `sizing.py`.
     """
     request = dict(before_sealing(wanted))
-    replicated = int(wanted.get("num_replicas") or 1) > 1
-    # The replica that receives the restore has another creation time than the others. Sourcing streams take the
-    # stream for another one when its leader changes, and copy everything again.
-    splits = replicated and is_origin and line.source_identity
-    alone = splits or (replicated and _may_be_empty_mirror(wanted, backup))
-    if alone and not any(int(record.config.get("num_replicas") or 0) > 1 for record in backup.consumers):
-        request["num_replicas"] = 1
-        splits = False
     if int(wanted.get("max_msg_size") or -1) > 0 and backup.format == "V2":
         request["max_msg_size"] = -1
     if wanted.get("max_age") and wanted.get("allow_msg_ttl") and (backup.format == "V1"):
@@ -110,16 +114,7 @@ def relax(wanted: Json, backup: Backup, line: Line, *, is_origin: bool) -> Reque
         # Servers create the consumers one after the other. They would drop messages for a consumer that does not exist
         # yet.
         request["retention"] = "limits"
-    return Requests(wanted, request, splits)
-
-
-def _may_be_empty_mirror(wanted: Json, backup: Backup) -> bool:
-    """Such a mirror skips to the first message of its origin, and only on its leader.
-
-    Its other replicas then refuse what follows. In memory, they stay empty for good.
-    """
-    expires = wanted.get("max_age") or wanted.get("allow_msg_ttl")
-    return bool(wanted.get("mirror")) and bool(expires or not backup.state.messages)
+    return Requests(wanted, request)
 
 
 def keep_publishers_out(requests: Requests) -> Requests:
@@ -165,7 +160,7 @@ def relax_after(error: ApiError, requests: Requests) -> Requests | None:
     ):
         # A push consumer delivers to a subject that now belongs to the stream.
         return _without_subjects(requests)
-    if error.err_code in (10058, 10130) and int(request.get("num_replicas") or 1) > 1:
+    if error.err_code in (10058, 10130) and replicas_of(request) > 1 and requests.may_scale:
         # A cluster can take its own unfinished stream for another one. With one replica, that does not happen.
         request["num_replicas"] = 1
         return dataclasses.replace(requests, restore=request)

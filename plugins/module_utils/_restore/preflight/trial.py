@@ -6,30 +6,30 @@
 
 `ask_if_restorable` requests a restore of the existing stream. The server refuses that, but it checks the configuration
 and the limits first, and reports what is wrong with them. That changes nothing, so check mode does it too.
-`try_with_probe` creates an empty trial stream with the same configuration, and deletes it again.
+`try_with_probe` and `can_place` create an empty trial stream with the same configuration, and delete it again.
 """
 
 from __future__ import annotations
 
 import contextlib
+import dataclasses
 import json
 import typing as t
 
-from ..._base.notes import Note
+from ..._base.waiting import retried
+from ..._nats.account_limits import reserved_by
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, NatsError, PermissionDeniedError
 from ..._nats.model import Json, StreamInfo
-from ..._repository.checks.backup import Backup
+from ..._nats.space import FULL, NO_PEERS, STALE_STATS, is_stale, lacks_space
+from ..._nats.subjects import may_publish
 from ..._repository.errors import RestoreError
 from ..._repository.manifest import ConsumerRecord
 from .relax import Requests, probe_config, relax_after
 
-# No space left. The old stream still uses some.
-_FULL = (10028, 10047)
 _STREAM_FULL = 10027
 # No server has this tag. If somebody deletes the stream meanwhile, the request cannot create a new one in a cluster.
-_NOWHERE = {"tags": ["natsops-nowhere"]}
-_NO_PEERS = 10005
+NOWHERE = {"tags": ["natsops-nowhere"]}
 _EXISTS = (10058, 10130)
 _ATTEMPTS = 4
 # How many different consumers to try.
@@ -37,19 +37,24 @@ _MOST_KINDS = 32
 _OWN = ("name", "durable_name", "filter_subject", "filter_subjects", "deliver_subject", "metadata", "opt_start_time")
 
 
-async def ask_if_restorable(js: JetStream, requests: Requests, existing: StreamInfo) -> None:
-    """Ask whether the server accepts the requests in place of an existing stream. Changes nothing.
+async def ask_if_restorable(js: JetStream, requests: Requests) -> None:
+    """Ask whether the server accepts the requests in place of the existing stream. Changes nothing.
 
-    Raises RestoreError.
+    Space is not the question: the old stream still uses some, and `room.py` has counted it. Raises RestoreError.
     """
+    final = requests.final
+    if final.get("subjects"):
+        requests = dataclasses.replace(requests, restore={**requests.restore, "subjects": final["subjects"]})
     for _attempt in range(_ATTEMPTS):
         try:
-            await ask_once(js, requests.restore, existing)
+            await ask_restore(js, requests.restore)
             return
         except ApiError as exc:
-            again = None if exc.err_code in (*_FULL, _STREAM_FULL) else relax_after(exc, requests)
+            if exc.err_code in FULL:
+                return
+            again = relax_after(exc, requests)
             if again is None:
-                raise _refused(existing.name, exc) from exc
+                raise _refused(final["name"], exc) from exc
             requests = again
 
 
@@ -65,22 +70,23 @@ def _refused(name: str, exc: ApiError) -> RestoreError:
 async def ask_once(js: JetStream, config: Json, existing: StreamInfo) -> None:
     """Ask whether the server accepts the configuration in place of the existing stream. Raises ApiError if not."""
     try:
-        await _ask(js, config)
+        await ask_restore(js, config)
     except ApiError as exc:
         wanted, held = _reserved(config, config), _reserved(existing.config, config)
-        if exc.err_code not in _FULL or not wanted or not held:
+        if exc.err_code not in FULL or not wanted or not held:
             raise
         # The server still counts the space that the old stream has reserved.
         if wanted > held:
-            await _ask(js, {**config, "max_bytes": wanted - held})
+            await ask_restore(js, {**config, "max_bytes": wanted - held})
 
 
-async def _ask(js: JetStream, config: Json) -> None:
-    request = {"config": {**config, **({"placement": _NOWHERE} if js.clustered else {})}, "state": {}}
+async def ask_restore(js: JetStream, config: Json) -> None:
+    """Request the restore of a stream that exists. Raises ApiError if the server objects to anything but that."""
+    request = {"config": {**config, **({"placement": NOWHERE} if js.clustered else {})}, "state": {}}
     try:
         subject = await js.restore(config["name"], request, timeout=max(10.0, js.connection.options.request_timeout))
     except ApiError as exc:
-        if exc.err_code in (*_EXISTS, _NO_PEERS):
+        if exc.err_code in (*_EXISTS, NO_PEERS):
             return
         raise
     # Somebody deleted the stream, so a restore has begun. A chunk without a reply subject ends it.
@@ -93,43 +99,7 @@ async def _ask(js: JetStream, config: Json) -> None:
 def _reserved(config: Json, like: Json) -> int:
     """The bytes that a stream reserves of the storage that `like` uses."""
     same = (config.get("storage") == "memory") == (like.get("storage") == "memory")
-    return max(int(config.get("max_bytes") or 0), 0) if same else 0
-
-
-async def predict_room(
-    js: JetStream, config: Json, streams: t.Iterable[StreamInfo], planned: dict[str, StreamInfo]
-) -> list[Note]:
-    """For check mode: whether the server can reserve `max_bytes`. Changes nothing. Raises RestoreError.
-
-    `planned`: this stream and those that the run would have restored before it. Returns a warning if nobody can say.
-    """
-    name = config["name"]
-    if not _reserved(config, config):
-        return []
-    held = {info.name: _reserved(info.config, config) for info in streams}
-    more = sum(_reserved(info.config, config) - held.get(info.name, 0) for info in planned.values())
-    if more <= 0:
-        return []
-    memory = config.get("storage") == "memory"
-    limit = "max_memory_store" if memory else "max_file_store"
-    # A single server looks at its room first, and then refuses the negative window.
-    request = {"name": name, "storage": "memory" if memory else "file", "max_bytes": more, "duplicate_window": -1}
-    why = "Servers of a cluster say that only when they place a stream" if js.clustered or js.linked else ""
-    try:
-        await js.call(f"STREAM.CREATE.{name}", request, what=f"room for stream {name}")
-    except PermissionDeniedError:
-        why = f"This user may not ask at {js.prefix}.STREAM.CREATE.{name}"
-    except ApiError as exc:
-        if exc.err_code in _FULL:
-            del planned[name]  # it leaves its room to the next streams
-            raise RestoreError(
-                f"stream {name}: with its max_bytes, this run would reserve {more} more bytes, and the server has no"
-                f" room for them ({exc.description}). Raise {limit}, or lower max_bytes in config.",
-                error=exc.error,
-                err_code=exc.err_code,
-            ) from exc
-    text = f"stream {name}: check mode could not see whether {limit} has room for its max_bytes. {why}."
-    return [Note("room_unproven", text)] if why else []
+    return reserved_by(config) if same else 0
 
 
 async def try_with_probe(
@@ -137,44 +107,63 @@ async def try_with_probe(
 ) -> None:
     """Create an empty trial stream with the same configuration and consumers, and delete it. Raises RestoreError."""
     probe = probe_config(config)
-    name = probe["name"]
-    for reserve in _reserves(config, existing):
-        try:
-            await js.create_stream({**probe, **reserve})
-            break
-        except ApiError as exc:
-            if exc.err_code == _STREAM_FULL or (exc.err_code in _FULL and not _more(reserve)):
-                return  # there is space only after the old stream is deleted; `ask_if_restorable` checked that
-            if exc.err_code in _FULL:
-                continue
-            raise RestoreError(
-                f"stream {config['name']} is not replaced: the server refuses a stream with this configuration"
-                f" ({exc.description}). The stream is untouched. Change replicas, placement, storage or config.",
-                error=exc.error,
-                err_code=exc.err_code,
-            ) from exc
+    wanted, held = reserved_by(config), _reserved(existing.config, config) if existing else 0
+    try:
+        created = wanted > held and await _create(js, probe, wanted - held, STALE_STATS)
+        if not (created or await _create(js, probe, min(wanted, 1), 0)):
+            return
+    except ApiError as exc:
+        if lacks_space(exc) and wanted <= held:
+            return  # there is space only after the old stream is deleted
+        raise RestoreError(
+            f"stream {config['name']} is not replaced: the server refuses a stream with this configuration"
+            f" ({exc.description}). The stream is untouched. Change replicas, placement, storage or config.",
+            error=exc.error,
+            err_code=exc.err_code,
+        ) from exc
     try:
         for number, consumer in enumerate(_kinds(records)):
-            await _try_consumer(js, name, consumer, number, config["name"])
+            await _try_consumer(js, probe["name"], consumer, number, config["name"])
     finally:
-        # If this fails twice, the next restore of the stream removes the trial stream.
-        for _attempt in range(2):
-            with contextlib.suppress(NatsError):
-                await js.delete_stream(name)
-                break
+        await _delete(js, probe["name"])
 
 
-def _reserves(config: Json, existing: StreamInfo | None) -> list[Json]:
-    """Reservations to try for the trial stream: what it needs more than the old stream, then the smallest possible."""
-    wanted = int(config.get("max_bytes") or -1)
-    if wanted <= 0:
-        return [{}]
-    held = _reserved(existing.config, config) if existing else 0
-    return [{"max_bytes": size} for size in dict.fromkeys((max(wanted - held, 1), 1))]
+async def can_place(js: JetStream, config: Json, size: int, patience: float = 0) -> bool | None:
+    """Whether a cluster places an empty trial stream that reserves `size` bytes; `None` if it cannot be tried."""
+    probe = probe_config(config)
+    if not all(
+        may_publish(js.permissions, f"{js.prefix}.STREAM.{verb}.{probe['name']}") for verb in ("CREATE", "DELETE")
+    ):
+        return None
+    try:
+        created = await _create(js, probe, size, patience)
+    except (ApiError, PermissionDeniedError) as exc:
+        return False if isinstance(exc, ApiError) and lacks_space(exc) else None
+    if created:
+        await _delete(js, probe["name"])
+    return created or None
 
 
-def _more(reserve: Json) -> bool:
-    return int(reserve.get("max_bytes") or 0) > 1
+async def _create(js: JetStream, probe: Json, size: int, patience: float) -> bool:
+    """Create a trial stream. Returns false if a quota has no room for it. Raises ApiError.
+
+    `patience`: seconds to wait for a cluster to notice that another stream is gone.
+    """
+    try:
+        await retried(lambda: js.create_stream({**probe, "max_bytes": size or -1}), is_stale, patience, pause=1.0)
+    except ApiError as exc:
+        if exc.err_code not in (*FULL, _STREAM_FULL):
+            raise
+        return False
+    return True
+
+
+async def _delete(js: JetStream, name: str) -> None:
+    # If this fails twice, the next restore of the stream removes the trial stream.
+    for _attempt in range(2):
+        with contextlib.suppress(NatsError):
+            await js.delete_stream(name)
+            return
 
 
 def _kinds(records: t.Sequence[ConsumerRecord]) -> list[tuple[str, Json]]:
@@ -209,10 +198,3 @@ async def _try_consumer(js: JetStream, probe: str, consumer: tuple[str, Json], n
             error=exc.error if exc.error != "api_error" else "consumer_refused",
             err_code=exc.err_code,
         ) from exc
-
-
-def consumers_of(backup: Backup) -> t.Iterator[tuple[str, Json]]:
-    """Name and configuration of each consumer that a client created."""
-    for record in backup.consumers:
-        if not record.config.get("sourcing") and not record.config.get("direct"):
-            yield record.name, record.config

@@ -108,6 +108,7 @@ class Reach:
         js = JetStream(connection)
         try:
             await js.start()
+            await js.survey()
         except BaseException as exc:
             await connection.close()
             # A site that refuses this user is not silent.
@@ -126,7 +127,7 @@ class Reach:
             return Answer(failure=NatsError(f"nothing answers at {self.api}"))
         except NatsError as exc:
             return Answer(failure=exc)
-        js.domain = str(info.get("domain") or "")
+        await js.survey(info)
         return Answer(js)
 
     def _check_domains(self) -> None:

@@ -1,0 +1,167 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The servers of one JetStream and their versions, as far as an ordinary account can see them.
+
+The connected server often does none of the work. A cluster is upgraded one server at a time, and a leaf node can have
+another version than its hub.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import dataclasses
+import time
+import typing as t
+
+from .._base.shapes import parse_json
+from .._base.waiting import within
+from .answers import placement_obstacle
+from .connection import Connection
+from .errors import ConnectionLostError, NatsError
+from .model import Json, StreamInfo
+from .release_lines import Line, Version, oldest_with_api_level, parse_version
+
+#: Every live server answers any account with its name, cluster, tags and version.
+PING = "$SYS.REQ.ACCOUNT.PING.CONNZ"
+# The limit keeps each server's list of connections short.
+_REQUEST = b'{"limit":1}'
+#: Seconds without a response after which no more are expected, also from other clusters.
+QUIET = 1.0
+# The same within one cluster, beyond four times the delay of the first response.
+_NEAR = 0.25
+_LONGEST = 30.0
+
+
+@dataclasses.dataclass(frozen=True)
+class Server:
+    """A live server with JetStream. Its tags are in lower case."""
+
+    cluster: str
+    tags: frozenset[str]
+    version: Version = (0, 0, 0)
+
+    def fits(self, placement: Json) -> bool:
+        """Whether the placement allows this server. Free space does not count."""
+        return not placement_obstacle(placement, self.cluster, self.tags)
+
+
+async def ping(connection: Connection, domain: str, *, near: str = "") -> dict[str, Server]:
+    """The live servers of a domain by name; none if this user may not ask. Raises ConnectionLostError.
+
+    `near`: only the servers of this cluster matter. It is the connected one, so they answer soon.
+    """
+    found: dict[str, Server] = {}
+    arrived, began = asyncio.Event(), time.monotonic()
+    # Behind a load balancer, all servers advertise the same address.
+    addresses = len(connection.info.get("connect_urls") or ()) if near else 0
+
+    def take(message: t.Any) -> bool:
+        found.update(_server_in(message.data, domain))
+        arrived.set()
+        return not message.data or 1 < addresses <= sum(one.cluster == near for one in found.values())
+
+    asking = asyncio.ensure_future(connection.request(PING, _REQUEST, timeout=_LONGEST, accept=take))
+    asking.add_done_callback(lambda _done: arrived.set())
+    quiet = QUIET
+    try:
+        while not asking.done():
+            await within(arrived.wait(), quiet)
+            arrived.clear()
+            quiet = _NEAR + 4 * (time.monotonic() - began) if near and quiet == QUIET else quiet
+        await asking
+    except ConnectionLostError:
+        raise
+    except (asyncio.TimeoutError, NatsError):
+        pass  # all have answered, or this user may not ask
+    finally:
+        asking.cancel()
+    return found
+
+
+def _server_in(response: bytes, domain: str) -> dict[str, Server]:
+    try:
+        answer = parse_json(response)
+    except ValueError:
+        return {}
+    about = answer.get("server") if isinstance(answer, dict) else None
+    if not isinstance(about, dict) or not about.get("jetstream") or about.get("domain", "") != domain:
+        return {}
+    tags = about.get("tags") if isinstance(about.get("tags"), list) else []
+    lower = frozenset(str(tag).lower() for tag in tags or ())
+    return {
+        str(about.get("name")): Server(str(about.get("cluster") or ""), lower, parse_version(str(about.get("ver"))))
+    }
+
+
+class Survey:
+    """What is known about the servers behind one JetStream API. `found` is empty for a single, connected server."""
+
+    def __init__(self, connection: Connection) -> None:
+        self._connection = connection
+        self._domain = self._home = ""
+        self._everywhere = False
+        self._assumed = self._connected()
+        self._proven: tuple[Version, ...] = ()
+        self._lines: dict[str, Line] = {}
+        self.found: dict[str, Server] = {}
+
+    def _connected(self) -> Line:
+        return Line.of(str(self._connection.info.get("version", "")))
+
+    async def take(self, domain: str, api_level: int | None, *, clustered: bool, linked: bool, may_ask: bool) -> None:
+        """Find out the versions. `api_level`: of the meta leader, if it has answered. Raises ConnectionLostError."""
+        own = self._connected().version
+        leader = own if api_level is None else oldest_with_api_level(api_level)
+        # A level names only a release series.
+        versions = [leader] if linked else [own] if own[:2] == leader[:2] or not clustered else [own, leader]
+        self._assumed = Line.spanning(versions, certain=not (clustered or linked))
+        self._domain, self._everywhere = domain, linked
+        self._home = "" if linked else str(self._connection.info.get("cluster"))
+        self._lines.clear()
+        if may_ask and (clustered or linked):
+            await self._ask(self._home)
+
+    async def widen(self, placement: Json) -> None:
+        """Also wait for the servers of other clusters, if a placement can lead there."""
+        at_home = any(one.cluster == self._home and one.fits(placement) for one in self.found.values())
+        if not (at_home or self._everywhere):
+            await self._ask("")
+            self._everywhere = True
+
+    async def _ask(self, near: str) -> None:
+        # A server that is silent now can come back, so it stays.
+        self.found.update(await self._connection.repeated(lambda: ping(self._connection, self._domain, near=near)))
+        self._lines.clear()
+
+    def note_version(self, version: Version) -> None:
+        """A server that did not answer has shown by its behaviour that it is no newer than this."""
+        self._proven = (version,)
+        self._lines.clear()
+
+    def fitting(self, placement: Json) -> list[Server]:
+        """The servers that can get a stream with this placement. Without a cluster in it, the own one is first."""
+        found = [one for one in self.found.values() if one.fits(placement)]
+        return found if placement.get("cluster") else [one for one in found if one.cluster == self._home] or found
+
+    def line(self, placement: Json) -> Line:
+        """What all servers accept that can get a stream with this placement."""
+        key = repr(placement)
+        if key not in self._lines:
+            seen = [one.version for one in self.fitting(placement) or self.found.values()]
+            versions, certain = seen or self._assumed.versions, bool(seen) or self._assumed.certain
+            self._lines[key] = Line.spanning([*versions, *self._proven], certain=certain)
+        return self._lines[key]
+
+    def line_of(self, info: StreamInfo) -> Line:
+        """The version of a stream's leader. If that is unknown, what all servers accept."""
+        leader = str((info.cluster or {}).get("leader") or "")
+        if leader in self.found:
+            return Line(self.found[leader].version)
+        if leader and leader == self._connection.info.get("server_name"):
+            return self._connected()
+        # From 2.11 on, the leader names its version. Older ones repeat what a restore brought along.
+        named = (info.config.get("metadata") or {}).get("_nats.ver")
+        common = self.line({})
+        return Line.of(str(named)) if named and not common.certain and common.version >= (2, 11, 0) else common

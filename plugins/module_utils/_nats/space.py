@@ -1,0 +1,27 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Tells from an error that space is short, and whether waiting can help."""
+
+from __future__ import annotations
+
+from .errors import ApiError
+from .release_lines import ServerText
+
+#: The account or the server has too little memory or storage.
+FULL = (10028, 10047)
+NO_PEERS = 10005
+#: Seconds until the meta leader knows the free space of all servers. They report it every ten seconds.
+STALE_STATS = 12.0
+
+
+def lacks_space(exc: ApiError) -> bool:
+    """Whether an account, a server, or all servers that fit a placement have too little space."""
+    said = any(text in exc.description for text in (ServerText.NO_STORAGE, ServerText.NO_MEMORY))
+    return said or exc.error == "insufficient_resources"
+
+
+def is_stale(exc: Exception) -> bool:
+    """Whether a cluster found no servers with space. It may not have noticed yet that a stream is gone."""
+    return isinstance(exc, ApiError) and exc.err_code == NO_PEERS and lacks_space(exc)

@@ -1,0 +1,136 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The requests of a job and of its rollback: which snapshots it can send, and what it says if none fits."""
+
+from __future__ import annotations
+
+import dataclasses
+import typing as t
+
+from ..._base.notes import Note
+from ..._base.threads import in_thread
+from ..._nats.account_limits import Need, reserved_by
+from ..._nats.api import JetStream
+from ..._nats.model import ConsumerInfo, Json, StreamInfo
+from ..._nats.space import NO_PEERS, STALE_STATS
+from ..._repository.checks.backup import Backup
+from ..._repository.errors import RestoreError
+from ..._snapshot.v1.blocks import files_size
+from ..job import RestoreJob
+from ..model import Choice, Plan
+from ..selective import accepts_v2
+from .relax import Requests, keep_publishers_out, relax
+from .room import Load, NoRoomError, Room
+from .sizing import written
+from .trial import can_place
+
+
+def plain_requests(js: JetStream, config: Json, backup: Backup) -> Requests:
+    """The requests for a backup, before anything is known about free space."""
+    requests = keep_publishers_out(relax(config, backup, js.line))
+    return dataclasses.replace(requests, need=Need(backup.format, backup.state.bytes))
+
+
+def room_for(js: JetStream, job: RestoreJob, existing: StreamInfo | None) -> Room:
+    return Room(js, job.target, existing, check=job.check, proven=job.replaced.room)
+
+
+def is_returning(job: RestoreJob, plan: Plan) -> bool:
+    """Whether the restored stream takes no more space than the one that had its name."""
+    old = job.replaced.old if job.replaced.gone else plan.existing
+    return job.rolls_back or (old is not None and plan.backup.state.bytes <= old.bytes)
+
+
+def can_rewrite(job: RestoreJob, plan: Plan) -> bool:
+    """Whether the snapshot may be written again to fit the limits. A stream in memory can only have V2."""
+    return not job.options.rewrite_as and plan.merge is None and plan.config.get("storage") != "memory"
+
+
+async def choose_requests(js: JetStream, job: RestoreJob, plan: Plan) -> Choice:
+    """The requests for the plan's backup that fit the limits. Raises NoRoomError."""
+    backup, config, room = plan.backup, plan.config, room_for(js, job, plan.existing)
+    # Otherwise there is nothing to choose and nothing to lose, and the server says itself what does not fit.
+    asks = job.check or job.rolls_back or job.replaced.gone or plan.existing is not None or reserved_by(config) > 0
+    base = plain_requests(js, config, backup)
+    if backup.format == "V1" and (asks or room.allowance(config).is_limited):
+        base = dataclasses.replace(base, need=await _files_of(backup, config))
+    forms = ["V2"] * accepts_v2(js, job.backup, job.options) + ["V1"] if can_rewrite(job, plan) else []
+    memory = not backup.derived and backup.config.get("storage") == "memory"
+    others = [
+        dataclasses.replace(
+            base, need=written(form, config, backup.state, backup.consumers, from_memory=memory), rewrite=True
+        )
+        for form in forms
+        if form != backup.format or (form == "V1" and not backup.derived)
+    ]
+    return await room.choose(Load([base, *others], backup.state, backup.consumers, is_returning(job, plan)), asks=asks)
+
+
+async def _files_of(backup: Backup, config: Json) -> Need:
+    """What a V1 snapshot needs. Check mode writes none and fetches none, so all modes use the estimate for ours."""
+    estimate = written("V1", config, backup.state, backup.consumers)
+    if not backup.data or backup.unwritten or not backup.size:
+        return estimate
+    size = await in_thread(lambda _stop: files_size(backup.data))
+    if backup.derived:
+        return dataclasses.replace(estimate, tar=max(size, estimate.tar))
+    return dataclasses.replace(estimate, tar=size, sent=backup.size)
+
+
+async def plan_rollback(
+    js: JetStream, job: RestoreJob, old: StreamInfo, consumers: t.Sequence[ConsumerInfo]
+) -> Choice | None:
+    """How the stream `old` would return from its safety backup; `None` without one. Raises RestoreError."""
+    merges = job.options.on_conflict == "merge"
+    if not (merges or (job.options.safety_backup and old.last_seq)):
+        return None
+    v2 = js.line.writes_v2 and (js.line.certain or old.config.get("storage") == "memory")
+    try:
+        return await room_for(js, job, old).way_back(old, consumers, v2=v2)
+    except NoRoomError as exc:
+        without = "" if merges else " Or set safety_backup: false, and back the stream up yourself if you need it."
+        raise RestoreError(
+            f"stream {old.name} is not {'merged' if merges else 'replaced'}, because it could not be rolled back after"
+            f" a failure: {exc.refusal.reason}. The stream is untouched. Raise {exc.refusal.shortage} for the time of"
+            f" the restore.{without}",
+            error=exc.error,
+            err_code=exc.err_code,
+        ) from exc
+
+
+def notes_on_unproven(plan: Plan) -> list[Note]:
+    """For check mode: a warning if only a trial stream can show whether the servers have the space."""
+    if (plan.choice.proven and (plan.rollback is None or plan.rollback.proven)) or not reserved_by(plan.config):
+        return []
+    limit = "max_memory_store" if plan.config.get("storage") == "memory" else "max_file_store"
+    text = (
+        f"stream {plan.name}: check mode could not see whether {limit} has room for its max_bytes. A cluster says that"
+        " only when it places a stream, and a single server only to a user who may create the stream."
+    )
+    return [Note("room_unproven", text)]
+
+
+async def tried_out(js: JetStream, job: RestoreJob, plan: Plan) -> Choice:
+    """The choice without the ways for which a cluster cannot place a trial stream. Raises RestoreError for none."""
+    choice, back = plan.choice, plan.rollback
+    least = min(way.peak for way in back.ways) if back is not None and not back.proven else 0
+    has_smaller = any(way.peak < choice.requests.peak for way in choice.fallbacks)
+    doubtful = plan.existing is not None or (has_smaller and not job.target.roomy)
+    if (choice.proven and not least) or not doubtful or not job.options.preflight or job.replaced.gone:
+        return choice
+    held = room_for(js, job, plan.existing).held(plan.config)
+    sizes = [max(way.peak, least) - held for way in choice.ways]
+    for size in dict.fromkeys(sizes):
+        placed = size <= 0 or await can_place(js, plan.config, size, STALE_STATS if size == min(sizes) else 0)
+        if placed is not False:
+            first, *later = choice.ways[sizes.index(size) :]
+            return Choice(first, tuple(later), proven=bool(placed))
+    raise RestoreError(
+        f"stream {plan.name}: the restore needs {min(sizes)} more bytes than are reserved now, and the cluster has too"
+        " few servers with room for them. Nothing was changed. Raise max_file_store or max_memory_store, free room, or"
+        " lower max_bytes in config.",
+        error="no_suitable_peers",
+        err_code=NO_PEERS,
+    )
