@@ -16,7 +16,7 @@ import re
 import typing as t
 
 from .._base.notes import Note
-from .._nats.model import Json
+from .._nats.model import Json, StreamState
 from .._nats.subjects import overlaps
 from .._repository.checks.backup import Backup
 from .._repository.checks.compare import keeps_position
@@ -241,14 +241,14 @@ def notes_on_name(config: Json, name: str, changes: Json) -> list[Note]:
     return [Note("configuration_changed", f"{text}: {why}.")]
 
 
-def require_room(backup: Backup, state: Json, config: Json) -> None:
+def require_room(backup: Backup, state: StreamState, config: Json) -> None:
     """Refuse if only the new name makes the messages too large for max_bytes. `state`: of the renamed messages.
 
     Raises RestoreError. The server would delete the oldest keys or chunks.
     """
-    size, limit = int(state["bytes"]), int(config.get("max_bytes") or 0)
+    size, limit = state.bytes, int(config.get("max_bytes") or 0)
     if config.get("storage") == "memory":
-        size -= _LESS_IN_MEMORY * int(state["messages"])
+        size -= _LESS_IN_MEMORY * state.messages
     if 0 < limit < size and backup.known_bytes <= limit:
         raise RestoreError(
             f"stream {config['name']}: with the longer name in each subject, its messages no longer fit into max_bytes"
