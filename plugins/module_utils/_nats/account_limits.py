@@ -190,12 +190,23 @@ class Allowance:
         return None
 
     def _of_reservation(self, need: Need) -> Refusal | None:
+        return self._beside_others(self._counted(self._config, need.beside(self._config)), need)
+
+    def refusal_of_update(self, before: Json) -> Refusal | None:
+        """Return why the account does not allow an update from the configuration `before` to this one, or `None`.
+
+        Here all versions count each replica of the earlier reservation.
+        """
+        size, kept = reserved_by(self._config), min(reserved_by(before), reserved_by(self._config))
+        wanted = kept * (1 if self._tiers else replicas_of(before)) + self._counted(self._config, size - kept)
+        return self._beside_others(wanted, Need(None, 0))
+
+    def _beside_others(self, wanted: int, need: Need) -> Refusal | None:
         limit = self._number(f"max_{self.kind}")
         if limit < 0:
             return None
         same_kind = (one for one in self._others if self._is_file(one) == self._file)
         reserved = sum(self._counted(one.config, reserved_by(one.config)) for one in same_kind)
-        wanted = self._counted(self._config, need.beside(self._config))
         if reserved + wanted <= limit:
             return None
         refusal = self._full(f"{limit - reserved} of {limit} bytes of {self.kind} are not reserved", wanted)

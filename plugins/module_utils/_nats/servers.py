@@ -29,7 +29,7 @@ PING = "$SYS.REQ.ACCOUNT.PING.CONNZ"
 _REQUEST = b'{"limit":1}'
 #: Seconds without a response after which no more are expected, also from other clusters.
 QUIET = 1.0
-# The same within one cluster, beyond four times the delay of the first response.
+# The same within one cluster that does not advertise its servers, beyond four times the delay of the first response.
 _NEAR = 0.25
 _LONGEST = 30.0
 
@@ -64,12 +64,12 @@ async def ping(connection: Connection, domain: str, *, near: str = "") -> dict[s
 
     asking = asyncio.ensure_future(connection.request(PING, _REQUEST, timeout=_LONGEST, accept=take))
     asking.add_done_callback(lambda _done: arrived.set())
-    quiet = QUIET
+    quiet, uncounted = QUIET, bool(near) and addresses <= 1
     try:
         while not asking.done():
             await within(arrived.wait(), quiet)
             arrived.clear()
-            quiet = _NEAR + 4 * (time.monotonic() - began) if near and quiet == QUIET else quiet
+            quiet = _NEAR + 4 * (time.monotonic() - began) if uncounted and quiet == QUIET else quiet
         await asking
     except ConnectionLostError:
         raise

@@ -53,8 +53,17 @@ SMALL = 16 * 1024
 _ORIGIN = 10.0
 
 
+@dataclasses.dataclass(frozen=True)
+class Attempt:
+    """The stream's lock, and where to keep what is released with this attempt (`held`) or with the run (`files`)."""
+
+    lock: RestoreLock
+    held: contextlib.AsyncExitStack
+    files: contextlib.AsyncExitStack
+
+
 class Execution:
-    """One attempt at a plan. What it opens and locks is released with `held`.
+    """One attempt at a plan.
 
     `choice` and `upload` start as planned. After a refusal, `retry.py` can change them for another `send`.
     """
@@ -64,10 +73,8 @@ class Execution:
     _arrived: StreamInfo
     _info: StreamInfo
 
-    def __init__(
-        self, js: JetStream, job: RestoreJob, plan: Plan, lock: RestoreLock, held: contextlib.AsyncExitStack
-    ) -> None:
-        self._js, self._job, self._lock, self._held = js, job, lock, held
+    def __init__(self, js: JetStream, job: RestoreJob, plan: Plan, attempt: Attempt) -> None:
+        self._js, self._job, self._lock, self._held = js, job, attempt.lock, attempt.held
         self.plan, self.phase = plan, Phase.PREPARE
         self.choice, self.upload = plan.choice, job.options.upload
         #: The server may have begun the restore.
@@ -75,7 +82,7 @@ class Execution:
         self._paused = False
         self._old = job.replaced.present()
         self._slot = contextlib.AsyncExitStack()
-        held.push_async_exit(self._slot)
+        self._held.push_async_exit(self._slot)
         self._followers: list[Follower] = []
         self._result = plan.result
         self._warnings: list[Note] = []

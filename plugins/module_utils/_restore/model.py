@@ -25,7 +25,6 @@ from .send import Upload
 
 if t.TYPE_CHECKING:
     from .._snapshot.reader import Snapshot
-    from .merge.plan import MergePlan
 
 
 @dataclasses.dataclass(frozen=True)
@@ -185,7 +184,6 @@ class Plan:
     absent: tuple[ConsumerRecord, ...] = ()
     #: An interrupted run left the existing stream with only a part of its data. It needs no safety backup.
     leftover: bool = False
-    merge: MergePlan | None = None
     #: How the existing stream would return from its safety backup.
     rollback: Choice | None = None
 

@@ -16,7 +16,7 @@ from .._repository.errors import ConflictError
 from .._repository.local.safety import KEPT, REPLACED
 from .._repository.results import RestoreResult
 from .errors import OccupiedError
-from .execute import Execution
+from .execute import Attempt, Execution
 from .job import RestoreJob
 from .live.marker import RestoreLock, marker_of
 from .model import Phase, Plan
@@ -27,10 +27,13 @@ from .retry import Retries
 
 if t.TYPE_CHECKING:
     from .merge.execute import MergeExecution
+    from .merge.plan import MergePlan
 
 
 class Run:
     """One restore over all its attempts. `replaced`: the stream that a failure has to put back."""
+
+    _merge_plan: MergePlan
 
     def __init__(self, js: JetStream, job: RestoreJob) -> None:
         self._js, self._job, self.replaced = js, job, job.replaced
@@ -95,23 +98,24 @@ class Run:
 
     async def _plan(self) -> Plan:
         job, live = self._job, self._job.listed
-        self._merges = job.options.on_conflict == "merge" and live is not None and not marker_of(live)
-        if live is None or not self._merges:
+        if job.options.on_conflict != "merge" or live is None or marker_of(live):
             return await plan_restore(self._js, job, self._parts)
         from .merge.run import plan_as_merge  # noqa: PLC0415  few restores need it, and it loads slowly
 
-        return await plan_as_merge(self._js, job, live, self._parts.files)
+        self._merges = True
+        plan, self._merge_plan = await plan_as_merge(self._js, job, live, self._parts.files)
+        return plan
 
     async def _begin(self, plan: Plan) -> Execution:
-        js, job, lock = self._js, self._job, await self._locked()
-        if plan.merge is None:
-            self._execution = Execution(js, job, plan, lock, self._held)
+        js, job, attempt = self._js, self._job, Attempt(await self._locked(), self._held, self._parts.files)
+        if not self._merges:
+            self._execution = Execution(js, job, plan, attempt)
             return self._execution
         from .merge.execute import ConsumerMerge, MergeExecution  # noqa: PLC0415  as above
 
         if not plan.sends:
-            return ConsumerMerge(js, job, plan, lock, self._held)
-        self._execution = self._merge = MergeExecution(js, job, plan, lock, self._held, self._parts.files)
+            return ConsumerMerge(js, job, plan, attempt, self._merge_plan)
+        self._execution = self._merge = MergeExecution(js, job, plan, attempt, self._merge_plan)
         self.replaced = self._merge.live
         return self._merge
 

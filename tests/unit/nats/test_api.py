@@ -258,10 +258,12 @@ async def test_only_the_connected_server_tells_whose_user_it_is(foreign: int, ac
     assert ((await js.user_info()).get("account"), js.permissions) == (account, {})
 
 
-async def test_start_notes_the_level() -> None:
-    js, _connection = client(lambda s, b: {"api": {"level": 5}}, info={"version": "2.15.2", "cluster": "C1"})
+async def test_the_level_of_the_meta_leader_counts() -> None:
+    js, _connection = client(lambda s, b: {"api": {"level": 4}}, info={"version": "2.15.2", "cluster": "C1"})
     await js.start()
-    assert (js.api_level, js.clustered, str(js.line)) == (5, True, "2.15.2")
+    assert (js.clustered, str(js.line)) == (True, "2.15.2")
+    await js.survey()
+    assert str(js.line) == "2.14.0"
 
 
 @pytest.mark.parametrize("name", ["a", "A-b_c", "ключ", "x" * 255, "a:b", "$KV"])

@@ -11,7 +11,7 @@ import types
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors import ApiError
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.errors import RestoreError
-from ansible_collections.natsops.jetstream.plugins.module_utils._restore.model import Phase
+from ansible_collections.natsops.jetstream.plugins.module_utils._restore.model import Choice, Phase
 from ansible_collections.natsops.jetstream.plugins.module_utils._restore.preflight.relax import Requests
 from ansible_collections.natsops.jetstream.plugins.module_utils._restore.retry import Retries
 from ansible_collections.natsops.jetstream.plugins.module_utils._restore.send import Upload
@@ -24,7 +24,8 @@ def fixture_sending(monkeypatch):
     """A restore in its send phase. `refuse` plays an error; `slept` has the pauses that followed."""
     retries, slept = Retries(), []
     job = types.SimpleNamespace(name="A", replaced=types.SimpleNamespace(gone=False), rolls_back=False)
-    execution = types.SimpleNamespace(phase=Phase.SEND, upload=Upload(), requests=Requests({}, {}), slept=slept)
+    execution = types.SimpleNamespace(phase=Phase.SEND, upload=Upload(), choice=Choice(Requests({}, {})), slept=slept)
+    execution.plan = job
     execution.refuse = lambda error: retries.after(error, types.SimpleNamespace(clustered=False), job, execution)
 
     async def sleep(seconds):

@@ -14,7 +14,6 @@ from unittest.mock import AsyncMock
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.account_limits import Allowance, Need
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.api import JetStream
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.model import Listing
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.options import make_options
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.backup import inspect
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.errors import RestoreError
@@ -99,25 +98,14 @@ def test_fields_of_newer_servers() -> None:
 
 
 def test_limits_of_the_account() -> None:
-    def check(allow: Allowance, size: int, *missing: str) -> Any:
-        return checks.check_limits({"name": "A"}, allow, Need("V1", size), Listing((), missing, {}))
+    def notes(allow: Allowance, size: int) -> Any:
+        return checks.notes_on_quota({"name": "A"}, allow, size)
 
-    assert check(allowance(), 101) == check(allowance(max_storage=100), 100) == []
-    assert (
-        "needs 101 bytes of storage, but the account's limit leaves only 100"
-        in check(allowance(max_storage=100), 101)[0]
-    )
-    assert [word(check, allowance(max_streams=1), 1, name) for name in "AB"] == ["", "maximum_streams_limit"]
-
-
-async def test_only_a_limit_makes_files_count() -> None:
-    old, new = (
-        backup(manifest=manifest(format=one, consumers=(record(),)), state={"bytes": 5}, derived=True)
-        for one in ("V1", "V2")
-    )
-    assert await checks.need_of(old, allowance()) == Need("V1", 5)
-    assert await checks.need_of(new, allowance(max_storage=9)) == Need("V2", 5)
-    assert await checks.need_of(old, allowance(max_storage=9)) == Need("V1", 5, 5 + 2 * 4096)
+    assert notes(allowance(), 101) == notes(allowance(max_storage=100), 100) == []
+    (note,) = notes(allowance(max_storage=100), 101)
+    assert "needs 101 bytes of storage, but the account's limit leaves only 100" in note
+    refusals = [allowance(max_streams=1).refusal(Need("V1", 1), offline=silent) for silent in (0, 1)]
+    assert [one and one.error for one in refusals] == [None, "maximum_streams_limit"]
 
 
 @pytest.mark.parametrize("level", ["quick", "full"])
@@ -232,3 +220,9 @@ def test_consumers_get_the_replicas_that_their_stream_allows(
     found, notes = with_fitting_replicas(saved, {"name": "A", "retention": retention, "num_replicas": replicas})
     assert [one.config["num_replicas"] for one in found.consumers] == fitted
     assert [note.partition("(")[2].partition(")")[0] for note in notes] == warned
+
+
+def test_consumers_get_replicas_that_have_a_tier():
+    saved = backup(fitted=tuple(record(f"c{number}", num_replicas=number) for number in (0, 1, 3)))
+    found = [with_fitting_replicas(saved, {"name": "A", "num_replicas": 3}, tiers)[0] for tiers in ({3}, {1, 3})]
+    assert [[one.config["num_replicas"] for one in each.consumers] for each in found] == [[0, 3, 3], [0, 1, 3]]

@@ -100,9 +100,9 @@ def test_any_state_that_passes_can_be_counted(state: dict[str, Any]) -> None:
 LINE = Line.of("2.15.2")
 
 
-def request(wanted: dict[str, Any], line: str = "2.15.2", is_origin: bool = False, **of_backup: Any) -> dict[str, Any]:
+def request(wanted: dict[str, Any], line: str = "2.15.2", **of_backup: Any) -> dict[str, Any]:
     """What differs in the request from the configuration that is wanted."""
-    found = relax({**CONFIG, **wanted}, backup(**of_backup), Line.of(line), is_origin=is_origin)
+    found = relax({**CONFIG, **wanted}, backup(**of_backup), Line.of(line))
     assert found.final == {**CONFIG, **wanted}
     return {key: value for key, value in found.restore.items() if found.final.get(key) != value}
 
@@ -128,12 +128,6 @@ def test_what_is_stricter_than_the_data() -> None:
     assert request({"retention": "workqueue"}, manifest=two) == {}
 
 
-def test_replicas_of_an_origin() -> None:
-    assert request({"num_replicas": 3}) == {}
-    assert request({"num_replicas": 3}, is_origin=True) == {"num_replicas": 1}
-    assert request({"num_replicas": 3}, is_origin=True, line="2.14.9") == {}
-
-
 def refused(err_code: int, description: str = "") -> Any:
     return api_error("x", {"err_code": err_code, "description": description})
 
@@ -150,6 +144,8 @@ def test_what_a_server_refuses_is_tried_otherwise() -> None:
     assert relax_after(refused(10026), many) is None
     assert relax_after(refused(10130), plain) is None
     assert relax_after(refused(10047), plain) is None
+    replicated = {**CONFIG, "num_replicas": 3}
+    assert relax_after(refused(10130), Requests(replicated, replicated)) is None, "the account has no tier R1"
 
 
 def test_the_probe_is_the_stream_but_for_what_would_act() -> None:
@@ -302,9 +298,9 @@ def test_order_names_each_once_and_origins_first(needs: dict[str, list[str]]) ->
 @pytest.mark.parametrize(("code", "field", "value"), [(10058, "num_replicas", 1), (10030, "max_msg_size", -1)])
 def test_a_refused_field_is_relaxed_only_once_and_is_still_wanted(code: int, field: str, value: int) -> None:
     wanted, error = {**CONFIG, field: 3}, api_error("restore", {"code": 400, "err_code": code, "description": "no"})
-    again = relax_after(error, Requests(wanted, wanted))
+    again = relax_after(error, Requests(wanted, wanted, may_scale=True))
     assert again is not None
-    assert again == Requests(wanted, {**wanted, field: value})
+    assert again == Requests(wanted, {**wanted, field: value}, may_scale=True)
     assert relax_after(error, again) is None
 
 

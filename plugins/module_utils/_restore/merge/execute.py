@@ -28,10 +28,9 @@ from ..._repository.results import RestoreResult
 from ..._snapshot.rewrite.selection import Selection
 from ..._snapshot.rewrite.stream_meta import StreamMeta
 from ..delivery import Delivery, notes_on_doubts
-from ..execute import Execution
+from ..execute import Attempt, Execution
 from ..job import RestoreJob
 from ..live.consumers import recreate_consumer, recreated_warning
-from ..live.marker import RestoreLock
 from ..model import Choice, Plan
 from ..origins.followers import wait_until_deletable
 from ..preflight.consumers import with_fitting_replicas
@@ -50,29 +49,37 @@ _MANY = 2000
 _LOOKS = 3
 
 
-class ConsumerMerge(Execution):
+class _Merging(Execution):
+    """The phases of a restore for a merge. `merge`: for the last state of the live stream that was seen."""
+
+    def __init__(self, js: JetStream, job: RestoreJob, plan: Plan, attempt: Attempt, merge: MergePlan) -> None:
+        super().__init__(js, job, plan, attempt)
+        self._merge = merge
+
+
+class ConsumerMerge(_Merging):
     """A merge that returns no message, and only creates the consumers that the stream lacks."""
 
     async def prepare(self) -> None:
         """Nothing is sent."""
 
     async def finalize(self) -> None:
-        merge, info = t.cast("MergePlan", self.plan.merge), t.cast("MergePlan", self.plan.merge).question.info
+        merge = self._merge
         retention = str(merge.config.get("retention") or "limits")
         for one in merge.lost:
-            difference = await recreate_consumer(self._js, one, info, retention)
+            difference = await recreate_consumer(self._js, one, merge.question.info, retention)
             self._warnings.append(recreated_warning(one, merge.name, difference))
 
     async def verify(self) -> RestoreResult:
-        created = tuple(one.name for one in t.cast("MergePlan", self.plan.merge).lost)
+        created = tuple(one.name for one in self._merge.lost)
         consumers = self._result.consumers + len(created)
         return self.plan.with_result(
             *self._warnings, status=self.plan.status, consumers=consumers, consumers_created=created
         ).result
 
 
-class MergeExecution(Execution):
-    """A merge up to the deletion of the live stream. The later phases restore its snapshot, which lives in `files`.
+class MergeExecution(_Merging):
+    """A merge up to the deletion of the live stream. The later phases restore its snapshot.
 
     `sending`: the job that restores the merged snapshot, once the live stream may be deleted.
     """
@@ -80,24 +87,14 @@ class MergeExecution(Execution):
     _output: Output
     _data: str
 
-    def __init__(
-        self,
-        js: JetStream,
-        job: RestoreJob,
-        plan: Plan,
-        lock: RestoreLock,
-        held: contextlib.AsyncExitStack,
-        files: contextlib.AsyncExitStack,
-    ) -> None:
+    def __init__(self, js: JetStream, job: RestoreJob, plan: Plan, attempt: Attempt, merge: MergePlan) -> None:
         self.live = MergedStream(job.replaced.session, job.backup, job.options)
-        super().__init__(js, dataclasses.replace(job, replaced=self.live), plan, lock, held)
-        self._files, self._predicted = files, plan.result
-        # The merge as it was planned, and for the last state of the live stream that was seen.
-        self._planned = self._merge = t.cast("MergePlan", plan.merge)
+        super().__init__(js, dataclasses.replace(job, replaced=self.live), plan, attempt, merge)
+        self._files, self._predicted, self._planned = attempt.files, plan.result, merge
         self._existing = t.cast("StreamInfo", plan.existing)
         self._result = RestoreResult(plan.name, "", "")
         self.sending: RestoreJob | None = None
-        if self._merge.history.kind is Kind.SAME and not merged_at(self._existing.config):
+        if merge.history.kind is Kind.SAME and not merged_at(self._existing.config):
             # If it is put back, it has a new time of creation. This note then says that it is still the same stream.
             self.live.config = with_merge(self._existing.config, MergeNote(time.time_ns(), "unfinished"))
 

@@ -42,7 +42,9 @@ if t.TYPE_CHECKING:
     from ..._snapshot.increments.chain import ChainSnapshot
 
 
-async def plan_as_merge(js: JetStream, job: RestoreJob, info: StreamInfo, files: contextlib.AsyncExitStack) -> Plan:
+async def plan_as_merge(
+    js: JetStream, job: RestoreJob, info: StreamInfo, files: contextlib.AsyncExitStack
+) -> tuple[Plan, MergePlan]:
     """Plan the merge of the job's backup into the live stream `info`. The backup stays open as long as `files`."""
     backup = job.backup
     backup.require_valid()
@@ -53,7 +55,7 @@ async def plan_as_merge(js: JetStream, job: RestoreJob, info: StreamInfo, files:
         stored = await to_its_end(functools.partial(Stored, backup, data, job.options.selection, renaming=renaming))
         merge = await plan_merge(js, job, stored, info)
     choice, found = Choice(Requests(merge.config, merge.config)), _described(job, merge, info)
-    plan = Plan(Action.NONE, backup, choice, found, existing=info, existing_consumers=merge.listed, merge=merge)
+    plan = Plan(Action.NONE, backup, choice, found, existing=info, existing_consumers=merge.listed)
     if merge.rewrites:
         plan = await _with_sending(js, job, plan, merge, info)
     else:
@@ -65,7 +67,7 @@ async def plan_as_merge(js: JetStream, job: RestoreJob, info: StreamInfo, files:
     plan = dataclasses.replace(plan, result=result.with_merge_plan(plan.result, merge))
     if plan.changes:
         check_warnings(plan.result, job.options)
-    return plan
+    return plan, merge
 
 
 async def _with_sending(js: JetStream, job: RestoreJob, plan: Plan, merge: MergePlan, info: StreamInfo) -> Plan:

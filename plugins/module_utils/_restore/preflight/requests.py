@@ -19,7 +19,7 @@ from ..._repository.checks.backup import Backup
 from ..._repository.errors import RestoreError
 from ..._snapshot.v1.blocks import files_size
 from ..job import RestoreJob
-from ..model import Choice, Plan
+from ..model import Action, Choice, Plan
 from ..selective import accepts_v2
 from .relax import Requests, keep_publishers_out, relax
 from .room import Load, NoRoomError, Room
@@ -45,7 +45,7 @@ def is_returning(job: RestoreJob, plan: Plan) -> bool:
 
 def can_rewrite(job: RestoreJob, plan: Plan) -> bool:
     """Whether the snapshot may be written again to fit the limits. A stream in memory can only have V2."""
-    return not job.options.rewrite_as and plan.merge is None and plan.config.get("storage") != "memory"
+    return not job.options.rewrite_as and plan.action is not Action.MERGE and plan.config.get("storage") != "memory"
 
 
 async def choose_requests(js: JetStream, job: RestoreJob, plan: Plan) -> Choice:

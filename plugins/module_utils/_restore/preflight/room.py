@@ -122,7 +122,7 @@ class Room:
         for way in ways(base, load.state, load.consumers, js.line, is_origin=name in self._target.sourced):
             direct = replicas_of(way.restore) == replicas
             allow = self.allowance(way.restore)
-            refusal = allow.refusal(way.need, offline=self._offline(name))
+            refusal = allow.refusal(way.need, offline=self._offline(name)) or final.refusal_of_update(way.restore)
             if refusal is None and not load.returns and ((way.rewrite and way.need.format == "V1") or not direct):
                 # Servers would not notice that these ways take the account over its quota.
                 refusal = final.overflow(way.need)
@@ -162,7 +162,7 @@ class Room:
             existing = self._existing
             if existing is not None and more > 0 and not is_single(self._js):
                 larger = {**existing.config, "max_bytes": reserved_by(existing.config) + more}
-                existing = None if self.allowance(larger).refusal(Need(None, 0)) else existing
+                existing = None if self.allowance(larger).refusal_of_update(existing.config) else existing
             self._answers[key] = await can_reserve(self._js, config, more, existing)
         return self._answers[key]
 

@@ -4,9 +4,9 @@
 
 """The ways in which a stream can be restored, from the plainest to the one that needs the least space. Pure functions.
 
-While a server unpacks a V1 snapshot, it counts the files on top of `max_bytes`. And a cluster places a stream only where
-no other stream's data lies in its reservation. So a stream often cannot return with the `max_bytes` that it had. It then
-gets a smaller one or none, and the last update sets its own.
+While a server unpacks a V1 snapshot, it counts the files on top of `max_bytes`. And a cluster places a stream only
+where no other stream's data lies in its reservation. So a stream often cannot return with the `max_bytes` that it had.
+It then gets a smaller one or none, and the last update sets its own.
 """
 
 from __future__ import annotations

@@ -1,0 +1,123 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""A stream returns to the servers that held it, also if their quotas are used up. `quotas.py` has the judge."""
+
+from __future__ import annotations
+
+import os
+
+import pytest
+
+from integration.faults import api
+from integration.restore.quotas import MESSAGE, QUOTA, Case, draw, play, servers_of, store
+from servers import oracle
+from servers.ansible import run_module
+from servers.binaries import DEFAULT_SERVER
+
+OLD, NEW = ("2.14.10",), ("2.15.3",)
+FIRST = int(os.environ.get("NATSOPS_SEED") or 0)
+RETURN = {
+    "a full stream with more than half of its server": Case(OLD),
+    "the same after a failure": Case(("2.12.15",), breaks=True),
+    "the same in a merge": Case(OLD, operation="merge", saved=0.9),
+    "a few messages in a reserved account": Case(OLD, "account", saved=0.02, live=0.02, rest=1),
+    "the same with max_bytes_required": Case(OLD, "account", max_bytes_required=True, saved=0.4, live=0.4, rest=1),
+    "a full stream in a reserved account": Case(("2.10.29",), "account", share=1, max_streams=True),
+    "a reserved server": Case(("2.10.29",), saved=0.4, live=0.9, rest=1, breaks=True),
+    "a server that its data has overrun": Case(NEW, reserves=False, neighbour="stores elsewhere", rest=1, breaks=True),
+}
+IN_CLUSTERS = {
+    "the old reservation goes late": Case(NEW * 3, replicas=3),
+    "the same after a deletion by hand": Case(NEW * 3, replicas=3, operation="create"),
+    "the same with V1": Case(OLD * 3, replicas=3, operation="create"),
+    "the same with one replica": Case(OLD * 3, breaks=True),
+    "data lies in the reservation": Case(NEW * 3, replicas=3, saved=0.4, live=0.4, neighbour="stores", rest=1),
+    "data of another account": Case(OLD * 3, replicas=3, saved=0.4, live=0.4, neighbour="stores elsewhere", rest=1),
+    "an origin beyond the tier R1": Case(NEW * 3, "tiers", ((1, 0.2), (3, 1)), replicas=3, share=0.3, sourced=True),
+    "an origin with only the tier R3": Case(NEW * 3, "tiers", ((3, 1),), replicas=3, sourced=True, breaks=True),
+    "one replica has room where three have none": Case(
+        OLD * 3, "account", max_bytes_required=True, replicas=3, share=1, saved=0.9, live=0.9
+    ),
+}
+
+
+@pytest.mark.parametrize(
+    "case",
+    [
+        *(pytest.param(case, id=name) for name, case in RETURN.items()),
+        *(pytest.param(case, id=name, marks=pytest.mark.slow) for name, case in IN_CLUSTERS.items()),
+    ],
+)
+def test_a_stream_returns(case, tmp_path):
+    assert play(case, tmp_path) == ("rolled back" if case.breaks else "restored")
+
+
+@pytest.mark.parametrize("saved", [0.02, 0.9], ids=["the rollback", "the restore"])
+def test_what_cannot_return_is_not_deleted(saved, tmp_path):
+    """With max_bytes_required, a server before 2.15 needs room for the messages twice."""
+    assert play(Case(OLD, "account", max_bytes_required=True, saved=saved, live=0.9, rest=1), tmp_path) == "refused"
+
+
+@pytest.mark.parametrize("seed", range(8))
+def test_drawn_cases_on_the_default_server(seed, tmp_path):
+    play(draw(FIRST + seed, versions=(DEFAULT_SERVER,)), tmp_path)
+
+
+@pytest.mark.slow
+@pytest.mark.timeout(300)
+@pytest.mark.parametrize("clustered", [False, True], ids=["single", "cluster"])
+@pytest.mark.parametrize("seed", range(25))
+def test_drawn_cases(seed, clustered, tmp_path):
+    play(draw(FIRST + seed, clustered=clustered), tmp_path)
+
+
+def reserved_streams(endpoint, case, path, fill):
+    """Three streams that share the quota, and their backup."""
+    size = QUOTA // 3
+    for name, level in zip("ABC", fill):
+        config = {"name": name, "subjects": [f"{name}.>"], "max_bytes": size, "num_replicas": case.replicas}
+        api(endpoint, f"STREAM.CREATE.{name}", config)
+        store(endpoint, name, int(size * level), name)
+    assert not run_module("jetstream_account_backup", {**endpoint.connection(), "path": str(path)}).get("failed")
+    return {name: one["messages"] for name, one in oracle.picture(endpoint).items()}
+
+
+@pytest.mark.parametrize(
+    "case",
+    [
+        Case(OLD, "account"),
+        Case(OLD),
+        pytest.param(Case(OLD * 3, replicas=3), marks=pytest.mark.slow),
+        pytest.param(Case(OLD * 3, "tiers", ((3, 1),), replicas=3), marks=pytest.mark.slow),
+    ],
+    ids=["account", "server", "cluster", "tier"],
+)
+def test_a_whole_account_returns_to_a_reserved_quota(case, tmp_path):
+    with servers_of(case) as endpoint:
+        saved = reserved_streams(endpoint, case, tmp_path / "APP", (0.1, 0.9, 1.5))
+        for name in saved:
+            api(endpoint, f"STREAM.DELETE.{name}")
+        for check in (True, False):
+            done = run_module(
+                "jetstream_account_restore", {**endpoint.connection(), "path": str(tmp_path / "APP")}, check=check
+            )
+            assert not done.get("failed"), done["msg"]
+        found = oracle.picture(endpoint)
+        assert {name: one["messages"] for name, one in found.items()} == saved
+        assert {one["config"]["max_bytes"] for one in found.values()} == {QUOTA // 3}
+
+
+@pytest.mark.parametrize(("required", "changed"), [(False, True), (True, False)])
+def test_a_declaration_recreates_a_stream_or_leaves_it(required, changed, tmp_path):
+    with servers_of(Case(OLD, "account", max_bytes_required=required)) as server:
+        api(server, "STREAM.CREATE.S", {"name": "S", "subjects": ["S.>"], "max_bytes": QUOTA})
+        store(server, "S", 200 * MESSAGE, "S")
+        before = oracle.dump(server, "S")
+        wanted = {"name": "S", "retention": "workqueue", "recreate": "backup", "backup_path": str(tmp_path)}
+        for check in (True, False):
+            done = run_module("jetstream_stream", {**server.connection(), **wanted}, check=check)
+            assert (done["changed"], done.get("error")) == (changed, None if changed else "insufficient_resources"), (
+                done
+            )
+        assert oracle.fetch(server, "S") == before
