@@ -77,6 +77,21 @@ def reserved_by(config: Json) -> int:
     return max(int(config.get("max_bytes") or -1), 0)
 
 
+def unlisted_bytes(config: Json, account: Json, listed: t.Iterable[StreamInfo]) -> int:
+    """Return the bytes by which the account's other streams exceed their reservations, for each replica of `config`."""
+    memory = config.get("storage") == "memory"
+    kind, same = _KINDS["memory" if memory else "file"][0], [one for one in listed if _is_file(one) != memory]
+    used = int(account.get(kind) or 0) - sum(one.bytes * replicas_of(one.config) for one in same)
+    totals = [int(one.get(f"reserved_{kind}") or 0) for one in (account.get("tiers") or {"": account}).values()]
+    # Version 2.10 adds -1 for each stream without max_bytes, and reports the sum without a sign.
+    reserved = sum(one for one in totals if one < 1 << 63) - sum(reserved_by(one.config) for one in same)
+    return max(used // replicas_of(config) - max(reserved, 0), 0)
+
+
+def _is_file(info: StreamInfo) -> bool:
+    return info.config.get("storage") != "memory"
+
+
 class Allowance:
     """The limits for a stream with `config`: those of the account, or of the tier for its replicas.
 
@@ -123,7 +138,7 @@ class Allowance:
 
     def _uses(self, info: StreamInfo | None) -> int:
         """Return the bytes that a stream uses of this storage, with all replicas."""
-        if info is None or self._is_file(info) != self._file:
+        if info is None or _is_file(info) != self._file:
             return 0
         replicas = replicas_of(info.config)
         return 0 if self._tiers and replicas != self.replicas else info.state.bytes * replicas
@@ -147,9 +162,6 @@ class Allowance:
         if config is self._config:
             return size * self.replicas if self._line.reserves_own_replicas else size
         return size * max(replicas_of(config), self.replicas if self._line.version < (2, 11, 0) else 1)
-
-    def _is_file(self, info: StreamInfo) -> bool:
-        return info.config.get("storage") != "memory"
 
     def refusal(self, need: Need, *, offline: int = 0) -> Refusal | None:
         """Return why the account does not allow the stream, or `None`.
@@ -205,7 +217,7 @@ class Allowance:
         limit = self._number(f"max_{self.kind}")
         if limit < 0:
             return None
-        same_kind = (one for one in self._others if self._is_file(one) == self._file)
+        same_kind = (one for one in self._others if _is_file(one) == self._file)
         reserved = sum(self._counted(one.config, reserved_by(one.config)) for one in same_kind)
         if reserved + wanted <= limit:
             return None

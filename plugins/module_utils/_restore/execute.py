@@ -112,7 +112,7 @@ class Execution:
         if not self.plan.leftover:
             await self._old.fence(self._js)
         elif self._old.active:
-            await self._old.reservation.make(self._js, self.plan.config, self.plan.config)
+            await self._old.reservation.make(self._js, self.plan.config, self.plan.config, needs_leader=False)
 
     async def complete_safety_backup(self) -> None:
         """Add the messages that arrived before the fence."""

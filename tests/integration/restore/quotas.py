@@ -157,7 +157,9 @@ def _fill(endpoint, case, path):
     api(endpoint, "STREAM.PURGE.S", purge)
     store(endpoint, "S", int(size * (case.live * (1 - case.saved) if case.operation == "merge" else case.live)), "live")
     if rest and case.neighbour != "reserves":
-        store(endpoint, "N", 2 * rest if case.rest == 1 else rest, "neighbour", user)
+        # A cluster whose data exceeds max_file_store elects no leaders, so that nothing in it is live.
+        free = QUOTA - oracle.stream_info(endpoint, "S")["state"]["bytes"] if case.clustered else PLENTY
+        store(endpoint, "N", min(2 * rest, free) if case.rest == 1 else rest, "neighbour", user)
     return saved
 
 

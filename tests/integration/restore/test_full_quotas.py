@@ -9,6 +9,7 @@ import os
 
 import pytest
 
+from integration.expect import works
 from integration.faults import api
 from integration.restore.quotas import MESSAGE, QUOTA, Case, draw, play, servers_of, store
 from servers import oracle
@@ -57,6 +58,32 @@ def test_a_stream_returns(case, tmp_path):
 def test_what_cannot_return_is_not_deleted(saved, tmp_path):
     """With max_bytes_required, a server before 2.15 needs room for the messages twice."""
     assert play(Case(OLD, "account", max_bytes_required=True, saved=saved, live=0.9, rest=1), tmp_path) == "refused"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("version", ["2.11.17", "2.15.3"])
+def test_an_overrun_cluster_keeps_its_stream(version, tmp_path):
+    """Servers whose data exceeds max_file_store would elect no leader for the restored stream."""
+    with servers_of(Case((version,) * 3)) as cluster:
+        for name, size in (("S", QUOTA // 2), ("N", -1)):
+            config = {"name": name, "subjects": [f"{name}.>"], "num_replicas": 3, "max_bytes": size}
+            api(cluster, f"STREAM.CREATE.{name}", config)
+        store(cluster, "S", QUOTA // 5, "saved")
+        options = {**cluster.connection(), "path": str(tmp_path / "S")}
+        works("jetstream_stream_backup", {**options, "stream": "S"})
+        store(cluster, "S", QUOTA // 5, "live")
+        cluster.settle()
+        store(cluster, "N", QUOTA, "neighbour")
+        assert max(node.monitor("/jsz")["storage"] for node in cluster.running) > QUOTA
+        before = oracle.stream_info(cluster, "S")
+        options |= {"on_conflict": "replace", "safety_path": str(tmp_path / "safety")}
+        for check in (True, False):
+            done = run_module("jetstream_stream_restore", options, check=check)
+            assert (done.get("error"), done["changed"]) == ("no_suitable_peers", False), done["msg"]
+        after = oracle.stream_info(cluster, "S")
+        assert [after[key] for key in ("created", "config", "state")] == [
+            before[key] for key in ("created", "config", "state")
+        ]
 
 
 @pytest.mark.parametrize("seed", range(8))

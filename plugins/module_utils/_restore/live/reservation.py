@@ -11,7 +11,6 @@ it comes without the stream's own subjects.
 
 from __future__ import annotations
 
-import contextlib
 import typing as t
 
 from ..._nats.api import JetStream
@@ -19,6 +18,7 @@ from ..._nats.errors import ApiError, PermissionDeniedError, RequestTimeoutError
 from ..._nats.model import Json, StreamInfo
 from ..._nats.pages import read_names
 from ..preflight.relax import probe_name
+from ..preflight.trial import require_leader
 from ..recover.recreated import released_config
 
 #: Metadata of a reservation: the name of the stream that it is for.
@@ -69,8 +69,11 @@ class Reservation:
         """Whether it also takes space. That is one byte, in an account that requires `max_bytes`."""
         return self.made and self._size > 0
 
-    async def make(self, js: JetStream, old: Json, new: Json) -> None:
-        """Reserve the subjects of the configuration `old`, where `new` would be placed. Ignores a refusal."""
+    async def make(self, js: JetStream, old: Json, new: Json, *, needs_leader: bool = True) -> None:
+        """Reserve the subjects of the configuration `old`, where `new` would be placed. Ignores a refusal.
+
+        `needs_leader`: raise RestoreError if it gets no leader, so that the old stream is not deleted.
+        """
         subjects = reserved_subjects((released_config(old) or old).get("subjects") or ())
         if self.made or not self.allowed or not subjects:
             return
@@ -82,8 +85,11 @@ class Reservation:
         for size in (-1, 1):
             self.made, self._size = True, size
             try:
-                with contextlib.suppress(RequestTimeoutError):  # the meta group refuses others also without its leader
-                    await js.create_stream({**config, "max_bytes": size})
+                await js.create_stream({**config, "max_bytes": size})
+            except RequestTimeoutError:
+                # The meta group refuses other streams also while this one has no leader.
+                if needs_leader:
+                    await require_leader(js, self.name, self._stream)
             except (ApiError, PermissionDeniedError) as exc:
                 self.made = False
                 if exc.err_code == _WANTS_MAX_BYTES:

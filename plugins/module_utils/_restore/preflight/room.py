@@ -9,7 +9,7 @@ from __future__ import annotations
 import dataclasses
 import typing as t
 
-from ..._nats.account_limits import Allowance, Need, Refusal, for_snapshot, replicas_of, reserved_by
+from ..._nats.account_limits import Allowance, Need, Refusal, for_snapshot, replicas_of, reserved_by, unlisted_bytes
 from ..._nats.api import JetStream
 from ..._nats.model import Json, StreamInfo, StreamState
 from ..._nats.space import NO_PEERS, STALE_STATS
@@ -173,14 +173,18 @@ class Room:
         def shares(info: StreamInfo) -> bool:
             return _in_memory(info.config) == _in_memory(config) and is_on_every_server(self._js, info.config)
 
-        # Some servers also compare the data of all their streams with their limit, and so does a cluster's placement.
+        # Some servers also compare the data of all their streams with their limit. So does a cluster: in its
+        # placement, and in its elections.
         arriving = way.need.bytes if way.need.format == "V2" else way.need.sent * self._js.line.stages_restores
-        arriving = max(arriving, 0 if is_single(self._js) else reserved_by(way.restore))
+        arriving = max(arriving, 0 if is_single(self._js) else max(way.need.bytes, reserved_by(way.restore)))
         listed = {one.name: one for one in target.streams.items if one.name != config["name"]}
         others = [one for name, one in {**listed, **target.planned}.items() if name != config["name"] and shares(one)]
         after = sum(reserved_by(one.config) for one in others)
         now = sum(reserved_by(one.config) for one in listed.values() if shares(one)) if self._check else after
         used = sum(one.bytes for one in others) + arriving if arriving else 0
+        if used and target.streams.missing and is_on_every_server(self._js, config):
+            # The streams that have filled a cluster have no leader, so they are not listed.
+            used += unlisted_bytes(config, target.account, target.streams.items)
         return max(way.peak + after, used) - now - self.held(config)
 
     def _server_refusal(self, way: Requests) -> Refusal:
