@@ -37,6 +37,10 @@ AGE = "1.3.2"
 LINES = ("2.10.29", "2.11.17", "2.12.15", "2.14.10", "2.15.3")
 #: Later patch releases, which only the full tier runs.
 PATCHES = ("2.14.11", "2.15.4")
+#: The first release of each series, and the last one that writes the index of a snapshot before its messages.
+EARLY = ("2.10.0", "2.10.20", "2.11.0", "2.12.0", "2.14.0", "2.15.0")
+#: Not supported as a server, but its backups are restored.
+MIGRATED = "2.9.25"
 
 # New enough for every line; an older Go on PATH fetches a newer one itself (from Go 1.21 on).
 GO_VERSION = "1.27.3"

@@ -22,6 +22,7 @@ quick:
   - integration/releases/test_stored.py::test_consistent_sets
   - integration/releases/test_stored.py::test_merge_notes
   - integration/releases/test_stored.py::test_accepted_losses
+  - integration/restore/test_early_releases.py::test_kept_snapshots_with_an_early_index
   # A bucket under another name.
   - integration/restore/test_renamed_buckets.py::test_clients_use_the_new_bucket_beside_the_old_one
   # Kill and rollback.

@@ -180,7 +180,7 @@ def _exact(report: SnapshotReport, state: StreamState, after: StreamState) -> bo
     """Whether the archive certainly holds every message that `state` counts. `after`: the state afterwards."""
     if report.complete:
         return report.messages == state.messages
-    own = StreamState(report.state or {}) if report.format == "V1" else after
+    own = StreamState(report.state or {}) if report.format == "V1" and not report.early_index else after
     return own.extent == state.extent
 
 

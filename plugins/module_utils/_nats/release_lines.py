@@ -120,6 +120,16 @@ class Line:
         return next((version for line, version in _INDEX_VERSIONS if self.version >= line), 1)
 
     @property
+    def writes_early_index(self) -> bool:
+        """A snapshot has its index before the message blocks, so the index can be out of date."""
+        return (2, 0, 0) <= self.version < (2, 10, 21)
+
+    @property
+    def purges_at_first_seq(self) -> bool:
+        """A store that is opened loses all messages if it still has the one at its configured first_seq."""
+        return not self._has((2, 10, 28), (2, 11, 2))
+
+    @property
     def memory_snapshots(self) -> bool:
         """Streams in memory can be backed up. Older release lines answer with error 10064."""
         return self.version >= (2, 15, 0)

@@ -24,8 +24,9 @@ from .._repository.local.chain import chained, lies_between, manifest_of, open_b
 from .._repository.local.open_data import lasting_path, open_data
 from .._repository.manifest import ConsumerRecord, up_to
 from .._repository.results import RestoreResult
+from .._snapshot.check.consistency import rebuilt_problems
 from .._snapshot.errors import FormatError
-from .._snapshot.report import SnapshotConsumer, SnapshotReport
+from .._snapshot.report import ERROR, PROBLEMS, Problem, SnapshotConsumer, SnapshotReport
 from .._snapshot.rewrite.stream_meta import StreamMeta
 from .delivery import notes_on_doubts
 from .errors import require_selected
@@ -41,6 +42,8 @@ if t.TYPE_CHECKING:
     from .._snapshot.rewrite.selection import Selection
 
 _HEADROOM = 16 * 1024 * 1024
+# With more subjects, an index can be too large to be read. The server then gets the snapshot as it is.
+_MOST_SUBJECTS = 250_000
 
 
 def why_rewrite(js: JetStream, backup: Backup, options: RestoreOptions) -> str:
@@ -67,6 +70,8 @@ def why_rewrite(js: JetStream, backup: Backup, options: RestoreOptions) -> str:
             return "this server version reads only V1"
         if _index_version(backup) > js.line.index_version:
             return "this server version cannot read its index, and would bring deleted messages back"
+    if _has_early_index(backup):
+        return "its index can be out of date, and a server would then bring deleted messages back"
     if backup.format == "V1" and (in_memory or config["name"] != backup.stream):
         return "a V1 archive cannot be renamed or moved to memory"
     return ""
@@ -95,6 +100,14 @@ def _index_version(backup: Backup) -> int:
     if backup.report is not None:
         return backup.report.index_version
     return Line.of(str(backup.manifest.server.get("version"))).index_version if backup.manifest else 0
+
+
+def _has_early_index(backup: Backup) -> bool:
+    if backup.derived or backup.state.num_subjects > _MOST_SUBJECTS:
+        return False
+    if backup.report is not None:
+        return backup.report.early_index
+    return backup.manifest is not None and Line.of(str(backup.manifest.server.get("version"))).writes_early_index
 
 
 def _meta(js: JetStream, backup: Backup, options: RestoreOptions) -> StreamMeta | None:
@@ -128,6 +141,11 @@ class Part:
             unmatched=rewritten.unmatched,
             warnings=(
                 *result.warnings,
+                *(
+                    Note("deleted_messages_back", f"stream {result.stream}: {one.message}. {PROBLEMS[one.id]}")
+                    for one in _differences(whole, self.archive)
+                    if one.severity != ERROR
+                ),
                 *notes_on_moment(result.stream, lies),
                 *notes_on_consumers(result.stream, rewritten),
                 *notes_on_doubts(result.stream, rewritten.consumers if result.changed else ()),
@@ -188,6 +206,11 @@ def _rewritten(
         return _rewritten_from(lasting_path(descriptor, job.backup.data), job, meta, file, stop)
 
 
+def _differences(backup: Backup, snapshot: Snapshot) -> list[Problem]:
+    """What the quick check could not compare, because the snapshot's index is older than its messages."""
+    return rebuilt_problems(snapshot.state, backup.config, backup.state) if snapshot.rebuilt else []
+
+
 def _rewritten_from(
     data: str, job: RestoreJob, meta: StreamMeta | None, file: t.Any, stop: t.Callable[[], bool]
 ) -> tuple[Snapshot, Rewritten]:
@@ -209,6 +232,9 @@ def _rewritten_from(
                 " the whole stream under its own name. Servers then rebuild the index.",
                 error="index_unreadable",
             )
+        for problem in _differences(backup, snapshot):
+            if problem.severity == ERROR:
+                raise FormatError(problem.id, problem.message, problem.place)
         snapshot = whole_snapshot(snapshot, backup, stop)
         snapshot = options.edit(snapshot) if options.edit else snapshot
         selection = selection_in(snapshot, options.selection)

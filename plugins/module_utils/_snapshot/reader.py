@@ -15,8 +15,9 @@ from .codec.s2 import Decode, Path, Stop, decode_frame, frames_of
 from .data import MOST_CONFIG, Allowance, Metadata, allowance, too_large
 from .errors import FormatError
 from .v1.blocks import block_number, live, parsed, without_index
-from .v1.index import StreamIndex, decode_blocks
-from .v1.reader import OWNER, TarWalker, decode_consumer_positions, decode_index, decode_json
+from .v1.index import StreamIndex, decode_blocks, decode_early
+from .v1.reader import BLOCK_INDEX, OWNER, TarWalker, decode_consumer_positions, decode_index, decode_json
+from .v1.rebuild import rebuilt
 from .v2.reader import MAGIC, Message, read_entries, subject_text, walk
 
 _MOST_META = 32 * 1024 * 1024
@@ -53,6 +54,7 @@ class Snapshot:
     - known: bytes of the stream, by its state. They limit how much is decoded.
     - knows_deleted: False if messages can return that the stream had deleted, because a server's index is missing.
     - least: the stream certainly reached this sequence at the wanted moment. least_ns: when it did.
+    - rebuilt: index and state follow from the messages, because the server's index is older than they are.
     - decode: decodes the blocks with its messages.
     - edit: changes each message that is read. Then none of its blocks can be copied.
     """
@@ -70,6 +72,7 @@ class Snapshot:
     least_ns: int = 0
     decode: Decode = decode_frame
     edit: Callable[[Message], Message] | None = None
+    rebuilt: bool = False
 
     @property
     def end_for_consumers(self) -> int:
@@ -126,33 +129,41 @@ def _open_v1(path: Path, stop: Stop, known: int) -> Snapshot:
 
     def wants(name: str, size: int) -> int:
         wanted = name in ("meta.inf", _INDEX) or (name.startswith("obs/") and name.endswith(("/meta.inf", "/o.dat")))
+        wanted = wanted or bool(BLOCK_INDEX.fullmatch(name))
         if wanted and name != _INDEX:
             held.take(size + len(name), f"member {name[:200]}")
         return min(size, _MOST_META) if wanted else 0
 
-    walker, ours = TarWalker(wants), False
+    walker, ours, early, time_ns = TarWalker(wants), False, False, 0
     for frame in frames_of(path, stop, allowance(path, known)):
         for member in walker.feed(frame.raw_length, lambda frame=frame: decode_frame(frame)):  # type: ignore[misc]
             if wants(member.name, member.size):
                 found[member.name] = member.head
-            ours = member.owner == OWNER
+            ours, time_ns = member.owner == OWNER, time_ns or member.mtime_ns
+            early = early or (_INDEX in found and block_number(member.name) is not None)
     walker.finish()
-    index: StreamIndex | None = None
-    state: dict[str, Any] = {}
-    tombstones: frozenset[int] = frozenset()
-    try:
-        index, state = decode_blocks(found.get(_INDEX, b"")), decode_index(found[_INDEX])
-    except (KeyError, ValueError):
-        tombstones, counted = without_index(path, stop, known)
-        state = counted if ours else {}
     try:
         config = decode_json(found["meta.inf"], MOST_CONFIG) if "meta.inf" in found else None
     except ValueError as error:
         raise FormatError("meta_invalid", f"the stream's configuration cannot be read: {error}", "meta.inf") from None
+    of_blocks = {int(match[1]): data for name, data in found.items() if (match := BLOCK_INDEX.fullmatch(name))}
+    index: StreamIndex | None = None
+    state: dict[str, Any] = {}
+    tombstones: frozenset[int] = frozenset()
+    try:
+        if early or of_blocks:
+            older = decode_early(found.get(_INDEX, b""), of_blocks)
+            index, state = rebuilt(path, older, config or {}, time_ns, stop, known)
+        else:
+            index, state = decode_blocks(found.get(_INDEX, b"")), decode_index(found[_INDEX])
+    except (KeyError, ValueError):
+        tombstones, counted = without_index(path, stop, known)
+        state = counted if ours else {}
     consumers = tuple(_v1_consumers(found))
     state = {**state, "consumer_count": len(consumers)}
+    knows_deleted, anew = index is not None or ours, index is not None and (early or bool(of_blocks))
     return Snapshot(
-        path, "V1", StreamState(state), consumers, config, index, tombstones, known, index is not None or ours
+        path, "V1", StreamState(state), consumers, config, index, tombstones, known, knows_deleted, rebuilt=anew
     )
 
 

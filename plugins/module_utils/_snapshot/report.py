@@ -33,6 +33,7 @@ PROBLEMS = {
     "v1_sequence": "Message sequences fall: blocks were swapped or come from another archive; servers drop messages.",
     "v1_messages_missing": "Messages that the archive's index has are not in its blocks: they do not come back.",
     "v1_checksum": "Messages are damaged: no server can read them, and an index rebuilt loses those behind them too.",
+    "v1_count_high": "The server did not record some deletions: these messages come back.",
     "v1_count_low": "The stream grew while it was backed up: the newest messages are in the index only.",
     "bytes_differ": "The messages' size is not the one that was noted: some may not be those that were backed up.",
     "tail_invalid": "Data was damaged: the increments from there on cannot be restored.",
@@ -110,6 +111,7 @@ class SnapshotReport:
       largest (bytes), first_seq, first_ts, last_seq, last_ts, largest_seq.
     - engine: the name of the engine of a full check.
     - index_version: of msgs/index.db, V1 only, or 0.
+    - early_index: V1 only, the index is older than the messages. Then only a full check knows the state.
     - damaged: sequences of messages with a wrong stored checksum, from a full check of V1.
     """
 
@@ -129,6 +131,7 @@ class SnapshotReport:
     content: dict[str, Any] | None = None
     engine: str | None = None
     index_version: int = 0
+    early_index: bool = False
     damaged: tuple[int, ...] = ()
     problems: tuple[Problem, ...] = ()
 

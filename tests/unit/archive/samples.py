@@ -13,6 +13,8 @@ FIXTURES = Path(__file__).parent / "fixtures"
 BACKUPS = sorted(path.parent for path in FIXTURES.glob("*/*/backup.json"))
 V2 = [path for path in BACKUPS if path.parent.name == "2.15.2"]
 V1 = [path for path in BACKUPS if path not in V2]
+#: Their index comes before their messages.
+EARLY = [path for path in BACKUPS if path.parent.name in ("2.9.25", "2.10.0")]
 
 
 def name(path):

@@ -11,13 +11,18 @@ from typing import Any
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.check import consistency
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.check import quick as verify
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.check.file import check_file
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.codec import s2
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.report import PROBLEMS, SnapshotReport
 
 from . import samples, writers
 
 EVERY = {
-    samples.name(path): (verify.quick_file(samples.data_file(path)), samples.load(path)) for path in samples.BACKUPS
+    samples.name(path): (
+        check_file(samples.data_file(path), "full" if path in samples.EARLY else "quick"),
+        samples.load(path),
+    )
+    for path in samples.BACKUPS
 }
 BY_LINE = itertools.groupby(samples.BACKUPS, key=lambda path: path.parent.name)
 EXCHANGES = [

@@ -265,7 +265,7 @@ def test_v1_without_an_index_and_with_compressed_blocks(narrow, tmp_path):
 
 
 def test_members_of_a_v1_archive_missing_or_exchanged(tmp_path):
-    path = next(path for path in samples.V1 if path.name == "gaps")
+    path = next(path for path in samples.V1 if path.name == "gaps" and path not in samples.EARLY)
     raw = b"".join(map(s2.decode_frame, s2.FrameParser().feed(samples.data_file(path).read_bytes())))
     with tarfile.open(fileobj=io.BytesIO(raw)) as tar:
         packed = functools.partial(writers.v1_raw, mtime=tar.getmember("meta.inf").mtime)

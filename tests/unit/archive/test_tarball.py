@@ -70,7 +70,6 @@ def test_content_is_not_decoded():
         (lambda m: m[:-1], "tar_member_missing"),
         (lambda m: m[:-3] + m[-2:], "tar_member_missing"),
         (lambda m: [m[1], m[0], *m[2:]], "tar_member_order"),
-        (lambda m: [*m[:2], m[3], m[2], *m[4:]], "tar_member_order"),
         (lambda m: [*m[:2], m[3], *m[2:]], "tar_member_duplicate"),
         (lambda m: [m[0], *m], "tar_member_duplicate"),
         (lambda m: [*m[:3], *m[2:]], "tar_member_duplicate"),

@@ -13,6 +13,7 @@ from typing import Any
 
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.check import quick as verify
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.check.file import check_file
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.codec import s2
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.errors import FormatError
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.report import PROBLEMS
@@ -55,8 +56,10 @@ def test_archives_of_real_servers(path):
     assert report.problems == ()
     assert report.valid
     assert report.format == ("V2" if path in samples.V2 else "V1")
+    assert report.early_index == (path in samples.EARLY) == (report.state is None)
+    state = report.state or check_file(samples.data_file(path), "full").state
     for key in ("messages", "bytes", "first_seq", "last_seq", "first_ts", "last_ts"):
-        assert report.state[key] == backup["state"][key]
+        assert state[key] == backup["state"][key]
     lost = {"inmemory"} if report.format == "V1" else set()
     assert {c.name: c.state for c in report.consumers} == {
         name: state for name, state in expected["consumers"].items() if name not in lost

@@ -102,6 +102,8 @@ def relax(wanted: Json, backup: Backup, line: Line) -> Requests:
     if wanted.get("max_age") and wanted.get("allow_msg_ttl") and (backup.format == "V1"):
         # A server that opens a store drops whole blocks by their age, also messages whose time to live is "never".
         request["max_age"] = 0
+    if wanted.get("first_seq") and backup.state.messages and line.purges_at_first_seq:
+        request["first_seq"] = 0
     if wanted.get("sealed"):
         # A sealed stream cannot be updated, so the mark of the restore could not be removed.
         request["sealed"] = False

@@ -11,6 +11,7 @@ These rules follow from how servers write a backup:
   and note "edit" or "source" in backup.json.
 - V1: the server writes the index in the snapshot after the state in backup.json. The stream can have grown meanwhile,
   and its limits can have deleted messages. Its sequences never become lower.
+- V1 with an early index: only the messages say what the state is. So the quick check cannot compare it.
 
 Other differences (subjects, filters, missing consumers) are possible in a good backup. They are warnings.
 """
@@ -65,7 +66,8 @@ def check_directory_consistency(report: SnapshotReport, backup_json: dict[str, A
     if report.format == "V1":
         problems += _v1_config(report, config)
         if report.state is not None:
-            problems += _v1_state(report.state, state)
+            early = report.early_index
+            problems += rebuilt_problems(report.state, config, state) if early else _v1_state(report.state, state)
     elif report.state is not None:
         derived = backup_json.get("edit") or backup_json.get("source")
         problems += _v2_derived(report, report.state, state) if derived else _v2_state(report.state, state)
@@ -157,6 +159,23 @@ def _v1_state(snapshot: dict[str, Any], state: dict[str, Any]) -> list[Problem]:
         if comparable and _time(snapshot, key) != _time(state, key):
             problems.append(_differs(key, snapshot[key], state.get(key)))
     return problems
+
+
+def rebuilt_problems(rebuilt: dict[str, Any], config: dict[str, Any], state: dict[str, Any]) -> list[Problem]:
+    """Return the differences between the state that v1/rebuild.py found and the state in backup.json."""
+    said, grown = state.get("messages", 0), rebuilt["last_seq"] - state.get("last_seq", 0)
+    if grown < 0:
+        return [_differs("last_seq", rebuilt["last_seq"], state.get("last_seq", 0))]
+    same_first = said and rebuilt["messages"] and rebuilt["first_seq"] == state.get("first_seq")
+    if same_first and _time(rebuilt, "first_ts") != _time(state, "first_ts"):
+        return [_differs("first_ts", rebuilt["first_ts"], state.get("first_ts"))]
+    if rebuilt["messages"] < said and not grown and not config.get("max_age"):
+        return [_differs("messages", rebuilt["messages"], said)]
+    if rebuilt["messages"] > said + grown:
+        # A limit had deleted them, and was raised before the server wrote its index again.
+        message = f"{rebuilt['messages']} messages are in the archive, the stream had {said}"
+        return [Problem("v1_count_high", "state.messages", message, WARNING)]
+    return []
 
 
 def _v1_config(report: SnapshotReport, config: dict[str, Any]) -> list[Problem]:

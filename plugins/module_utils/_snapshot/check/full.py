@@ -16,14 +16,16 @@ from collections import deque
 from collections.abc import Iterable, Iterator
 from concurrent.futures import Future, wait
 from dataclasses import replace
-from typing import Any, Callable, Union
+from typing import Any, Callable, Union, cast
 
 from ..._base.text import count, is_or_are
 from ..._base.threads import processors
 from ..._base.times import format_ns, parse_ns
 from ..codec.highway import key_of
+from ..codec.s2 import Path
 from ..data import TOO_LARGE, Data, Moved, Remote, Window, ignore, most_decoded, pieces_of, size_of
 from ..errors import FormatError
+from ..reader import Snapshot, open_snapshot
 from ..report import ERROR, WARNING, Problem, SnapshotReport
 from ..v1.index import StreamIndex, decode_blocks
 from ..v2.reader import read_numbers
@@ -92,7 +94,13 @@ def _checked(
     work = _Work(path, check, report.raw_size, engine, stop, parallel)
     work.most = most_decoded(report.size, known)
     work.moved = moved
-    found = _v1(work, parts, report) if isinstance(parts, QuickTar) else _v2(work, parts, report)
+    if isinstance(parts, QuickV2):
+        found = _v2(work, parts, report)
+    elif report.early_index:
+        # Opening only reads the data from its start, which a Remote can do too.
+        found = _v1_rebuilt(work, parts, report, lambda: open_snapshot(cast("Path", path), stop, known))
+    else:
+        found = _v1(work, parts, report, _index_of(parts))
     problems = (*report.problems, *found.problems)[:_MOST_PROBLEMS]
     name = engine.name if not work.spread or engine.threads else f"{engine.name}, {processors()} processes"
     return replace(found, problems=problems, engine=name)
@@ -187,12 +195,27 @@ def _v2(work: _Work, parts: QuickV2, report: SnapshotReport) -> SnapshotReport:
     return found if links.problems else compare_v2(found, links.tally)
 
 
-def _v1(work: _Work, parts: QuickTar, report: SnapshotReport) -> SnapshotReport:
-    order = parts.order
+def _index_of(parts: QuickTar) -> StreamIndex | None:
     try:
-        index: StreamIndex | None = decode_blocks(order.index)
+        return decode_blocks(parts.order.index)
     except ValueError:
-        index = None
+        return None
+
+
+def _v1_rebuilt(work: _Work, parts: QuickTar, report: SnapshotReport, opened: Callable[[], Snapshot]) -> SnapshotReport:
+    """Check a snapshot whose index is older than its blocks, as a restore reads it."""
+    try:
+        snapshot = opened()
+    except FormatError as error:
+        if error.error == "stopped":
+            raise
+        return replace(report, problems=(Problem(error.error, error.place, error.message),))
+    state = {key: value for key, value in snapshot.state.items() if key != "consumer_count"}
+    return _v1(work, parts, replace(report, state=state or None), snapshot.index)
+
+
+def _v1(work: _Work, parts: QuickTar, report: SnapshotReport, index: StreamIndex | None) -> SnapshotReport:
+    order = parts.order
     links = BlockChain()
     expanded = 0
     stream = str((order.config or {}).get("name") or "")

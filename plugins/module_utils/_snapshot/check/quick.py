@@ -284,6 +284,7 @@ class QuickTar:
             first_message=order.first_message,
             snapshot_time=order.mtime_ns,
             index_version=order.index_version,
+            early_index=order.early_index,
         )
 
 

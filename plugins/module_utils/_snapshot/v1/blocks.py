@@ -11,9 +11,9 @@ from collections.abc import Iterator
 from typing import Any, NamedTuple, Union
 
 from ..._base.times import format_ns
-from ..codec.s2 import Decode, FrameParser, Path, Stop, decode_frame, frames_of
+from ..codec.s2 import Decode, FrameParser, Stop, decode_frame, frames_of
 from ..codec.varint import read_uvarint
-from ..data import MOST_BLOCK, MOST_TOMBSTONES, Allowance, allowance, too_large
+from ..data import MOST_BLOCK, MOST_TOMBSTONES, Allowance, Data, allowance, too_large
 from ..errors import FormatError
 from .index import StreamIndex
 from .reader import TarWalker
@@ -40,7 +40,7 @@ def block_number(name: str) -> int | None:
 
 
 def block_pieces(
-    path: Path, stop: Stop = None, allowed: Allowance | None = None, decode: Decode = decode_frame
+    path: Data, stop: Stop = None, allowed: Allowance | None = None, decode: Decode = decode_frame
 ) -> Iterator[tuple[str, memoryview]]:
     """Return the content of all message blocks of a V1 file in order, as (member, piece).
 
@@ -56,7 +56,7 @@ def block_pieces(
         walker.finish()
 
 
-def files_size(path: Path) -> int:
+def files_size(path: Data) -> int:
     """Return the size in bytes of all files in a V1 snapshot. Raises FormatError and OSError."""
     walker, size = TarWalker(lambda _name, _size: 0), 0
     for frame in frames_of(path):
@@ -66,7 +66,7 @@ def files_size(path: Path) -> int:
 
 
 def parsed(
-    path: Path, stop: Stop, known: int, decode: Decode = decode_frame
+    path: Data, stop: Stop, known: int, decode: Decode = decode_frame
 ) -> Iterator[tuple[BlockParser, Iterator[Record]]]:
     """Return each block's parser with the next records, again and again. Raises FormatError and OSError."""
     parser: BlockParser | None = None
@@ -82,7 +82,7 @@ def parsed(
         yield parser, parser.finish()
 
 
-def without_index(path: Path, stop: Stop, known: int) -> tuple[frozenset[int], dict[str, Any]]:
+def without_index(path: Data, stop: Stop, known: int) -> tuple[frozenset[int], dict[str, Any]]:
     """Read all blocks of a snapshot that has no index.
 
     Returns the sequences that are marked as deleted, and the stream's state if no other messages were deleted.
@@ -131,8 +131,8 @@ class BlockParser:
     """Takes one message block in pieces of any size, and returns its messages.
 
     It skips erased messages and marks of deleted messages. tombstones collects the sequences of these marks, erased has
-    sequence and time of the last erased message. It keeps one record in memory, and does not use the index (see live).
-    allowed: limit for decompressed blocks.
+    sequence and time of the last erased message, erasures the sequences of all. It keeps one record in memory, and does
+    not use the index (see live). allowed: limit for decompressed blocks.
     """
 
     def __init__(self, name: str, allowed: Allowance | None = None) -> None:
@@ -142,6 +142,7 @@ class BlockParser:
         self.offset = 0
         self.tombstones: list[int] = []
         self.erased = (0, 0)
+        self.erasures: list[int] = []
         self._rest = b""
         self._last = 0
         self._need = _LEAST
@@ -213,6 +214,8 @@ class BlockParser:
                 # Like a server, use the first record of a sequence.
                 self._last = max(self._last, sequence & ~_ERASED)
                 self.erased = max(self.erased, (sequence & ~_ERASED, time_ns))
+                if sequence & _ERASED:
+                    self.erasures.append(sequence & ~_ERASED)
             else:
                 self._last = sequence
                 start = pos + _HEAD.size + subject_size

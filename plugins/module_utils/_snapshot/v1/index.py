@@ -2,14 +2,19 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Read msgs/index.db of a V1 snapshot: which sequences of each message block still exist."""
+"""Read the index of a V1 snapshot: which sequences of each message block still exist.
+
+It is msgs/index.db. Servers before 2.10 write one for each block instead, msgs/<n>.idx.
+"""
 
 from __future__ import annotations
 
 import struct
+from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any, Callable
 
+from ..._base.times import format_ns
 from ..codec.varint import read_uvarint, read_varint
 from ..data import MOST_MEMBERS, MOST_SUBJECTS
 from .reader import decode_index
@@ -21,6 +26,8 @@ _WORDS = {1: 64, 2: 32}
 # The number of the last block, the hash of its last record, and the hash of the file.
 _LAST_HASH = _CLOSING_HASH = 8
 _HEAD_NUMBERS = 6
+_BLOCK_HEAD = bytes((22, 1))
+_ERASED = 1 << 63
 
 
 @dataclass(frozen=True)
@@ -82,6 +89,51 @@ def decode_blocks(data: bytes) -> StreamIndex:
     return StreamIndex(state["first_seq"], state["last_seq"], subjects, blocks)
 
 
+@dataclass(frozen=True)
+class EarlyIndex:
+    """An index that is older than the message blocks. state: has at least messages and last_ts."""
+
+    index: StreamIndex
+    state: dict[str, Any]
+
+
+def decode_early(index: bytes, of_blocks: Mapping[int, bytes]) -> EarlyIndex:
+    """Decode msgs/index.db, or else the msgs/<n>.idx by their numbers. Raises ValueError for other content."""
+    if not of_blocks:
+        return EarlyIndex(decode_blocks(index), decode_index(index))
+    blocks: dict[int, BlockIndex] = {}
+    messages, end = 0, (0, 0)
+    for number, data in of_blocks.items():
+        try:
+            blocks[number], count, last_ns = _block_index(data)
+        except IndexError:
+            raise ValueError(f"the index of block {number} is cut off") from None
+        messages, end = messages + count, max(end, (blocks[number].last, last_ns))
+    return EarlyIndex(StreamIndex(0, end[0], 0, blocks), {"messages": messages, "last_ts": format_ns(end[1])})
+
+
+def _block_index(data: bytes) -> tuple[BlockIndex, int, int]:
+    """Decode a msgs/<n>.idx. Also return the number of its messages, and the time of the last one."""
+    if not data.startswith(_BLOCK_HEAD):
+        raise ValueError("not the index of a block")
+    messages, pos = read_uvarint(data, len(_BLOCK_HEAD))
+    _size, pos = read_uvarint(data, pos)
+    first, pos = read_uvarint(data, pos)
+    _time, pos = read_varint(data, pos)
+    last, pos = read_uvarint(data, pos)
+    last_ns, pos = read_varint(data, pos)
+    count, pos = _counted(data, pos, len(data))
+    block = BlockIndex(first & ~_ERASED, last & ~_ERASED)
+    pos += _LAST_HASH
+    # The count includes deletions before the first message, which the list leaves out.
+    while count and pos < len(data):
+        distance, pos = read_uvarint(data, pos)
+        base, bit = divmod(block.first + distance, block.span)
+        block.deleted[base * block.span] = block.deleted.get(base * block.span, 0) | 1 << bit
+        count -= 1
+    return block, messages, last_ns
+
+
 def _counted(data: bytes, pos: int, end: int, most: int = 1 << 32) -> tuple[int, int]:
     count, pos = read_uvarint(data, pos)
     if count > min(end - pos, most):
@@ -132,8 +184,14 @@ def _sequence_set(data: bytes, pos: int, end: int) -> tuple[dict[int, int], int,
     node = 8 + words * 8 + 2
     if count * node > end - pos:
         raise ValueError("a set of deleted messages is cut off")
-    nodes = {}
+    nodes: dict[int, int] = {}
+    span = words * 64
     for start in range(pos, pos + count * node, node):
         base = int.from_bytes(data[start : start + 8], "little")
-        nodes[base] = int.from_bytes(data[start + 8 : start + 8 + words * 8], "little")
-    return nodes, words * 64, pos + count * node
+        bits = int.from_bytes(data[start + 8 : start + 8 + words * 8], "little")
+        # The first releases of 2.10 begin a node at any sequence. It then reaches into the next run.
+        base, bits = base - base % span, bits << base % span
+        nodes[base] = nodes.get(base, 0) | bits & ((1 << span) - 1)
+        if bits >> span:
+            nodes[base + span] = nodes.get(base + span, 0) | bits >> span
+    return nodes, span, pos + count * node

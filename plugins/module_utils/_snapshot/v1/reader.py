@@ -26,6 +26,9 @@ _MOST_ERROR = 500
 _RECORD = 4096
 _MOST_PROBLEMS = 20
 _BLOCK_NAME = re.compile(r"msgs/(\d{1,10})\.blk")
+#: What servers before 2.10 write ahead of each block: its index, and its subjects.
+BLOCK_INDEX = re.compile(r"msgs/(\d{1,10})\.idx")
+_BLOCK_SUBJECTS = re.compile(r"msgs/\d{1,10}\.fss")
 _CONSUMER_NAME = re.compile(r"obs/([^/]+)/(meta\.inf|meta\.sum|o\.dat)", re.DOTALL)
 _CONSUMER_FILES = ("meta.inf", "meta.sum", "o.dat")
 _CONSUMER_COST = 1024
@@ -55,7 +58,8 @@ _MOST_RECORD = 32 * 1024 * 1024
 # ------------------------------------------------------------
 # Check a V1 snapshot as a whole.
 #
-# Its members are meta.inf, meta.sum, msgs/<n>.blk, msgs/index.db, then three files for each consumer.
+# Its members are meta.inf, meta.sum, msgs/<n>.blk, msgs/index.db, then three files for each consumer. Servers up to
+# 2.10.20 write the index before the blocks.
 
 
 class MemberOrder:
@@ -63,12 +67,15 @@ class MemberOrder:
 
     With whole, it reads the whole index and all consumers. Then unread lists the other members as (name, number or None
     if it is not a message block, offset in the tar, bytes).
+
+    early_index: an index came before its blocks. It may be out of date, so the state is then unknown.
     """
 
     def __init__(self, whole: bool = False) -> None:
         self.unread: list[tuple[str, int | None, int, int]] = []
         self.index = b""
         self.index_version = 0
+        self.early_index = False
         self._whole = whole
         self.problems: list[Problem] = []
         self.config: dict[str, Any] | None = None
@@ -115,8 +122,12 @@ class MemberOrder:
         elif block:
             self._message_block(member, int(block[1]))
         elif name == "msgs/index.db":
-            self._rises(name, _INDEX)
+            self._rises(name, _INDEX if self._block else _MESSAGES)
+            self._seen.add(name)
             self._index(member)
+        elif BLOCK_INDEX.fullmatch(name) or _BLOCK_SUBJECTS.fullmatch(name):
+            self._rises(name, _MESSAGES)
+            self.early_index = True
         elif consumer:
             self._consumer_file(member, consumer[1], consumer[2])
         elif name.startswith("obs/") and name.endswith(_CONSUMER_FILES):
@@ -169,7 +180,7 @@ class MemberOrder:
         elif rank > self._rank + 1 and self._rank < _SUM:
             self._problem("tar_member_order", name, f"{name} comes before the stream's meta.inf and meta.sum")
         self._rank = max(rank, self._rank)
-        if rank in (_META, _SUM, _INDEX):
+        if rank in (_META, _SUM):
             self._seen.add(name)
 
     def _meta(self, member: Member) -> None:
@@ -188,6 +199,8 @@ class MemberOrder:
 
     def _message_block(self, member: Member, number: int) -> None:
         self._rises(member.name, _MESSAGES)
+        if self.state is not None and not self._block:
+            self.early_index, self.state = True, None
         if member.size > MOST_BLOCK:
             self._problem(TOO_LARGE, member.name, f"a message block of {member.size} bytes")
         if number <= self._block:
