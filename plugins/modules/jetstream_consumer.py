@@ -140,7 +140,10 @@ options:
     type: dict
   config:
     description:
-      - Fields that a newer server knows and this module does not. Use the names and units of the JetStream API.
+      - The output of C(nats consumer info --json), or only its C(config). Other options override its fields.
+        It also stands in for O(name), and the whole output for O(stream).
+      - Or only fields that a newer server knows and this module does not.
+      - Use the names and units of the JetStream API, in which durations are nanoseconds.
     type: dict
   state:
     description: V(present) makes the consumer as declared. V(absent) deletes it.

@@ -217,7 +217,10 @@ options:
     type: dict
   config:
     description:
-      - Fields that a newer server knows and this module does not. Use the names and units of the JetStream API.
+      - The output of C(nats stream info --json), or only its C(config). Other options override its fields.
+        It also stands in for O(name).
+      - Or only fields that a newer server knows and this module does not.
+      - Use the names and units of the JetStream API, in which durations are nanoseconds.
     type: dict
 extends_documentation_fragment:
   - natsops.jetstream.desired
@@ -249,6 +252,12 @@ EXAMPLES = r"""
     num_replicas: 3
     max_age: 30d
     max_bytes: 10GiB
+
+- name: Create a stream as `nats stream info ORDERS --json` has printed it, but with one replica
+  natsops.jetstream.jetstream_stream:
+    config: "{{ lookup('ansible.builtin.file', 'ORDERS.json') }}"
+    name: ORDERS
+    num_replicas: 1
 
 - name: Move the orders into memory, with their messages and consumers
   natsops.jetstream.jetstream_stream:

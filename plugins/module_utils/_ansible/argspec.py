@@ -49,6 +49,8 @@ class ArgumentSpec:
     required_one_of: tuple[tuple[str, ...], ...] = ()
     required_if: tuple[tuple[t.Any, ...], ...] = ()
     required_by: dict[str, tuple[str, ...]] = dataclasses.field(default_factory=dict)
+    #: Rewrites what a task gave, before the options are read.
+    prepare: t.Callable[[t.Mapping[str, t.Any]], Spec] | None = None
 
     def merge(self, other: ArgumentSpec) -> ArgumentSpec:
         """This one and another; an option of both is the other's."""
@@ -59,11 +61,12 @@ class ArgumentSpec:
             required_one_of=self.required_one_of + other.required_one_of,
             required_if=self.required_if + other.required_if,
             required_by={**self.required_by, **other.required_by},
+            prepare=other.prepare or self.prepare,
         )
 
     def to_kwargs(self) -> dict[str, t.Any]:
         """Keyword arguments for AnsibleModule."""
-        return {field.name: getattr(self, field.name) for field in dataclasses.fields(self)}
+        return {field.name: getattr(self, field.name) for field in dataclasses.fields(self) if field.name != "prepare"}
 
 
 def _from_environment(variable: str) -> t.Any:

@@ -12,6 +12,7 @@ from .._base.text import count, listing
 from .._declared.apply.consumer import carry_out_consumer, plan_consumer
 from .._declared.apply.model import ConsumerPlan, Rules, lost_json
 from .._declared.declaration import parsed, wanted_consumer
+from .._declared.pasted import consumer_options
 from .._nats.api import JetStream
 from .._nats.errors import ApiError
 from .._nats.fields import CONSUMER_FIELDS
@@ -36,6 +37,7 @@ CONSUMER = ArgumentSpec(
         **PROGRESS,
     },
     mutually_exclusive=(("filter_subject", "filter_subjects"),),
+    prepare=consumer_options,
 )
 
 

@@ -93,7 +93,7 @@ class _Module(AnsibleModule):  # type: ignore[misc]
     """
 
     def __init__(self, spec: ArgumentSpec) -> None:
-        self._spec = spec.argument_spec
+        self._spec, self._prepare = spec.argument_spec, spec.prepare or dict
         self.arguments = Arguments()
         super().__init__(supports_check_mode=True, **spec.to_kwargs())
 
@@ -104,7 +104,7 @@ class _Module(AnsibleModule):  # type: ignore[misc]
 
     @params.setter
     def params(self, given: dict[str, t.Any]) -> None:
-        self.arguments = read_options(self._spec, given)
+        self.arguments = read_options(self._spec, self._prepare(given))
 
     @functools.cached_property
     def secrets(self) -> Secrets:

@@ -12,6 +12,7 @@ from .._base.text import count, listing
 from .._declared.apply.model import Applied, StreamPlan, lost_json
 from .._declared.apply.stream import carry_out_stream, plan_stream
 from .._declared.declaration import parsed, wanted_stream
+from .._declared.pasted import stream_options
 from .._nats.api import JetStream
 from .._nats.fields import STREAM_FIELDS
 from .._nats.model import Json, StreamState
@@ -30,7 +31,8 @@ STREAM = ArgumentSpec(
         "config": {"type": "dict"},
         **DESIRED,
         **PROGRESS,
-    }
+    },
+    prepare=stream_options,
 )
 #: What was done, and what check mode says.
 DONE = {

@@ -17,6 +17,8 @@ It has the same fields as the modules for one object. This is the only place tha
       - bucket: settings
     object_buckets:
       - bucket: files
+
+A stream or a consumer can also be the JSON that the `nats` CLI prints: as an entry, or as a file of its own.
 """
 
 from __future__ import annotations
@@ -36,6 +38,7 @@ from .._nats.errors import OptionsError
 from .._nats.fields import CONSUMER_FIELDS, STREAM_FIELDS, Field
 from .._nats.model import Json
 from .._nats.subjects import ILLEGAL_IN_NAMES, check_stream_name
+from . import pasted
 from .buckets import LISTS, BucketKind, declared_stream
 from .declaration import parsed
 from .documents import Typed, guessed
@@ -53,6 +56,7 @@ _SUBJECTS = ("subjects", "filter_subjects", "filter_subject", "deliver_subject",
 #: Here an empty text does not do what `>` does.
 _NEVER_EMPTY = ("subjects", "dest")
 _QUOTE_IT = 'A subject that begins with > or * needs quotes, as in ">".'
+_NO_STREAM = "This consumer does not name its stream. Give the whole output of `nats consumer info --json`."
 #: How much an unknown name has to be like a known one, from 0 to 1.
 _ALIKE = 0.55
 
@@ -121,19 +125,53 @@ def parse_account(documents: t.Sequence[tuple[str, t.Any]]) -> DeclaredAccount:
     found: dict[str, DeclaredStream] = {}
     locations: dict[str, str] = {}
     wrong: list[_Mistake] = []
+    consumers = [(location, content) for location, content in documents if _is_consumer(content)]
     for location, content in documents:
+        if _is_consumer(content):
+            continue
         if newer := too_new(content, location or "The declared account"):
             raise OptionsError(newer, error="newer_version")
         before = len(wrong)
-        for stream in _streams(content, wrong):
+        for stream in _streams({"streams": [content]} if pasted.is_stream(content) else content, wrong):
             if stream.name in found:
                 also = f" It is also in {locations[stream.name]}." if locations[stream.name] != location else ""
                 wrong.append(_Mistake(f"{stream.label} is declared twice.{also} Remove one of them."))
             found[stream.name], locations[stream.name] = stream, location
         wrong[before:] = [_Mistake(str(one), location) if location else one for one in wrong[before:]]
+    for location, content in consumers:
+        before = len(wrong)
+        _add_consumer(found, content, wrong)
+        wrong[before:] = [_Mistake(str(one), location) if location else one for one in wrong[before:]]
     if wrong:
         raise OptionsError(" ".join(map(str, wrong[:_MOST])) + and_more(len(wrong) - _MOST))
     return DeclaredAccount(found)
+
+
+def declares(content: t.Any) -> bool:
+    """Whether the content of a file is meant as a declaration."""
+    if pasted.is_stream(content) or _is_consumer(content):
+        return True
+    return isinstance(content, dict) and any(name.lower() in TOP for name in content)
+
+
+def _is_consumer(content: t.Any) -> bool:
+    """Whether it is the document of a consumer, or its configuration."""
+    if pasted.is_info(content):
+        return "stream_name" in content
+    return isinstance(content, t.Mapping) and content.keys() >= {"ack_policy", "deliver_policy", "replay_policy"}
+
+
+def _add_consumer(found: dict[str, DeclaredStream], content: t.Mapping[str, t.Any], wrong: list[_Mistake]) -> None:
+    """Add a consumer that has a file of its own to its stream."""
+    name = str(content.get("stream_name") or "")
+    if name not in found:
+        text = f"This is a consumer of the stream {name}, which is not declared. Declare that too."
+        wrong.append(_Mistake(text if name else _NO_STREAM))
+        return
+    stream = found[name]
+    consumers = dict(stream.consumers or {})
+    _consumers({"consumers": [content]}, stream.complete, stream.label, f"consumer {name}", wrong, consumers)
+    found[name] = dataclasses.replace(stream, consumers=consumers)
 
 
 def _streams(content: t.Any, wrong: list[_Mistake]) -> t.Iterator[DeclaredStream]:
@@ -208,6 +246,10 @@ def _stream(
     kind: BucketKind | None, entry: t.Mapping[str, t.Any], complete: bool, wrong: list[_Mistake], location: str
 ) -> DeclaredStream | None:
     key = "bucket" if kind else "name"
+    if not kind:
+        # In a task, the domain of a document is a connection option.
+        own = {name: value for name, value in entry.items() if name != "domain" or not pasted.is_info(entry)}
+        entry = pasted.stream_options(own)
     try:
         given = _name(entry, key, location)
     except OptionsError as exc:
@@ -218,7 +260,7 @@ def _stream(
     complete = _complete(entry, complete, label, wrong)
     own = {name: value for name, value in entry.items() if name not in (key, "consumers", _COMPLETE.name)}
     options = _options(own, fields, label, wrong)
-    consumers = _consumers(entry, complete, label, label if kind else f"consumer {given}", wrong)
+    consumers = _consumers(entry, complete, label, label if kind else f"consumer {given}", wrong, {})
     if kind:
         options["bucket"] = given
     try:
@@ -234,12 +276,18 @@ def _stream(
 
 
 def _consumers(
-    entry: t.Mapping[str, t.Any], complete: bool, label: str, prefix: str, wrong: list[_Mistake]
+    entry: t.Mapping[str, t.Any],
+    complete: bool,
+    label: str,
+    prefix: str,
+    wrong: list[_Mistake],
+    found: dict[str, DeclaredConsumer],
 ) -> dict[str, DeclaredConsumer] | None:
+    """Add the consumers of an entry to `found`, and return that."""
     if entry.get("consumers") is None:
         return {} if complete else None
-    found: dict[str, DeclaredConsumer] = {}
-    for location, one in _entries(entry["consumers"], "consumers", wrong, label):
+    for location, given in _entries(entry["consumers"], "consumers", wrong, label):
+        one = _consumer_options(given)
         try:
             name = _name(one, "name", location)
         except OptionsError as exc:
@@ -258,6 +306,15 @@ def _consumers(
             found[name] = DeclaredConsumer(name, parsed(options, CONSUMER_FIELDS), whole)
         except OptionsError as exc:
             wrong.append(_Mistake(str(exc), own))
+    return found
+
+
+def _consumer_options(given: t.Mapping[str, t.Any]) -> Json:
+    found = pasted.consumer_options(given)
+    if "stream" not in given:
+        found.pop("stream", None)  # the place of the entry says it
+    if found.get("filter_subject") and not found.get("filter_subjects"):
+        found["filter_subjects"] = [found.pop("filter_subject")]
     return found
 
 

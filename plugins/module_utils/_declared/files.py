@@ -14,7 +14,7 @@ from .._base.files import Kind, read_text, unreadable
 from .._base.lookup import is_dir
 from .._base.text import listing
 from .._nats.errors import OptionsError
-from .account import TOP, DeclaredAccount, parse_account
+from .account import DeclaredAccount, declares, parse_account
 from .documents import documents
 
 FILE = Kind("declared account", 64 << 20, follow=True)
@@ -33,7 +33,7 @@ def read_account(path: str) -> DeclaredAccount:
             continue  # of version control, an editor, or a mount of Kubernetes
         own = _documents(file) if fits and not name.startswith(".") and not is_dir(file) else []
         # Other tools keep their settings in JSON.
-        if own and (not name.lower().endswith(".json") or any(_declares(one) for _location, one in own)):
+        if own and (not name.lower().endswith(".json") or any(declares(one) for _location, one in own)):
             found += own
         else:
             left_out.append(name)
@@ -43,10 +43,6 @@ def read_account(path: str) -> DeclaredAccount:
         raise OptionsError(f"path {path} has no declaration.{has} {rule} Give a file, or another directory.")
     warnings = (f"Not read in {path}: {listing(left_out, 20)}. {rule}",) if left_out else ()
     return dataclasses.replace(parse_account(found), warnings=warnings)
-
-
-def _declares(content: t.Any) -> bool:
-    return isinstance(content, dict) and any(name.lower() in TOP for name in content)
 
 
 def _documents(path: str) -> list[tuple[str, t.Any]]:

@@ -36,6 +36,8 @@ Update = t.Literal[
     "birth",  # it counts when the object is created, and never again
 ]
 _DELIVER = ("all", "last", "new", "by_start_sequence", "by_start_time", "last_per_subject")
+#: Durations after which a server deletes messages, markers or a consumer.
+_DELETES = ("max_age", "ttl", "subject_delete_marker_ttl", "limit_marker_ttl", "inactive_threshold")
 _PRIORITY = ("none", "overflow", "pinned_client", "prioritized")
 
 
@@ -67,7 +69,7 @@ class Field:
         """A declared value as the server keeps it. Raises OptionsError."""
         name = f"{where}{self.name}"
         if self.kind == "duration":
-            return units.duration(value, name)
+            return units.duration(value, name, deletes=self.name in _DELETES)
         if self.kind == "durations":
             return [units.duration(one, name) for one in value]
         if self.kind == "size":

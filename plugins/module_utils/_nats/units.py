@@ -6,17 +6,52 @@
 
 from __future__ import annotations
 
+import re
 import typing as t
 
 from .._base import values
 from .._base.choices import InputError
-from .._base.times import ZERO, format_ns
+from .._base.times import SECOND, ZERO, format_ns
 from .errors import OptionsError
 
+_MILLISECOND = values.UNITS["ms"]
+#: As seconds, this is more than three years.
+_SUSPECT = 100 * _MILLISECOND
 
-def duration(value: t.Any, option: str) -> int:
-    """Nanoseconds. Zero and -1 mean none. Raises OptionsError."""
-    return 0 if str(value).strip() in ("-1", "") else _fitting(values.duration, value, option)
+
+def duration(value: t.Any, option: str, *, deletes: bool = False) -> int:
+    """Nanoseconds. Zero and -1 mean none. Raises OptionsError.
+
+    A number is seconds, unless it looks like the nanoseconds of the JetStream API. `deletes`: a server deletes
+    something after this time, so a number that can be either is refused.
+    """
+    number = bare_number(value)
+    if is_nanoseconds(number):
+        return _fitting(values.duration, f"{number}ns", option)
+    if number < _SUSPECT or not is_milliseconds(number):
+        return 0 if str(value).strip() in ("-1", "") else _fitting(values.duration, value, option)
+    if deletes:
+        raise OptionsError(
+            f"{option}: {number} can be nanoseconds or seconds, which are {number * SECOND // values.UNITS['y']} years."
+            f" Write it with its unit: {as_duration(number)} or {number}s."
+        )
+    return number
+
+
+def bare_number(value: t.Any) -> int:
+    """The value if it is a whole number without a unit, else 0."""
+    text = str(value).strip()
+    return int(text) if re.fullmatch("[0-9]{1,30}", text) else 0
+
+
+def is_nanoseconds(value: t.Any) -> bool:
+    """Whether it is a number that no server could keep as seconds: more than 292 years."""
+    return bare_number(value) * SECOND > values.MOST
+
+
+def is_milliseconds(number: int) -> bool:
+    """Whether these nanoseconds are whole milliseconds. The seconds of days and years hardly ever look like that."""
+    return number > 0 and not number % _MILLISECOND
 
 
 def size(value: t.Any, option: str) -> int:
