@@ -30,7 +30,8 @@ options:
   context:
     description:
       - A context of the C(nats) command line, by its name or as the path of its JSON file.
-      - Options set here override the context.
+      - Options set here override the context. A token is sent together with the context's credentials, and the
+        context's token together with a login that is set here.
       - If not set, the value of the environment variable E(NATS_CONTEXT) is used.
     type: str
   user:
@@ -51,6 +52,7 @@ options:
   credentials:
     description:
       - Path of a credentials file (JWT and nkey seed) on the host that runs the module.
+      - For an auth callout, also give O(token), or O(user) and O(password).
       - It may be a link to a file, because Kubernetes mounts secrets that way. The module refuses a FIFO, such as one
         from a process substitution.
       - If the value is not the path of a file, no message shows it. It may be the secret itself.

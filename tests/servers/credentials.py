@@ -125,10 +125,10 @@ def make_key(kind: str) -> Key:
     return Key(nkeys.from_seed(bytearray(seed)).public_key.decode(), seed.decode())
 
 
-def encode_jwt(issuer: Key, subject: str, name: str, claims: dict[str, Any], **times: int) -> str:
+def encode_jwt(issuer: Key, subject: str, name: str, claims: dict[str, Any], **times: int | str) -> str:
     """Return a NATS JWT (version 2) about `subject` with the given `nats` claims, signed by `issuer`.
 
-    times: `exp` and `nbf`, seconds since 1970.
+    times: `exp` and `nbf`, seconds since 1970; or the audience `aud`.
     """
     body: dict[str, Any] = {
         "iat": int(time.time()),

@@ -25,6 +25,9 @@ quick:
   - integration/restore/test_early_releases.py::test_kept_snapshots_with_an_early_index
   # A bucket under another name.
   - integration/restore/test_renamed_buckets.py::test_clients_use_the_new_bucket_beside_the_old_one
+  # Logins and pasted durations.
+  - integration/connection/test_auth_callout.py::test_credentials_with_a_token_or_a_password
+  - integration/state/test_pasted_json.py::test_single_numbers
   # Kill and rollback.
   - integration/restore/test_safety_backup.py::test_module_killed[V2-fenced]
   - integration/restore/test_safety_backup.py::test_module_killed[V2-sending]

@@ -306,7 +306,7 @@ def _origin(name: str, params: t.Mapping[str, t.Any]) -> str:
     if params.get(option) is not None:
         variable = next(iter(CONNECTION.argument_spec[option].get("fallback", (None, [""]))[1]))
         return f"environment variable {variable}" if variable in variables_used else f"option {option}"
-    if name != "servers" and _in_address(params):
+    if name in ("user", "password", "token") and _in_address(params):
         return "address of the server"
     return f"context {params['context']}" if params.get("context") else "default"
 

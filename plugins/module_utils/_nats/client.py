@@ -5,13 +5,15 @@
 """Subclasses of nats-py's client. They override private methods.
 
 Two hooks are needed with every release, because the public interface has neither the server's INFO nor the exact bytes
-of headers. A release without them is refused. All other overrides apply only to tested releases.
+of headers. A release without them is refused. A third is needed only to send several logins at once. All other
+overrides apply only to tested releases.
 """
 
 from __future__ import annotations
 
 import asyncio
 import inspect
+import json
 import ssl
 import typing as t
 
@@ -25,24 +27,26 @@ from .model import Json
 _READ_SIZE = 1 << 20
 #: The methods that `_Hooks` overrides, with their first parameters.
 _HOOKS = {"_process_msg": ["self", "sid", "subject", "reply", "data", "headers"], "_process_info": ["self", "info"]}
+_CONNECT_HOOK = {"_connect_command": ["self"]}
 
 
-def make_client(tls: ssl.SSLContext | None, greeted: t.Callable[[Json], None]) -> t.Any:
+def make_client(tls: ssl.SSLContext | None, greeted: t.Callable[[Json], None], logins: Json) -> t.Any:
     """Return a client that is not connected yet. Raises NatsError if nats-py lacks a hook.
 
     `greeted` gets the server's first INFO before anything is sent. It may change that, or raise an error.
+    `logins`: fields that are added to CONNECT.
     """
     if TESTED:
         # The library reads 32 KiB at a time. Larger reads are faster for snapshots.
         nats_client.DEFAULT_BUFFER_SIZE = _READ_SIZE
     else:
-        _require_hooks()
+        _require_hooks({**_HOOKS, **(_CONNECT_HOOK if logins else {})})
     overrides = (_Cancellable, _Uncopied) if TESTED else (_PubliclyCancellable,)
-    return type("Client", (_Hooks, *overrides, nats_client.Client), {})(tls, greeted)
+    return type("Client", (_Hooks, *overrides, nats_client.Client), {})(tls, greeted, logins)
 
 
-def _require_hooks() -> None:
-    for name, wanted in _HOOKS.items():
+def _require_hooks(hooks: t.Mapping[str, list[str]]) -> None:
+    for name, wanted in hooks.items():
         method = getattr(nats_client.Client, name, None)
         if method is None or list(inspect.signature(method).parameters)[: len(wanted)] != wanted:
             raise NatsError(
@@ -58,9 +62,9 @@ class _Hooks:
     `raw`: by the number of a subscription, who gets its messages as they came. `owner`: the connection that uses it.
     """
 
-    def __init__(self, tls: ssl.SSLContext | None, greeted: t.Callable[[Json], None]) -> None:
+    def __init__(self, tls: ssl.SSLContext | None, greeted: t.Callable[[Json], None], logins: Json) -> None:
         super().__init__()
-        self._own_tls, self._greeted = tls, greeted
+        self._own_tls, self._greeted, self._logins = tls, greeted, logins
         self.first_info: Json | None = None
         self.owner: Connection | None = None
         self.raw: dict[int, Take] = {}
@@ -69,6 +73,13 @@ class _Hooks:
     def ssl_context(self) -> ssl.SSLContext:
         """Also for a server that demands TLS although no option does."""
         return self._own_tls or client_context(None)
+
+    def _connect_command(self) -> bytes:
+        command: bytes = super()._connect_command()  # type: ignore[misc]
+        if not self._logins:
+            return command
+        verb, _space, fields = command.partition(b" ")
+        return b"%s %s\r\n" % (verb, json.dumps({**json.loads(fields), **self._logins}).encode())
 
     async def _process_msg(self, sid: int, subject: bytes, reply: bytes, data: bytes, headers: t.Any) -> None:
         take = self.raw.get(sid)

@@ -26,7 +26,7 @@ from .connect_errors import GREETS_FIRST, Attempt, Trouble, connect_error, expla
 from .connection import Connection, Dial, close_client
 from .errors import AuthenticationError, ConnectError, MissingLibraryError, TlsError
 from .library import NATS_IMPORT_ERROR, load_websocket, nats_errors
-from .logins import login_arguments
+from .logins import callout_fields, login_arguments
 from .model import Json
 from .options import Options, without_secrets
 
@@ -115,7 +115,7 @@ async def _attempt(options: Options, server: str, tls: ssl.SSLContext | None, lo
             raise TroubleError(_NO_TLS)  # before anything is sent
         info["tls_required"] = True  # nats-py before 2.17 ignores a mere offer
 
-    client = make_client(tls, greeted)
+    client = make_client(tls, greeted, callout_fields(options))
     failures: list[Exception] = []
 
     async def on_error(exc: Exception) -> None:

@@ -182,18 +182,20 @@ def _refused(attempt: Attempt) -> Trouble:
     what = "it refused the credentials"
     claims = logins.parse(attempt.jwt) if attempt.jwt else None
     whose = f" ({options.credentials})" if options.credentials else ""
-    if claims is not None and attempt.info and not given:
+    secret = " and ".join(name for name in ("user", "password", "token") if getattr(options, name))
+    if claims is not None and attempt.info and not given and not secret:
         remedy = "It takes neither JWTs nor nkeys: give user and password, or token, or use another address"
-    elif claims is not None:
+    elif claims is not None and (given or not attempt.info):
         found = logins.why_refused(claims, websocket=attempt.websocket)
         if found:
             return Trouble(AuthenticationError, found[0] + whose, found[1])
         until = f"until {logins.shown(claims.expires)}" if claims.expires else "without end"
         remedy = (
             f"The user JWT{whose} holds {until}. So the user was revoked, or its account expired or is not known there."
-            " The server's log says which"
+            " The server's log says which. If it has an auth callout, "
         )
-    elif options.nkey_seed:
+        remedy += f"check {secret}, and that its service runs" if secret else "also give token, or user and password"
+    elif options.nkey_seed and not secret:
         remedy = f"It does not know the nkey of {options.nkey_seed}, or it takes none at all. Have its public key added"
     elif options.user is None and options.token is None:
         what = "it refused the credentials: none were given, and it wants some"

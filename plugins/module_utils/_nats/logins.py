@@ -104,6 +104,18 @@ def _signer(seed: str, whence: str, subject: str = "") -> t.Callable[[str], byte
 
 def login_arguments(options: Options) -> dict[str, t.Any]:
     """Return keyword arguments for the client's connect. Raises AuthenticationError and ImportError."""
+    given = (("user", options.user), ("password", options.password), ("token", options.token))
+    return _key_arguments(options) or {name: value for name, value in given if value is not None}
+
+
+def callout_fields(options: Options) -> dict[str, str]:
+    """Return fields for CONNECT if several logins are given. nats-py sends only one, an auth callout needs all."""
+    fields = {"user": options.user, "pass": options.password, "auth_token": options.token}
+    ways = (options.credentials or options.nkey_seed or options.user_jwt, options.user, options.token)
+    return {name: value for name, value in fields.items() if value} if sum(map(bool, ways)) > 1 else {}
+
+
+def _key_arguments(options: Options) -> dict[str, t.Any]:
     jwt, seed, whence = options.user_jwt, options.user_seed, "The context"
     if options.credentials:
         text = _read(options.credentials, "credentials")
@@ -138,8 +150,7 @@ def login_arguments(options: Options) -> dict[str, t.Any]:
         # A JWT without a seed is a bearer token. The server does not ask for a signature.
         sign = _signer(seed, whence, subject) if seed else lambda _nonce: b""
         return {"user_jwt_cb": lambda: bytearray(token), "signature_cb": sign}
-    given = (("user", options.user), ("password", options.password), ("token", options.token))
-    return {name: value for name, value in given if value is not None}
+    return {}
 
 
 # ------------------------------------------------------------

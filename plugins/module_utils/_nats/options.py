@@ -25,9 +25,19 @@ from .._base.text import HIDDEN, secrets_in, shown
 from .errors import OptionsError
 
 DEFAULT_SERVER = "nats://127.0.0.1:4222"
-_IDENTITIES = ("user", "token", "credentials", "nkey_seed", "user_jwt")
-# The command line uses the first login that it finds, in this order.
-_CONTEXT_IDENTITIES = ("user", "creds", "nkey", "user_jwt", "token")
+_KEYS = ("credentials", "nkey_seed", "user_jwt", "user_seed")
+#: What a login in the task replaces of the context's. The rest is sent with it, for an auth callout.
+_REPLACES = {
+    "user": ("user", "password", *_KEYS),
+    "token": ("user", "password", "token"),
+    "credentials": ("user", "password", *_KEYS),
+    "nkey_seed": ("user", "password", *_KEYS),
+    "user_jwt": ("user", "password", *_KEYS),
+}
+#: As for the command line, a login in an address takes the place of these. A JWT is sent with it.
+_NOT_WITH_ADDRESS = ("user", "password", "token", "nkey_seed")
+# The command line uses the first of these that a context has, and adds its token.
+_CONTEXT_IDENTITIES = ("user", "creds", "nkey", "user_jwt")
 _FIELDS = {
     "url": "servers",
     "user": "user",
@@ -97,33 +107,34 @@ def make_options(params: t.Mapping[str, t.Any], environ: t.Mapping[str, str] | N
         merged.update(load_context(params["context"], environ))
     names = {field.name for field in dataclasses.fields(Options)}
     given = {name: value for name, value in params.items() if name in names and value is not None}
-    if any(given.get(name) for name in _IDENTITIES):
-        # A login in the task replaces the whole login of the context, never a part of it.
-        for name in (*_IDENTITIES, "password", "user_seed"):
-            merged.pop(name, None)
-        if merged.get("servers"):
-            merged["servers"] = take_login(merged["servers"])[0]
     if given.get("servers") == []:
         raise OptionsError("servers is empty: give at least one address, or leave the option out.")
-    merged.update(given)
     if given.get("user") and given.get("password") is None:
         # Like the command line: a user without a password is a token.
-        merged["token"] = merged.pop("user")
-    _take_login(merged)
+        given["token"] = given.pop("user")
+    for name in (name for own, replaced in _REPLACES.items() if given.get(own) for name in replaced):
+        merged.pop(name, None)
+    merged.update(given)
+    _take_login(merged, given)
     options = Options(**merged)
     _check(options)
     return options
 
 
-def _take_login(merged: dict[str, t.Any]) -> None:
-    """Move the login from the addresses into the options."""
+def _take_login(merged: dict[str, t.Any], given: t.Mapping[str, t.Any]) -> None:
+    """Move the login from the addresses into the options. `given`: those of the task."""
     servers = split_servers(merged.get("servers") or [DEFAULT_SERVER])
     merged["servers"], login = take_login(servers or (DEFAULT_SERVER,))
     if login is None:
         return
-    ways = [name for name in _IDENTITIES if merged.get(name)]
-    if ways:
+    ways = [name for name in _NOT_WITH_ADDRESS if given.get(name) and name != "password"]
+    if ways and "servers" in given:
         raise OptionsError(f"servers: an address says who logs in, and {ways[0]} does so too. Keep one of the two.")
+    if ways:
+        return
+    for name in _NOT_WITH_ADDRESS:
+        if name not in given:
+            merged.pop(name, None)
     merged.update({name: value for name, value in dataclasses.asdict(login).items() if value is not None})
 
 
@@ -144,8 +155,8 @@ def _check(options: Options) -> None:
         raise OptionsError("client_cert and client_key belong together: give both or none.")
     if options.password and options.user is None:
         raise OptionsError("password is given without user: name the user as well.")
-    ways = [n for n in _IDENTITIES if getattr(options, n)]
-    if len(ways) > 1:
+    ways = [n for n in ("user", "credentials", "nkey_seed", "user_jwt") if getattr(options, n)]
+    if len(ways) > 1 and ways not in (["user", "credentials"], ["user", "user_jwt"]):
         raise OptionsError(f"More than one way to authenticate is given ({', '.join(ways)}): keep one.")
     if re.search(r"[\s*>]|^\.|\.$|\.\.", options.inbox_prefix) or not options.inbox_prefix:
         raise OptionsError(f"inbox_prefix {options.inbox_prefix!r} is not a valid subject prefix.")

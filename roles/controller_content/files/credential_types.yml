@@ -2,6 +2,7 @@
 # What is asked for, and how a job gets it. The modules read a context of the `nats` command line: a file of mode 0600,
 # so that no secret is ever a variable. A file that names another one has the longer name: they are made in that order.
 # The controller marks every variable as unsafe, so none can be a template. The role common reads the files.
+# A context sends a password beside a credentials file only if it is in the address.
 controller_credential_types:
   - name: NATS JetStream account
     description: One account whose streams are backed up and restored
@@ -21,7 +22,7 @@ controller_credential_types:
           type: string
           multiline: true
           secret: true
-          help_text: The content of the .creds file; or give the user's name and password, or a token
+          help_text: The content of the .creds file; or give a password or a token; both for an auth callout
         - id: username
           label: User
           type: string
@@ -76,8 +77,11 @@ controller_credential_types:
         template.others: !unsafe "{{ others | default('') }}"
         template.sites: !unsafe "{{ sites | default('') }}"
         template.context: !unsafe |
-          {"url": {{ servers | tojson }},
-           "user": {{ username | default('') | tojson }},
+          {% set both = credentials | default('') and username | default('') -%}
+          {% set login = (username | urlencode ~ ':' ~ password | default('') | urlencode ~ '@') if both else '' -%}
+          {% set url = servers.partition('://') if '://' in servers.split(',')[0] else ('', '', servers) -%}
+          {"url": {{ (url[0] ~ url[1] ~ login | replace('/', '%2F') ~ url[2].lstrip()) | tojson }},
+           "user": {{ ('' if both else username | default('')) | tojson }},
            "password": {{ password | default('') | tojson }},
            "token": {{ token | default('') | tojson }},
            "creds": {{ (tower.filename.creds if credentials | default('') else '') | tojson }},
@@ -108,12 +112,16 @@ controller_credential_types:
           type: string
           multiline: true
           secret: true
-          help_text: The content of the .creds file; or give the user's name and password
+          help_text: The content of the .creds file; or give a password or a token; both for an auth callout
         - id: username
           label: User
           type: string
         - id: password
           label: Password
+          type: string
+          secret: true
+        - id: token
+          label: Token
           type: string
           secret: true
         - id: ca_cert
@@ -141,9 +149,13 @@ controller_credential_types:
         template.cert: !unsafe "{{ client_cert | default('') }}"
         template.creds: !unsafe "{{ credentials | default('') }}"
         template.context: !unsafe |
-          {"url": {{ servers | tojson }},
-           "user": {{ username | default('') | tojson }},
+          {% set both = credentials | default('') and username | default('') -%}
+          {% set login = (username | urlencode ~ ':' ~ password | default('') | urlencode ~ '@') if both else '' -%}
+          {% set url = servers.partition('://') if '://' in servers.split(',')[0] else ('', '', servers) -%}
+          {"url": {{ (url[0] ~ url[1] ~ login | replace('/', '%2F') ~ url[2].lstrip()) | tojson }},
+           "user": {{ ('' if both else username | default('')) | tojson }},
            "password": {{ password | default('') | tojson }},
+           "token": {{ token | default('') | tojson }},
            "creds": {{ (tower.filename.creds if credentials | default('') else '') | tojson }},
            "ca": {{ (tower.filename.ca if ca_cert | default('') else '') | tojson }},
            "cert": {{ (tower.filename.cert if client_cert | default('') else '') | tojson }},

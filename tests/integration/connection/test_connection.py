@@ -319,7 +319,7 @@ def test_environment_for_tls(server_version: str, tmp_path: Path) -> None:
 
 def test_more_than_one_way_to_log_in(plain: Server, tmp_path: Path) -> None:
     args = {**plain.connection(), "stream": "ONE", "path": str(tmp_path / "x")}
-    fails(BACKUP, {**args, "token": "x"}, "invalid_options", "user", "token", "keep one")
+    fails(BACKUP, {**args, "nkey_seed": __file__}, "invalid_options", "user", "nkey_seed", "keep one")
     place = plain.url.partition("//")[2]
     fails(BACKUP, {**args, "servers": [f"nats://app:pw@{place}"]}, "invalid_options", "user", "Keep one")
     fails(

@@ -21,7 +21,7 @@ from integration import rounds
 from integration.expect import fails, run_here, works
 from servers import Options, Server, oracle
 from servers.binaries import EARLY, LINES, MIGRATED, nats_server
-from servers.fixtures import MakeServer
+from servers.fixtures import MakeCluster, MakeServer
 from servers.oracle import Cli
 from servers.samples import make_streams
 
@@ -197,6 +197,28 @@ def test_a_bucket_that_is_written_during_its_backup(version: str, make_server: M
     works(RESTORE, {**new.connection(), "path": str(tmp_path / "BUSY")})
     subjects = [one.subject for one in oracle.dump(new, "BUSY")]
     assert len(subjects) == len(set(subjects)) == keys + 1
+
+
+@pytest.mark.parametrize("version", EARLY)
+def test_a_replicated_stream_of_several_blocks(version: str, make_cluster: MakeCluster, tmp_path: Path) -> None:
+    cluster, path = make_cluster(version=version), tmp_path / "nats" / "BIG"
+    rounds.create_stream(cluster, "BIG", num_replicas=3, first_seq=1000, max_msgs_per_subject=200)
+    rounds.publish(cluster, "BIG.first", b"first")
+    for subject in "abab":
+        rounds.publish(cluster, f"BIG.{subject}", *(random.randbytes(40_000) for _message in range(150)))
+    options = {**cluster.connection(), "path": str(path)}
+    for mode in ("full", "incremental"):
+        before = oracle.dump(cluster, "BIG")
+        works("jetstream_stream_backup", {**options, "stream": "BIG", "mode": mode})
+        assert_intact(path)
+        if mode == "full":
+            shutil.copytree(path, tmp_path / "full" / "BIG")
+            full = before
+        rounds.publish(cluster, "BIG.a", b"later")
+    replace = {**options, "on_conflict": "replace", "safety_path": str(tmp_path / "safety")}
+    for backup, wanted in ((tmp_path / "full" / "BIG", full), (path, before)):
+        works(RESTORE, {**replace, "path": str(backup)})
+        assert oracle.compare(wanted, oracle.dump(cluster, "BIG")) == []
 
 
 @pytest.fixture(scope="module")

@@ -47,7 +47,8 @@ def test_the_task_comes_before_the_context(tmp_path: Path) -> None:
 def test_one_way_to_log_in_replaces_another(mine: dict[str, str], tmp_path: Path) -> None:
     path = context(tmp_path, url="nats://a:b@c:1", user_jwt="ey", user_seed="SU")
     found = make_options({"context": path, **mine})
-    assert (found.user_jwt, found.user_seed) == (None, None)
+    # A token goes with the context's JWT, for an auth callout.
+    assert (found.user_jwt, found.user_seed) == ((None, None) if "password" in mine else ("ey", "SU"))
     assert found.servers == ("nats://c:1",)
     expected = {"token": "u"} if mine == {"user": "u"} else mine
     assert {name: getattr(found, name) for name in ("user", "password", "token") if getattr(found, name)} == expected
@@ -57,9 +58,9 @@ def test_a_context_logs_in_as_the_command_line_does(tmp_path: Path) -> None:
     creds = tmp_path / "x.creds"
     creds.write_text("x")
     found = make_options({"context": context(tmp_path, user="u", creds=str(creds), token="t")})
-    assert (found.user, found.password, found.credentials, found.token) == ("u", "", None, None)
+    assert (found.user, found.password, found.credentials, found.token) == ("u", "", None, "t")
     found = make_options({"context": context(tmp_path, creds=str(creds), token="t", password="p")})
-    assert (found.user, found.password, found.credentials, found.token) == (None, None, str(creds), None)
+    assert (found.user, found.password, found.credentials, found.token) == (None, None, str(creds), "t")
 
 
 def test_contexts_by_name(tmp_path: Path) -> None:
@@ -82,7 +83,8 @@ def test_contexts_by_name(tmp_path: Path) -> None:
     ("params", "text"),
     [
         ({"password": "p"}, "password is given without user"),
-        ({"user": "u", "password": "p", "token": "t"}, "More than one way"),
+        ({"user": "u", "password": "p", "nkey_seed": __file__}, "More than one way"),
+        ({"credentials": __file__, "nkey_seed": __file__}, "More than one way"),
         ({"servers": ["nats://u:p@a"], "token": "t"}, "Keep one of the two"),
         ({"servers": []}, "servers is empty"),
         ({"ca_cert": "/nowhere/ca.pem"}, "ca_cert: no file /nowhere/ca.pem"),
