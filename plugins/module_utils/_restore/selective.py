@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
+import os
 import time
 import typing as t
 
@@ -175,13 +176,21 @@ def scratch(job: RestoreJob, size: int) -> t.ContextManager[t.Any]:
     """A temporary file that the system removes even if this process is killed; `None` in check mode."""
     if job.check:
         return contextlib.nullcontext()
-    backup = job.backup
-    directory = job.options.temp_path or temporary_directory()
     try:
-        lacking = lacking_room(directory, size + _HEADROOM)
+        return _scratch_in(job.options.temp_path or temporary_directory(), job.backup.stream, size + _HEADROOM)
+    except RestoreError:
+        if not job.rolls_back:
+            raise
+        # The stream is deleted, so any space is welcome. This run could write its safety backup there.
+        return _scratch_in(os.path.dirname(job.backup.path), job.backup.stream, size)
+
+
+def _scratch_in(directory: str, stream: str, size: int) -> t.ContextManager[t.Any]:
+    try:
+        lacking = lacking_room(directory, size)
         if lacking:
             raise RestoreError(
-                f"stream {backup.stream}: its archive cannot be rewritten: {lacking} Set temp_path to a directory with"
+                f"stream {stream}: its archive cannot be rewritten: {lacking} Set temp_path to a directory with"
                 " more room.",
                 error="no_space",
             )

@@ -177,7 +177,7 @@ def _picture(endpoint):
     }
 
 
-def _run(options, *, breaks):
+def run_restore(options, *, breaks):
     def fail_first_transfer(point, _running):
         return "timeout" if point.name == "restore.execute.announce:STREAM.RESTORE#1" else ""
 
@@ -201,7 +201,7 @@ def play(case, folder):
         options |= {} if case.operation == "create" else {"on_conflict": case.operation}
         predicted = run_module("jetstream_stream_restore", options, check=True)
         assert _picture(endpoint) == before, "check mode has changed the stream"
-        done = _run(options, breaks=case.breaks)
+        done = run_restore(options, breaks=case.breaks)
         after = _picture(endpoint)
         assert set(oracle.stream_names(endpoint)) - {"S"} == others, "a stream is left over"
         return _judge(case, saved, before, after, (predicted, done))

@@ -11,7 +11,7 @@ import pytest
 
 from integration.expect import works
 from integration.faults import api
-from integration.restore.quotas import MESSAGE, QUOTA, Case, draw, play, servers_of, store
+from integration.restore.quotas import MESSAGE, QUOTA, Case, draw, play, run_restore, servers_of, store
 from servers import oracle
 from servers.ansible import run_module
 from servers.binaries import DEFAULT_SERVER
@@ -148,3 +148,19 @@ def test_a_declaration_recreates_a_stream_or_leaves_it(required, changed, tmp_pa
                 done
             )
         assert oracle.fetch(server, "S") == before
+
+
+def test_a_rollback_needs_no_temp_path(make_server, tmp_path):
+    """A snapshot of 2.10.20 is always written again. That of 2.10.29 is not, so only the rollback needs a file."""
+    source, target = make_server(version="2.10.29"), make_server(version="2.10.20")
+    for server in (source, target):
+        api(server, "STREAM.CREATE.S", {"name": "S", "subjects": ["S.>"]})
+        store(server, "S", 10 * MESSAGE, server.url)
+    works("jetstream_stream_backup", {**source.connection(), "stream": "S", "path": str(tmp_path / "S")})
+    before = oracle.dump(target, "S")
+    (tmp_path / "file").touch()
+    paths = {"path": "S", "safety_path": "safety", "temp_path": "file/temp"}
+    options = {**target.connection(), **{key: str(tmp_path / one) for key, one in paths.items()}}
+    done = run_restore({**options, "on_conflict": "replace"}, breaks=True)
+    assert done["now"] == "old stream put back", done["msg"]
+    assert oracle.dump(target, "S") == before

@@ -37,8 +37,10 @@ from ..._restore.live.fence import give_subjects_back, take_subjects, wait_until
 from ..._restore.live.marker import RestoreLock
 from ..._restore.live.reservation import Reservation, has_room, reserved_for
 from ..._restore.model import RestoreOptions
+from ..._restore.plan import look_at_target
 from ..._restore.preflight import checks
 from ..._restore.preflight.permissions import require_rights
+from ..._restore.preflight.room import NoRoomError, Room
 from ..._restore.preflight.trial import ask_once, try_with_probe
 from ..._restore.stream import restore_stream
 from ..._snapshot.errors import FormatError
@@ -100,8 +102,13 @@ def _waits_for_none(live: StreamInfo) -> bool:
     return bool(live.state.messages) and not live.state.consumer_count
 
 
-async def check_recreation(js: JetStream, live: StreamInfo, wanted: Json, root: str) -> None:
-    """Refuse what would fail after the old stream is deleted. Changes nothing. Raises RestoreError, BackupError."""
+async def check_recreation(
+    js: JetStream, live: StreamInfo, wanted: Json, changes: tuple[Change, ...] | None, root: str
+) -> None:
+    """Refuse what would fail after the old stream is deleted. Changes nothing. Raises RestoreError, BackupError.
+
+    `changes`: `None` if the new stream begins empty.
+    """
     check_memory(js, live)
     check_safety_root(root or safety.default_root())
     checks.check_storage(wanted, js)
@@ -110,14 +117,24 @@ async def check_recreation(js: JetStream, live: StreamInfo, wanted: Json, root: 
     if wanted["retention"] == "interest" and live.config.get("retention") == "workqueue" and _waits_for_none(live):
         text = "it has messages and no consumer. With interest retention, all of them would go."
         raise ApplyError(f"stream {live.name}: {text} Create its consumers first.", error="consumers_missing")
-    if wanted["retention"] == "workqueue" and live.state.consumer_count:
+    consumers = (await js.consumers(live.name)).items if live.state.consumer_count else ()
+    if wanted["retention"] == "workqueue":
         # Its consumers come back too, and a work queue does not take all kinds.
         queue = dataclasses.replace(live, config={**live.config, "retention": "workqueue"}, created="")
-        for consumer in (await js.consumers(live.name)).items:
+        for consumer in consumers:
             if not consumer.config.get("sourcing"):
                 config = {**normal_consumer(consumer.config), "name": consumer.name}
                 await check_consumer(js, queue, config, partitions=True)
     await ask_once(js, request(wanted), live)
+    # The messages must fit the quotas with the old configuration too, for a rollback.
+    room = Room(js, await look_at_target(js), live)
+    for config in (live.config, *([] if changes is None else [_laid_over(live.config, wanted, changes)])):
+        try:
+            await room.way_back(live, consumers, config)
+        except NoRoomError as exc:
+            text = f"it could not be restored after its deletion: {exc.refusal.reason}."
+            remedy = f"Raise {exc.refusal.shortage} for the time of this run."
+            raise refused(live.name, f"{text} {remedy}", error=exc.error) from exc
 
 
 async def recreate(js: JetStream, plan: StreamPlan, rules: Rules) -> Applied:

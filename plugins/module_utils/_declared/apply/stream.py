@@ -157,7 +157,7 @@ async def _plan_again(
     held = live.state.messages
     comes = await brings_back(js, live.state, wanted, tuple(impossible))
     if live.last_seq:
-        await check_recreation(js, live, wanted, rules.backup_path)
+        await check_recreation(js, live, wanted, plan.changes if comes else None, rules.backup_path)
     lost: tuple[Loss, ...] = ()
     if not comes and held:
         all_of = f"all {count(held, 'message')} and {count(live.state.consumer_count, 'consumer')}"

@@ -86,9 +86,8 @@ async def plan_rollback(
     merges = job.options.on_conflict == "merge"
     if not (merges or (job.options.safety_backup and old.last_seq)):
         return None
-    v2 = js.line.writes_v2 and (js.line.certain or old.config.get("storage") == "memory")
     try:
-        return await room_for(js, job, old).way_back(old, consumers, v2=v2)
+        return await room_for(js, job, old).way_back(old, consumers, old.config)
     except NoRoomError as exc:
         without = "" if merges else " Or set safety_backup: false, and back the stream up yourself if you need it."
         raise RestoreError(

@@ -99,14 +99,14 @@ class Room:
             return unproven
         raise NoRoomError(name, min(refusals, key=lambda one: one[0])[1])
 
-    async def way_back(self, old: StreamInfo, consumers: Consumers, *, v2: bool) -> Choice:
-        """How the stream `old` would be rolled back. `v2`: the servers accept that format. Raises RestoreError."""
-        in_files = {**old.config, "storage": "file"}
-        memory = _in_memory(old.config)
-        forms = [("V2", old.config)] * v2 + [("V1", in_files)] * (not (v2 and memory))
+    async def way_back(self, old: StreamInfo, consumers: Consumers, config: Json) -> Choice:
+        """How a backup of the stream `old`, which is not made yet, would return as `config`. Raises RestoreError."""
+        line, memory = self._js.line, _in_memory(config)
+        v2 = line.writes_v2 and (line.certain or memory)
+        forms = [("V2", config)] * v2 + [("V1", {**config, "storage": "file"})] * (not (v2 and memory))
         snapshots = [
-            Requests(config, config, written(form, config, old.state, consumers, from_memory=memory))
-            for form, config in forms
+            Requests(one, one, written(form, one, old.state, consumers, from_memory=_in_memory(old.config)))
+            for form, one in forms
         ]
         return await self.choose(Load(snapshots, old.state, consumers, returns=True))
 

@@ -210,7 +210,7 @@ class Demotion:
         if demoted.old is None or not demoted.old.present:
             return False
         in_memory = demoted.old.info.config.get("storage") == "memory"
-        return bool(demoted.diverged) or not in_memory or self._there.js.line.memory_snapshots
+        return bool(demoted.diverged) or not in_memory or self._there.js.line_of(demoted.old.info).memory_snapshots
 
     async def _require_unchanged(self, old: Content) -> None:
         """Raise SiteError if something was stored since the backup."""
