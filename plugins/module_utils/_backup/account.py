@@ -156,6 +156,7 @@ class AccountBackup:
         self._selector = Selector(listing.names, self._options.streams, self._options.exclude)
         self._refuse(listing)
         self._selector.require_named()
+        await self._session.js.ask_leaders(self._chosen(listing))
         notes = release_line_notes(self._session.js, self._chosen(listing), self._options.stream.critical)
         elsewhere = other_accounts(self._chosen(listing)) if self._options.consistent else ()
         return listing, (*self._selector.warnings(), *notes, *elsewhere)

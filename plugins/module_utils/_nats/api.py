@@ -11,6 +11,7 @@ import copy
 import dataclasses
 import json
 import re
+import typing as t
 
 from .._base.waiting import retried
 from .connection import Connection
@@ -23,6 +24,7 @@ from .errors import (
     MisdirectedError,
     NatsError,
     NoRespondersError,
+    PermissionDeniedError,
     ProtocolError,
     RequestTimeoutError,
     SystemAccountError,
@@ -85,6 +87,13 @@ class JetStream:
     def line_of(self, info: StreamInfo) -> Line:
         """The version of the server that leads a stream."""
         return self.servers.line_of(info)
+
+    async def ask_leaders(self, streams: t.Iterable[StreamInfo]) -> None:
+        """Prepare `line_of` for listed streams. That needs requests only where the servers could not be surveyed."""
+        for one in self.servers.with_unknown_leaders(streams):
+            # The work on that stream reports the same error.
+            with contextlib.suppress(ApiError, PermissionDeniedError, RequestTimeoutError):
+                self.servers.note_leader(await self.stream_info(one.name))
 
     async def placed(self, placement: Json | None) -> JetStream:
         """The same API, whose `line` is that of the servers which fit a placement."""

@@ -105,6 +105,7 @@ class Survey:
         self._assumed = self._connected()
         self._proven: tuple[Version, ...] = ()
         self._lines: dict[str, Line] = {}
+        self._named: dict[str, Line] = {}
         self.found: dict[str, Server] = {}
 
     def _connected(self) -> Line:
@@ -156,12 +157,31 @@ class Survey:
 
     def line_of(self, info: StreamInfo) -> Line:
         """The version of a stream's leader. If that is unknown, what all servers accept."""
-        leader = str((info.cluster or {}).get("leader") or "")
+        leader = _leader_of(info)
         if leader in self.found:
             return Line(self.found[leader].version)
         if leader and leader == self._connection.info.get("server_name"):
             return self._connected()
-        # From 2.11 on, the leader names its version. Older ones repeat what a restore brought along.
-        named = (info.config.get("metadata") or {}).get("_nats.ver")
+        self.note_leader(info)
+        return self._named.get(leader) or self.line({})
+
+    @property
+    def _trusts_metadata(self) -> bool:
+        """From 2.11 on, a leader names its version in STREAM.INFO. Older ones repeat what a restore brought along."""
         common = self.line({})
-        return Line.of(str(named)) if named and not common.certain and common.version >= (2, 11, 0) else common
+        return not common.certain and common.version >= (2, 11, 0)
+
+    def note_leader(self, info: StreamInfo) -> None:
+        named = (info.config.get("metadata") or {}).get("_nats.ver")
+        if named and self._trusts_metadata:
+            self._named[_leader_of(info)] = Line.of(str(named))
+
+    def with_unknown_leaders(self, streams: t.Iterable[StreamInfo]) -> list[StreamInfo]:
+        """One listed stream for each leader whose version only STREAM.INFO can show."""
+        known = {"", *self._named, self._connection.info.get("server_name")}
+        unknown = {_leader_of(one): one for one in streams if _leader_of(one) not in known}
+        return list(unknown.values()) if self._trusts_metadata else []
+
+
+def _leader_of(info: StreamInfo) -> str:
+    return str((info.cluster or {}).get("leader") or "")

@@ -310,7 +310,7 @@ def test_probe_of_a_killed_replacement(scene: Scene) -> None:
     scene.assert_restored(run_module(RESTORE, scene.args()))
     publish(scene.server, "BIG", 1, 100)
     # Killed with the answer to the creation of the probe on its way.
-    kill_at("stream_restore", scene.args(on_conflict="replace"), "try_with_probe:STREAM.CREATE.answer#1")
+    kill_at("stream_restore", scene.args(on_conflict="replace"), "trial.create:STREAM.CREATE.answer#1")
     probes = [name for name in oracle.stream_names(scene.server) if name.startswith("natsops_probe")]
     assert len(probes) == 1
     api(scene.server, "STREAM.CREATE.natsops_probe_mine", {"name": "natsops_probe_mine", "subjects": ["mine"]})
