@@ -21,7 +21,7 @@ small-environment = python="$$($(PYTHONS))" && { PYTHONPATH=tests "$$python" -m 
   "$$python" tests/tools/environment.py .cache/venv-$(1) tests/requirements/$(1).txt && wait
 
 .PHONY: help demo test test-ci test-full tiers lint format unit integration molecule generate docs build clean
-.PHONY: sanity test-slow test-lines test-cores test-network test-kubernetes test-main twin chaos histories fuzz coverage mutants
+.PHONY: sanity test-slow test-lines test-cores test-network test-kubernetes test-main twin chaos histories quotas fuzz coverage mutants
 .PHONY: bench bench-scale bench-large bench-check
 .PHONY: changelog add-release requirements recordings record venv
 
@@ -116,6 +116,9 @@ chaos: venv ## every verb with every fault (CHAOS=operations, places, answers or
 
 histories: venv ## back up streams with random histories (HISTORIES_ARGS for more words: --count, --first, --version, --cluster, --shrink)
 	@$(RUN) -m integration.histories.run $(HISTORIES_ARGS)
+
+quotas: venv ## restore into random quotas, tiers and mixes of versions (QUOTAS_ARGS: --count, --first, --cluster)
+	@$(RUN) -m integration.restore.quotas $(QUOTAS_ARGS)
 
 fuzz: venv ## look at 10,000 spoilt backups (FUZZ_ARGS for more words: --cases, --first, --seed, --seconds)
 	@$(RUN) -m tools.fuzz $(FUZZ_ARGS)

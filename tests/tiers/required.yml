@@ -23,6 +23,8 @@ quick:
   - integration/releases/test_stored.py::test_merge_notes
   - integration/releases/test_stored.py::test_accepted_losses
   - integration/restore/test_early_releases.py::test_kept_snapshots_with_an_early_index
+  # Full quotas.
+  - integration/restore/test_full_quotas.py::test_drawn_cases_on_the_default_server
   # A bucket under another name.
   - integration/restore/test_renamed_buckets.py::test_clients_use_the_new_bucket_beside_the_old_one
   # Logins and pasted durations.
@@ -85,6 +87,12 @@ ci:
   - integration/restore/test_missing_messages.py::test_a_purge_is_a_conflict_and_replace_undoes_it
   - integration/restore/test_missing_messages.py::test_one_new_message_does_not_explain_a_purge
   - integration/restore/test_missing_messages.py::test_a_message_that_never_expires_comes_back_among_old_ones
+  - integration/restore/test_full_quotas.py::test_a_stream_returns[full-stream]
+  - integration/restore/test_full_quotas.py::test_a_stream_returns[full-stream-rollback]
+  - integration/restore/test_full_quotas.py::test_a_stream_returns[reserved-account]
+  - integration/restore/test_full_quotas.py::test_a_stream_returns[only-tier-R3]
+  - integration/restore/test_full_quotas.py::test_what_cannot_return_is_not_deleted
+  - integration/restore/test_mixed_versions.py::test_restore_replace_and_merge_through_the_newest_server[app-n1]
   - integration/restore/test_safety_backup.py::test_module_killed[V1-sending]
   - integration/restore/test_safety_backup.py::test_put_back_when_the_restore_fails[2.12.15]
   # Data stored by earlier releases.

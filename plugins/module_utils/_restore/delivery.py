@@ -112,7 +112,7 @@ class Delivery:
         if self._paused:
             config = {**config, "metadata": {**(config.get("metadata") or {}), holders.PAUSED: self._paused}}
         if self._placeholders:
-            return holders.with_room(config, self.backup.state, self._placeholders) or config
+            return holders.with_room(config, self.backup.state, self._placeholders)
         return config
 
     async def data(self, config: Json) -> EditedData:
@@ -320,7 +320,7 @@ class Delivery:
 
     async def _add_placeholders(self, snapshot: Snapshot, placeholders: tuple[Message, ...], temp_path: str) -> str:
         """Write the snapshot again, with these messages. Returns why that is impossible, if it is."""
-        if holders.with_room(self.config, self.backup.state, placeholders) is None:
+        if not holders.has_room(self.config, self.backup.state, placeholders):
             return "it is full, and has no room for a message with its position"
         if not snapshot.knows_deleted:
             return "its archive has no index"

@@ -3,7 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Restores on servers that are as full as production servers: the cases, how they are played, and their judge.
 
-    python -m integration.restore.quotas --first 0 --count 100 [--cluster]
+    make quotas QUOTAS_ARGS='--first 0 --count 100 --cluster'
 
 Each seed draws limits, tiers, fill levels, versions and an operation. A plain client then checks that check mode has
 predicted the outcome, and that the old or the restored stream is live.

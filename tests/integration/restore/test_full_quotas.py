@@ -19,27 +19,25 @@ from servers.binaries import DEFAULT_SERVER
 OLD, NEW = ("2.14.10",), ("2.15.3",)
 FIRST = int(os.environ.get("NATSOPS_SEED") or 0)
 RETURN = {
-    "a full stream with more than half of its server": Case(OLD),
-    "the same after a failure": Case(("2.12.15",), breaks=True),
-    "the same in a merge": Case(OLD, operation="merge", saved=0.9),
-    "a few messages in a reserved account": Case(OLD, "account", saved=0.02, live=0.02, rest=1),
-    "the same with max_bytes_required": Case(OLD, "account", max_bytes_required=True, saved=0.4, live=0.4, rest=1),
-    "a full stream in a reserved account": Case(("2.10.29",), "account", share=1, max_streams=True),
-    "a reserved server": Case(("2.10.29",), saved=0.4, live=0.9, rest=1, breaks=True),
-    "a server that its data has overrun": Case(NEW, reserves=False, neighbour="stores elsewhere", rest=1, breaks=True),
+    "full-stream": Case(OLD),
+    "full-stream-rollback": Case(("2.12.15",), breaks=True),
+    "full-stream-merge": Case(OLD, operation="merge", saved=0.9),
+    "reserved-account": Case(OLD, "account", saved=0.02, live=0.02, rest=1),
+    "max_bytes_required": Case(OLD, "account", max_bytes_required=True, saved=0.4, live=0.4, rest=1),
+    "full-account": Case(("2.10.29",), "account", share=1, max_streams=True),
+    "reserved-server": Case(("2.10.29",), saved=0.4, live=0.9, rest=1, breaks=True),
+    "overrun-server": Case(NEW, reserves=False, neighbour="stores elsewhere", rest=1, breaks=True),
 }
 IN_CLUSTERS = {
-    "the old reservation goes late": Case(NEW * 3, replicas=3),
-    "the same after a deletion by hand": Case(NEW * 3, replicas=3, operation="create"),
-    "the same with V1": Case(OLD * 3, replicas=3, operation="create"),
-    "the same with one replica": Case(OLD * 3, breaks=True),
-    "data lies in the reservation": Case(NEW * 3, replicas=3, saved=0.4, live=0.4, neighbour="stores", rest=1),
-    "data of another account": Case(OLD * 3, replicas=3, saved=0.4, live=0.4, neighbour="stores elsewhere", rest=1),
-    "an origin beyond the tier R1": Case(NEW * 3, "tiers", ((1, 0.2), (3, 1)), replicas=3, share=0.3, sourced=True),
-    "an origin with only the tier R3": Case(NEW * 3, "tiers", ((3, 1),), replicas=3, sourced=True, breaks=True),
-    "one replica has room where three have none": Case(
-        OLD * 3, "account", max_bytes_required=True, replicas=3, share=1, saved=0.9, live=0.9
-    ),
+    "stale-reservation": Case(NEW * 3, replicas=3),
+    "deleted-by-hand": Case(NEW * 3, replicas=3, operation="create"),
+    "deleted-by-hand-V1": Case(OLD * 3, replicas=3, operation="create"),
+    "one-replica": Case(OLD * 3, breaks=True),
+    "data-in-reservation": Case(NEW * 3, replicas=3, saved=0.4, live=0.4, neighbour="stores", rest=1),
+    "data-of-another-account": Case(OLD * 3, replicas=3, saved=0.4, live=0.4, neighbour="stores elsewhere", rest=1),
+    "small-tier-R1": Case(NEW * 3, "tiers", ((1, 0.2), (3, 1)), replicas=3, share=0.3, sourced=True),
+    "only-tier-R3": Case(NEW * 3, "tiers", ((3, 1),), replicas=3, sourced=True, breaks=True),
+    "room-for-one-replica": Case(OLD * 3, "account", max_bytes_required=True, replicas=3, share=1, saved=0.9, live=0.9),
 }
 
 

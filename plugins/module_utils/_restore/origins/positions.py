@@ -259,27 +259,39 @@ def placeholders_for(positions: t.Sequence[Position], gaps: Ranges) -> dict[str,
     return found
 
 
-def with_room(config: Json, state: StreamState, placeholders: t.Collection[Message]) -> Json | None:
-    """A configuration in which the placeholders push no message out, and can be deleted; `None` if there is none."""
+def _limits(
+    config: Json, state: StreamState, placeholders: t.Collection[Message]
+) -> t.Iterator[tuple[str, int, bool, bool]]:
+    """Each limit that placeholders count for: its name, their size, whether they exceed it, and whether it refuses."""
     more = {
         "max_msgs": len(placeholders),
         "max_bytes": sum(_RECORD + len(one.subject.encode()) + len(one.header) for one in placeholders),
         "max_msgs_per_subject": sum(_WORD not in one.subject for one in placeholders),
     }
     used = {"max_msgs": state.messages, "max_bytes": state.bytes}
-    config = dict(config)
     for name, size in more.items():
         limit = int(config.get(name) or -1)
-        if limit <= 0 or not size:
-            continue
-        full = used.get(name, limit) + size > limit
-        refuses = config.get("discard") == "new" and (name in used or config.get("discard_new_per_subject"))
-        if full and refuses:
-            # A copy could take the added room. The old limit would then push a message out, which this stream never
-            # does.
-            return None
-        if full or (name == "max_msgs" and not refuses):
-            config[name] = limit + size
+        if limit > 0 and size:
+            refuses = config.get("discard") == "new" and bool(name in used or config.get("discard_new_per_subject"))
+            yield name, size, used.get(name, limit) + size > limit, refuses
+
+
+def has_room(config: Json, state: StreamState, placeholders: t.Collection[Message]) -> bool:
+    """Whether a stream with this final configuration can have placeholders.
+
+    A copy could take the room that is added for them. The final limit would then push a message out, which a stream
+    that discards new messages never does.
+    """
+    return not any(full and refuses for _name, _size, full, refuses in _limits(config, state, placeholders))
+
+
+def with_room(config: Json, state: StreamState, placeholders: t.Collection[Message]) -> Json:
+    """A configuration in which the placeholders push no message out, and can be deleted."""
+    config = config | {
+        name: config[name] + size
+        for name, size, full, refuses in _limits(config, state, placeholders)
+        if full or (name == "max_msgs" and not refuses)
+    }
     sequences = " ".join(str(one.sequence) for one in placeholders)
     return {**config, "deny_delete": False, "metadata": {**(config.get("metadata") or {}), PLACEHOLDERS: sequences}}
 
