@@ -21,11 +21,13 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._nats.api import
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.connect import connect_once
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.connection import Connection
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors import (
+    NO_CONSUMER,
     ApiError,
     NatsError,
     OptionsError,
     PermissionDeniedError,
     RequestTimeoutError,
+    SubscriptionLimitError,
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.options import Options, split_servers
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.selection import selected
@@ -150,7 +152,7 @@ async def run(queue: Queue, args: t.Mapping[str, t.Any]) -> None:
             lost_at = 0.0
             LOGGER.info("Connected to %s.", connection.info.get("server_name"))
             await follow(connection, params, wanted, queue, pauses)
-        except HOPELESS:
+        except (*HOPELESS, SubscriptionLimitError):
             raise
         except NatsError as exc:
             lost_at = lost_at or time.monotonic()
@@ -187,6 +189,7 @@ async def _listen(connection: Connection, params: Json, wanted: Wanted, queue: Q
         if isinstance(error, PermissionDeniedError):
             LOGGER.warning("%s Its events do not arrive.", error)
 
+    await connection.subscriptions.require(1 + len(SUBJECTS))
     connection.watch(refused)
     for subject in SUBJECTS:
         await connection.subscribe(subject, take)
@@ -214,6 +217,9 @@ async def _follow_stream(connection: Connection, params: Json, wanted: Wanted, q
         if durable not in {one.name for one in (await api.consumers(stream)).items}:
             await api.create_consumer(stream, config)
     except ApiError as exc:
+        if exc.err_code in NO_CONSUMER:
+            remedy = "Raise max_consumers of the stream or the account, or name an existing consumer in durable"
+            raise OptionsError(f"advisories: {exc.message}. {remedy}.") from exc
         if exc.error != "stream_not_found":
             raise
         raise OptionsError(f"advisories: this account has no stream {stream}. Create it first.") from exc

@@ -16,6 +16,7 @@ from .._base.paths import is_address
 from .._base.times import with_both_names
 from .._nats.errors import OptionsError
 from .._nats.session import Session
+from .._nats.subscriptions import TO_CHANGE_STREAMS
 from .._repository.errors import CriticalWarningError, PathError, RestoreError
 from .._repository.local.as_of import AsOf, as_of
 from .._repository.local.damage import skipped_sets
@@ -89,6 +90,7 @@ async def _restore_account(context: Context, options: AccountRestoreOptions, dir
         )
     async with Session(context.connection) as session, stray_finder(context, session) as (strays, notes):
         check_chunk(session, params)
+        await session.js.connection.subscriptions.require(TO_CHANGE_STREAMS)
         options = dataclasses.replace(options, stream=dataclasses.replace(options.stream, strays=strays))
         if options.stream.critical.kinds and not context.check_mode:
             await _refuse_critical_warnings(session, path, options)

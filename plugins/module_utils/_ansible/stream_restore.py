@@ -13,6 +13,7 @@ from .._base.lookup import entries
 from .._base.progress import meter
 from .._nats.session import Session
 from .._nats.subjects import check_stream_name
+from .._nats.subscriptions import TO_CHANGE_STREAMS
 from .._repository.checks.backup import Backup, inspect
 from .._repository.errors import PathError
 from .._repository.local.chain import without_later_damage
@@ -41,6 +42,7 @@ async def stream_restore(context: Context) -> Outcome:
     backup = await asyncio.get_running_loop().run_in_executor(None, _open, path, options)
     async with Session(context.connection) as session, stray_finder(context, session) as (strays, notes):
         check_chunk(session, params)
+        await session.js.connection.subscriptions.require(TO_CHANGE_STREAMS)
         options = dataclasses.replace(options, strays=strays)
         with meter.stream(options.stream or backup.stream, backup.size):
             result = await restore_stream(session, backup, options, check=context.check_mode)

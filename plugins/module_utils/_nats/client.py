@@ -19,7 +19,7 @@ import typing as t
 
 from .._base.tls import client_context
 from .._base.waiting import within
-from .connection import Connection, Take
+from .connection import TOO_MANY_SUBSCRIPTIONS, Connection, Take
 from .errors import MissingLibraryError, NatsError
 from .library import TESTED, UNTESTED_FROM, VERSION, nats_client
 from .model import Json
@@ -41,7 +41,7 @@ def make_client(tls: ssl.SSLContext | None, greeted: t.Callable[[Json], None], l
         nats_client.DEFAULT_BUFFER_SIZE = _READ_SIZE
     else:
         _require_hooks({**_HOOKS, **(_CONNECT_HOOK if logins else {})})
-    overrides = (_Cancellable, _Uncopied) if TESTED else (_PubliclyCancellable,)
+    overrides = (_Cancellable, _Uncopied, _Probing) if TESTED else (_PubliclyCancellable,)
     return type("Client", (_Hooks, *overrides, nats_client.Client), {})(tls, greeted, logins)
 
 
@@ -137,3 +137,34 @@ class _Uncopied:
         await self._send_command(b"\r\n")
         if self._flush_queue.empty():
             await self._flush_pending()
+
+
+class _Probing:
+    """Finds the limit of subscriptions. A server only refuses the one too many, but the library would close."""
+
+    _spare = 0
+
+    async def _process_err(self, err_msg: str) -> None:
+        if self._spare and TOO_MANY_SUBSCRIPTIONS in err_msg.lower():
+            self._spare -= 1
+        else:
+            await super()._process_err(err_msg)  # type: ignore[misc]
+
+    async def allowed_subscriptions(self: t.Any, subject: str, wanted: int, timeout: float) -> int:
+        """Return how many of `wanted` subscriptions the server allows, including those that are open.
+
+        All trial subscriptions have one subject, so other servers hear of one. They are written at once with their
+        ends, so no real one can come between them.
+        """
+        real = len(self._subs)
+        ids = [f"p{number}" for number in range(wanted - real)]
+        lines = [*(f"SUB {subject} {one}\r\n" for one in ids), *(f"UNSUB {one}\r\n" for one in ids)]
+        self._spare = len(ids)
+        try:
+            await self._send_command("".join(lines).encode())
+            # The library writes a PING ahead of what it has buffered.
+            await self._flush_pending(force_flush=True)
+            await self.flush(timeout)
+            return int(real + self._spare)
+        finally:
+            self._spare = 0

@@ -20,24 +20,25 @@ import urllib.parse
 from .._base.tls import why_unverified
 from .._base.waiting import within
 from . import logins
-from .errors import AuthenticationError, ConnectError, NatsError, TlsError
+from .errors import AuthenticationError, ConnectError, ConnectionLimitError, NatsError, TlsError
 from .model import Json
 from .options import Options, without_secrets
 
+_SECOND_CONNECTION = "With lock: kv and between sites, one run needs two (see docs/limits.md)"
 # Texts that a server sends before it closes the connection, in lower case, with class, cause and remedy.
 _SAYINGS: tuple[tuple[str, type[NatsError], str, str], ...] = (
     ("leaf node port", ConnectError, "this is its port for leaf nodes", "Give its port for clients"),
     (
         "maximum account active connections",
-        ConnectError,
+        ConnectionLimitError,
         "the account has as many connections as it may have",
-        "Close some, or raise the limit conn of the account",
+        f"Close some, or raise the limit conn or max_connections of the account. {_SECOND_CONNECTION}",
     ),
     (
         "maximum connections exceeded",
-        ConnectError,
+        ConnectionLimitError,
         "the server has as many connections as it may have",
-        "Close some, or raise max_connections",
+        f"Close some, or raise max_connections. {_SECOND_CONNECTION}",
     ),
     ("account authentication expired", AuthenticationError, "the account's JWT expired", "Have it renewed"),
     ("authentication expired", AuthenticationError, "the user JWT expired", "Have it renewed"),
@@ -72,7 +73,7 @@ _STEP = 2.0
 class Trouble:
     """Why one server could not be used: the class of the error, what happened, and what to do.
 
-    `away`: no server is behind the address at this moment, so another try can succeed.
+    `away`: no server behind the address takes a connection at this moment, so another try can succeed.
     """
 
     kind: type[NatsError]
@@ -121,7 +122,8 @@ async def explain(attempt: Attempt, cause: BaseException | None, text: str) -> T
         return Trouble(TlsError, *why_unverified(cause, options.ca_cert))
     for words, kind, what, remedy in _SAYINGS:
         if words in lowered:
-            return Trouble(kind, what, remedy)
+            # A connection that has just ended counts until every server knows that.
+            return Trouble(kind, what, remedy, away=kind is ConnectionLimitError)
     if any(word in lowered for word in _REFUSED):
         return _refused(attempt)
     number = _errno(cause)
@@ -248,7 +250,8 @@ def connect_error(said: t.Sequence[tuple[str, Trouble]]) -> NatsError:
     """Return one error for all servers: the answer of each, and each remedy once."""
     text = "; ".join(f"{shown}: {trouble.cause}" for shown, trouble in said)
     remedies = " ".join(f"{remedy}." for remedy in dict.fromkeys(trouble.remedy for _shown, trouble in said))
-    kind = TlsError if any(trouble.kind is TlsError for _shown, trouble in said) else ConnectError
+    kinds = {trouble.kind for _shown, trouble in said}
+    kind = next((one for one in (TlsError, ConnectionLimitError) if one in kinds), ConnectError)
     return kind(without_secrets(f"Cannot connect to NATS ({text}). {remedies}"))
 
 

@@ -32,6 +32,7 @@ from .flow import MOST, Flow
 from .library import TESTED, nats_errors
 from .options import Options
 from .subjects import checked_as, require_sendable
+from .subscriptions import RAISE_LIMIT, SubscriptionBudget
 
 T = t.TypeVar("T")
 # How often work is begun whose connection is lost each time.
@@ -40,6 +41,9 @@ _TRIES = 3
 _LOOK_EVERY = 0.5
 # Bytes of transfers that have to arrive during a request's time limit, so that its answer can still be behind them.
 _MOVING = 64 * 1024
+# Seconds for a probe of the limit of subscriptions. Its answer can wait behind the chunks of transfers.
+_PROBE = 60.0
+TOO_MANY_SUBSCRIPTIONS = "maximum subscriptions exceeded"
 Handler = t.Callable[[t.Any], t.Awaitable[None]]
 Watcher = t.Callable[[NatsError], None]
 # Gets subject, reply subject, header block and payload of a message. It must not raise. The connection waits for what
@@ -61,12 +65,13 @@ def _size(announced: t.Any) -> int:
 
 @dataclasses.dataclass(eq=False)
 class Subscription:
-    """A subscription. `inner`: that of the library, on `client`."""
+    """A subscription. `inner`: that of the library, on `client`. `counted`: it has a share of the budget."""
 
     subject: str
     handler: Handler | None
     client: t.Any = None
     inner: t.Any = None
+    counted: bool = False
 
     @property
     def number(self) -> int:
@@ -89,6 +94,7 @@ class Connection:
         self._options = options
         self._watchers: list[Watcher] = []
         self._pending: dict[str, tuple[str, asyncio.Future[t.Any], Accept | None]] = {}
+        self._listeners: dict[str, Handler] = {}
         self._tokens = itertools.count(1)
         self._inbox = ""
         self._closing = False
@@ -97,6 +103,7 @@ class Connection:
         self._guard: asyncio.Task[None] | None = None
         self._direct: DirectReader | None = None
         self.flow = Flow()
+        self.subscriptions = SubscriptionBudget(lambda wanted: self.repeated(lambda: self._probe(wanted)))
         self.lost: NatsError | None = None
         self.losses = 0
 
@@ -171,10 +178,14 @@ class Connection:
                 " has for this account. Set chunk_size to less, then run again."
             )
         # A server sends this text before it closes. Only its kind matters.
-        if "expired" in str(getattr(self._client, "last_error", None) or "").lower():
+        said = str(getattr(self._client, "last_error", None) or "").lower()
+        if TOO_MANY_SUBSCRIPTIONS in said:
+            cause = f"The server allows it no further subscription. {RAISE_LIMIT}"
+        if "expired" in said:
             cause = "The server closed it, since the credentials have expired. Get new ones, then run again."
         self.losses += 1
         self.flow.forget()
+        self.subscriptions.forget(refused=TOO_MANY_SUBSCRIPTIONS in said)
         self.lost = ConnectionLostError(f"{self._was_lost()} {cause}")
         for _subject, future, _accept in list(self._pending.values()):
             if not future.done():
@@ -247,11 +258,14 @@ class Connection:
         self._client.owner = self
 
         async def answer(message: t.Any) -> None:
-            entry = self._pending.get(message.subject.rpartition(".")[2])
+            token = message.subject.rpartition(".")[2]
+            entry = self._pending.get(token)
             if entry is not None and not entry[1].done() and (entry[2] is None or entry[2](message)):
                 entry[1].set_result(message)
+            elif listener := self._listeners.get(token.partition("-")[0]):
+                await listener(message)
 
-        await self.subscribe(f"{self._inbox}.*", answer, lasting=True)
+        await self._open(Subscription(f"{self._inbox}.*", answer), lasting=True)
         self._guard = asyncio.ensure_future(self._look())
 
     async def _look(self) -> None:
@@ -331,14 +345,68 @@ class Connection:
                 f"The connection was lost while sending to {subject}: {exc}."
             ) from exc
 
-    async def subscribe(self, subject: str, handler: Handler | None, *, lasting: bool = False) -> Subscription:
-        """Subscribe. `handler` gets all messages in order, one at a time. Raises ConnectionLostError.
+    @contextlib.contextmanager
+    def replies(self, handler: Handler) -> t.Iterator[str]:
+        """Yield the beginning of reply subjects whose messages go to `handler`. Append a word without dots to it.
 
-        `lasting`: it goes on after a loss of the connection, without the messages in between.
+        They share the inbox of all requests, so this never waits for a subscription. `handler` must not wait either.
+        """
+        token = str(next(self._tokens))
+        self._listeners[token] = handler
+        try:
+            yield f"{self._inbox}.{token}-"
+        finally:
+            del self._listeners[token]
+
+    async def subscribe(
+        self,
+        subject: str,
+        handler: Handler | None,
+        *,
+        lasting: bool = False,
+        check: t.Callable[[], t.Awaitable[None]] | None = None,
+    ) -> Subscription:
+        """Subscribe. `handler` gets all messages in order, one at a time.
+
+        At the limit of subscriptions, this waits for another one to end. So do not subscribe while you hold one, unless
+        that is `lasting`. Raises ConnectionLostError and SubscriptionLimitError.
+
+        `lasting`: it goes on after a loss of the connection, without the messages in between. `check`: is awaited
+        after the wait, right before subscribing, and may raise.
         """
         require_sendable(subject)
+        await self.subscriptions.take(lasting=lasting)
+        try:
+            if check is not None:
+                await check()
+            return await self._open(Subscription(subject, handler, counted=True), lasting=lasting)
+        except BaseException:
+            self.subscriptions.give_back()
+            raise
+
+    async def _probe(self, wanted: int) -> int:
+        """How many of `wanted` subscriptions the server allows. Raises ConnectionLostError and RequestTimeoutError."""
+        if not TESTED:
+            return wanted
+        lost: asyncio.Future[NatsError] = asyncio.get_running_loop().create_future()
+        unwatch = self.watch(lambda error: lost.set_result(error) if self.lost and not lost.done() else None)
+        probe = asyncio.ensure_future(self._client.allowed_subscriptions(f"{self._inbox}.probe", wanted, _PROBE))
+        try:
+            await asyncio.wait((probe, lost), return_when=asyncio.FIRST_COMPLETED)
+            if not probe.done():
+                raise lost.result()
+            return int(probe.result())
+        except nats_errors.TimeoutError:
+            raise RequestTimeoutError(f"The server did not answer a PING within {_PROBE:g} s.") from None
+        except (nats_errors.Error, OSError) as exc:
+            await self.on_closed()
+            raise self.lost or ConnectionLostError(f"The connection was lost: {exc}.") from exc
+        finally:
+            unwatch()
+            probe.cancel()
+
+    async def _open(self, subscription: Subscription, *, lasting: bool) -> Subscription:
         await self.reopen()
-        subscription = Subscription(subject, handler)
         try:
             await self._listen(self._client, subscription)
         except (nats_errors.ConnectionClosedError, nats_errors.ConnectionDrainingError, OSError) as exc:
@@ -379,8 +447,13 @@ class Connection:
             direct.receivers.pop(subscription.number, None)
             if not direct.receivers:
                 direct.step_aside()
-        with contextlib.suppress(nats_errors.Error, OSError):
-            await subscription.inner.unsubscribe()
+        try:
+            with contextlib.suppress(nats_errors.Error, OSError):
+                await subscription.inner.unsubscribe()
+        finally:
+            if subscription.counted:
+                subscription.counted = False
+                self.subscriptions.give_back()
 
     def new_inbox(self) -> str:
         """Return a new subject for answers, below the inbox prefix."""

@@ -67,6 +67,16 @@ class ConnectError(NatsError):
     error = "connection_failed"
 
 
+class ConnectionLimitError(ConnectError):
+    """A server is alive, but it or the account takes no more connections."""
+
+
+class SubscriptionLimitError(NatsError):
+    """A connection may have fewer subscriptions than the work needs."""
+
+    error = "maximum_subscriptions_limit"
+
+
 class AuthenticationError(NatsError):
     """A server was reached and refused the credentials."""
 
@@ -162,6 +172,19 @@ class SystemAccountError(JetStreamUnavailableError):
 
 
 CONSUMER_NOT_FOUND = 10014
+#: The account has tiers, and none for this number of replicas.
+NO_TIER = 10120
+#: The account's tiers or limits allow no further consumer of this kind.
+NO_CONSUMER = (NO_TIER, 10026)
+#: Why an account can refuse a new stream, each with the remedy.
+STREAM_LIMITS = {
+    NO_TIER: "Give the account a tier for this number of replicas, or choose a number that has one",
+    10027: "Raise max_streams of the account, or delete a stream",
+    10028: "Raise the account's memory quota, or lower max_bytes of a stream",
+    10047: "Raise the account's storage quota, or lower max_bytes of a stream",
+    10113: "The account has max_bytes_required, so set max_bytes",
+    10122: "Raise the account's limit for the size of one stream, or lower max_bytes",
+}
 API_ERROR_WORDS: dict[int, str] = {
     10005: "no_suitable_peers",
     10008: "no_quorum",
@@ -195,3 +218,12 @@ def api_error(what: str, error: dict[str, t.Any]) -> ApiError:
         code=error.get("code"),
         description=description,
     )
+
+
+def with_remedy(exc: ApiError, purpose: str = "") -> ApiError:
+    """The refusal of a new stream, with the remedy if a limit of the account is the reason. `purpose`: a sentence."""
+    remedy = STREAM_LIMITS.get(exc.err_code or 0)
+    if remedy is None:
+        return exc
+    text = " ".join(filter(None, (f"{exc.message}.", purpose, f"{remedy}, then run again.")))
+    return ApiError(text, err_code=exc.err_code, code=exc.code, description=exc.description)

@@ -14,8 +14,17 @@ import typing as t
 
 from .._base.shapes import count, record
 from .._base.waiting import retried
+from .account_limits import tiers_of
 from .api import JetStream
-from .errors import ApiError, ConnectionLostError, NatsError, NoRespondersError, OptionsError
+from .errors import (
+    STREAM_LIMITS,
+    ApiError,
+    ConnectionLostError,
+    NatsError,
+    NoRespondersError,
+    OptionsError,
+    with_remedy,
+)
 from .model import Json, StoredMessage
 from .shapes import read_answer
 
@@ -23,9 +32,8 @@ from .shapes import read_answer
 EXPECTED = "Nats-Expected-Last-Subject-Sequence"
 #: The key has another revision. In a cluster: another write of it is not stored yet.
 WRONG_REVISION, IN_FLIGHT = 10071, 10164
-# Some accounts require a size limit for every stream, or have no room for three replicas.
-_WANTS_MAX_BYTES = 10113
-_NO_TIER = 10120
+# A size limit reserves quota that the account's own streams need. So it is a hundredth of the quota, or so many bytes.
+_SHARE, _LEAST = 100, 256 * 1024
 # Seconds until every server knows who listens for a bucket that is new, or has a new leader.
 _SPREAD = 5.0
 _STORED = record({"seq": count})
@@ -40,7 +48,7 @@ class StaleError(NatsError):
 
 
 class Bucket:
-    """One bucket, over one connection. `size`: its limit in bytes, for accounts that require one."""
+    """One bucket, over one connection. `size`: its largest limit in bytes, for accounts that require one."""
 
     def __init__(self, js: JetStream, name: str, *, description: str, size: int) -> None:
         check_bucket_name(name)
@@ -51,7 +59,7 @@ class Bucket:
         self._size = size
 
     async def ensure(self) -> None:
-        """Create the bucket if it is missing, with three replicas if there are enough servers."""
+        """Create the bucket if it is missing, with three replicas if the servers and the account allow that."""
         if await self.js.find_stream(self.stream):
             return
         config: Json = {
@@ -61,21 +69,18 @@ class Bucket:
             "discard": "new",
             "allow_rollup_hdrs": True,
             "deny_delete": True,
-            "num_replicas": 3 if self.js.clustered else 1,
             "description": self._description,
         }
-        while True:
+        account = await self.js.call("INFO", what="JetStream account info")
+        choices = _choices(account, self._size, clustered=self.js.clustered)
+        for choice in choices:
             try:
-                await self.js.create_stream(config)
+                await self.js.create_stream({**config, **choice})
             except ApiError as exc:
                 if exc.error == "stream_exists":
                     return  # another run made it at the same time
-                if exc.err_code == _WANTS_MAX_BYTES and "max_bytes" not in config:
-                    config["max_bytes"] = self._size
-                elif (exc.error in _FEWER_REPLICAS or exc.err_code == _NO_TIER) and config["num_replicas"] > 1:
-                    config["num_replicas"] = 1
-                else:
-                    raise
+                if choice is choices[-1] or not (exc.error in _FEWER_REPLICAS or exc.err_code in STREAM_LIMITS):
+                    raise with_remedy(exc, f'This run needs that bucket ("{self._description}").') from None
             else:
                 return
 
@@ -119,6 +124,22 @@ class Bucket:
             if exc.err_code == WRONG_REVISION:
                 raise StaleError(exc.message) from exc
             raise
+
+
+def _choices(account: Json, size: int, *, clustered: bool) -> list[Json]:
+    """The replicas and size limits that a new bucket can have in an account, the best first."""
+    tiers = account.get("tiers") or {}
+    order = (3, 5, 4, 2, 1) if clustered else (1, 3, 5, 4, 2)
+    offered = {one: tiers[f"R{one}"] for one in order if one in tiers_of(account)}
+    choices = []
+    for replicas, tier in (offered or dict.fromkeys((3, 1) if clustered else (1,), account)).items():
+        limits, choice = tier.get("limits") or {}, {"num_replicas": replicas}
+        if limits.get("max_bytes_required"):
+            quota, most = (int(limits.get(key) or -1) for key in ("max_storage", "storage_max_stream_bytes"))
+            share = max(quota // _SHARE, _LEAST) if quota > 0 else size
+            choice["max_bytes"] = min(size, share, most if most > 0 else size)
+        choices.append(choice)
+    return choices
 
 
 def deleted(message: StoredMessage) -> bool:

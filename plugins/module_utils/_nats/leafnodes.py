@@ -12,6 +12,7 @@ the size is found out first, and what would be too large is read in another way,
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import dataclasses
 import json
 import secrets
@@ -24,6 +25,7 @@ from .._base.waiting import within
 from .connection import Connection
 from .errors import (
     CONSUMER_NOT_FOUND,
+    NO_CONSUMER,
     ApiError,
     NatsError,
     PermissionDeniedError,
@@ -155,22 +157,30 @@ class Link:
         if self._js.imported:
             raise self._too_large(info.name, what)
 
+    @contextlib.contextmanager
+    def _reading(self, info: StreamInfo, what: str) -> t.Iterator[None]:
+        """Around the use of a consumer. Raises TooLargeError where there can be none."""
+        self._require_reader(info, what)
+        try:
+            yield
+        except PermissionDeniedError as exc:
+            raise self._too_large(info.name, what, f" {exc.message}") from exc
+        except ApiError as exc:
+            if exc.err_code not in NO_CONSUMER:
+                raise
+            why = f" A consumer in the tier R1 could measure it, but the account refuses one: {exc.description}."
+            raise self._too_large(info.name, what, why) from exc
+
     async def _some(
         self, info: StreamInfo, start: int | None, most: int, subject: str = "", *, payload: bool = False
     ) -> list[Delivered]:
-        self._require_reader(info, "a message")
-        try:
+        with self._reading(info, "a message"):
             return await self._deliveries.some(info, start, most, subject, payload=payload)
-        except PermissionDeniedError as exc:
-            raise self._too_large(info.name, "a message", f" {exc.message}") from exc
 
     async def _every(self, info: StreamInfo, what: str, start: int, subject: str = "") -> t.AsyncIterator[Delivered]:
-        self._require_reader(info, what)
-        try:
+        with self._reading(info, what):
             async for one in self._deliveries.every(info, start, subject):
                 yield one
-        except PermissionDeniedError as exc:
-            raise self._too_large(info.name, what, f" {exc.message}") from exc
 
     def _fits_base64(self, size: int, subject: int) -> bool:
         return size * 4 // 3 + subject + _FRAME <= self._limit
@@ -345,8 +355,8 @@ class Link:
 # ------------------------------------------------------------
 # Reads a counted number of messages, or only their headers and sizes, with a direct consumer.
 #
-# Such a consumer is in no list, and counts against no limit. It must only read streams with the retention limits: in a
-# work queue it deletes messages. In an interest stream, its end can delete them.
+# Such a consumer is in no list, but needs the tier R1. It must only read streams with the retention limits: in a work
+# queue it deletes messages. In an interest stream, its end can delete them.
 
 
 class Delivered(t.NamedTuple):

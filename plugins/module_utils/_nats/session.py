@@ -32,10 +32,19 @@ class Session:
         self.account = ""
         self.account_name = ""
 
+    @classmethod
+    async def over(cls, js: JetStream) -> Session:
+        """A session on a connection that is open already. Do not enter it: the owner of `js` closes the connection."""
+        return await cls(js.connection.options)._begin(js)  # noqa: SLF001  its own class
+
     async def __aenter__(self) -> Session:
-        self._js = await self._open(self._options)
-        user = await self._js.user_info()
-        await self._js.survey()
+        await self._begin(await self._open(self._options))
+        await self.js.survey()
+        return self
+
+    async def _begin(self, js: JetStream) -> Session:
+        self._js = js
+        user = await js.user_info()
         self.account = str(user.get("account", ""))
         self.account_name = str(user.get("account_name", ""))
         return self

@@ -92,15 +92,16 @@ class Sender:
 
         Raises RestoreError, StalledError, and the errors of the connection.
         """
-        self._inbox = self._connection.new_inbox()
+        # No subscription of its own: the server would drop the restore while this waits for one.
+        listening = contextlib.ExitStack()
+        self._inbox = listening.enter_context(self._connection.replies(self._on_answer))
         unwatch = self._connection.watch(self._on_connection)
-        subscription = await self._connection.subscribe(f"{self._inbox}.*", self._on_answer)
         try:
             await self._send_chunks(read, small)
             if self._sent > 1:
                 await self._wait(self._drained(), self._upload.stall_timeout)
             arrived()
-            await self._connection.publish(self._subject, b"", reply=f"{self._inbox}.end")
+            await self._connection.publish(self._subject, b"", reply=f"{self._inbox}end")
             return await self._wait_for_the_end()
         except BaseException:
             await self._abort()
@@ -110,7 +111,7 @@ class Sender:
             for future in (self._failed, self._first, self._final):
                 if future.done() and not future.cancelled():
                     future.exception()  # marks it as seen: asyncio warns about errors that nobody read
-            await self._connection.unsubscribe(subscription)
+            listening.close()
 
     async def _wait_for_the_end(self) -> bytes:
         """Wait for the last answer. That can take long, so ask now and then whether the server is still alive."""
@@ -124,7 +125,7 @@ class Sender:
         while self._line.version >= (2, 12, 0):  # older versions do not expect a second end
             await asyncio.sleep(_ASK_EVERY)
             with contextlib.suppress(NatsError):
-                await self._connection.publish(self._subject, b"", reply=f"{self._inbox}.still")
+                await self._connection.publish(self._subject, b"", reply=f"{self._inbox}still")
 
     async def _abort(self) -> None:
         """Make the server drop the restore at once."""
@@ -161,7 +162,7 @@ class Sender:
         meter.moved(self._stream, len(chunk))
         self._open.add(self._sent)
         self._sizes.append(len(chunk))
-        await self._connection.publish(self._subject, chunk, reply=f"{self._inbox}.{self._sent}")
+        await self._connection.publish(self._subject, chunk, reply=f"{self._inbox}{self._sent}")
 
     async def _slot(self) -> None:
         if self._window.locked():
@@ -215,7 +216,7 @@ class Sender:
 
     async def _on_answer(self, message: t.Any) -> None:
         self._last = time.monotonic()
-        index = message.subject.rpartition(".")[2]
+        index = message.subject.removeprefix(self._inbox)
         dropped = not message.data and (message.headers or {}).get("Status") == "503"
         if index in ("still", "end"):
             if dropped:

@@ -15,7 +15,14 @@ import typing as t
 from .._base.progress import meter
 from .._nats.api import JetStream
 from .._nats.connect import connect
-from .._nats.errors import ConnectError, ConnectionLostError, NatsError, OptionsError, PermissionDeniedError
+from .._nats.errors import (
+    ConnectError,
+    ConnectionLimitError,
+    ConnectionLostError,
+    NatsError,
+    OptionsError,
+    PermissionDeniedError,
+)
 from .._nats.model import StreamInfo
 from .._nats.options import Options
 from .errors import SiteError
@@ -64,9 +71,11 @@ async def _try(way: Way) -> JetStream | None:
     """
     try:
         connection = await connect(way.options, waits=way.link)
-    except (ConnectError, ConnectionLostError):
+    except (ConnectError, ConnectionLostError) as exc:
         if way.link:
             raise
+        if isinstance(exc, ConnectionLimitError):
+            raise _lives(way, exc) from exc
         return None
     except NatsError as exc:
         raise _lives(way, exc) from exc

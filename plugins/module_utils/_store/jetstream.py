@@ -35,8 +35,8 @@ from .._nats.errors import (
     SystemAccountError,
 )
 from .._nats.hops import chunk_size
-from .._nats.listing import subject_pages
-from .._nats.model import Json
+from .._nats.listing import AT_ONCE, subject_pages
+from .._nats.model import Json, StoredMessage
 from .._nats.options import make_options
 from .._nats.shapes import read_answer
 from .explain import explained_nats
@@ -365,20 +365,66 @@ class Bucket:
             await self.purge(subject)
 
 
+class Read(t.NamedTuple):
+    """A message of a bucket."""
+
+    data: bytes
+    sequence: int
+    stored: datetime.datetime
+
+    @classmethod
+    def of(cls, message: StoredMessage) -> Read:
+        """The same message."""
+        return cls(message.data, message.sequence, _moment(message.time))
+
+
 class Reader:
-    """Reads the messages of a subject in order. Over another connection, it goes on after the last one."""
+    """Reads the messages of a subject in order, or those of a wildcard in any order.
+
+    It uses a consumer if the account's tiers and limits allow one, and else asks for each message. Over another
+    connection, it goes on after the last one.
+    """
 
     def __init__(self, subject: str) -> None:
         self._subject = subject
         self._after = 0
         self._bucket: Bucket | None = None
         self._consumer = ""
+        self._refused = False
+        self._subjects: list[str] | None = None
 
-    async def next(self, bucket: Bucket, most: int) -> list[t.Any]:
+    async def next(self, bucket: Bucket, most: int) -> list[Read]:
         """The next messages. None at the end."""
         new = self._bucket is not bucket
-        if new:
-            await self._begin(bucket)
+        if new and not self._refused:
+            try:
+                await self._begin(bucket)
+            except ApiError:
+                self._refused = True  # if no limit is the reason, the next request fails too
+        if not self._refused:
+            found = await self._pulled(bucket, most, new=new)
+        elif self._subject.endswith(">") and not self._after:
+            return await self._newest(bucket)
+        else:
+            one = await bucket.js.message(bucket.stream, self._after + 1, next_of=self._subject)
+            found = [Read.of(one)] if one else []
+        if found:
+            self._after = found[-1].sequence
+        return found
+
+    async def _newest(self, bucket: Bucket) -> list[Read]:
+        """The messages of the next subjects, several at once. Each subject with a description has one message."""
+        if self._subjects is None:
+            pages = subject_pages(bucket.js, bucket.stream, self._subject, f"objects of {bucket.stream}")
+            self._subjects = [subject async for page in pages for subject in page]
+        found: list[Read] = []
+        while self._subjects and not found:
+            asked = (bucket.js.message(bucket.stream, last_of=subject) for subject in self._subjects[-AT_ONCE:])
+            found = [Read.of(one) for one in await asyncio.gather(*asked) if one]
+            del self._subjects[-AT_ONCE:]
+        return found
+
+    async def _pulled(self, bucket: Bucket, most: int, *, new: bool) -> list[Read]:
         try:
             found = await retried(
                 lambda: self._pull(bucket, most),
@@ -389,9 +435,7 @@ class Reader:
         except BaseException:
             self._bucket = None
             raise
-        if found:
-            self._after = found[-1].metadata.sequence.stream
-        return found
+        return [Read(one.data, one.metadata.sequence.stream, one.metadata.timestamp) for one in found]
 
     async def _begin(self, bucket: Bucket) -> None:
         if bucket.js.linked:
@@ -440,10 +484,10 @@ class Reader:
         return found
 
 
-def entries(messages: t.Iterable[t.Any]) -> t.Iterator[Entry]:
+def entries(messages: t.Iterable[Read]) -> t.Iterator[Entry]:
     """The objects that messages describe, without deleted ones."""
     for message in messages:
-        found = _entry(message.data, message.metadata.sequence.stream, message.metadata.timestamp)
+        found = _entry(*message)
         if found is not None:
             yield found
 

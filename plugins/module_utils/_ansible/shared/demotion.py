@@ -13,6 +13,7 @@ import typing as t
 from ..._nats.errors import OptionsError
 from ..._nats.options import Options
 from ..._nats.session import Session
+from ..._nats.subscriptions import TO_CHANGE_STREAMS
 from ..._repository.local.directory import normal_path
 from ..._sites.members import Member, SiteBucket, find_members
 from ..._sites.mirrors.config import Link
@@ -56,6 +57,8 @@ async def both_sites(context: Context) -> t.AsyncIterator[Both]:
         members, selector = await find_members(here.js, bucket, params["streams"], params["exclude"])
         async with Session(_other(context, members)) as there:
             require_other_site(here.js, there.js, members)
+            for site in (here, there):
+                await site.js.connection.subscriptions.require(TO_CHANGE_STREAMS)
             link = _link_back(params, here.js.domain)
             demotion = Demotion(here.js, there, link, root, params["bucket"], copy=params["copy_over_link"])
             yield Both(here, there, bucket, members, demotion, root, selector.warnings("mirror"))

@@ -14,7 +14,7 @@ import typing as t
 from ..._base.times import ZERO, parse_ns
 from ..._nats.api import JetStream
 from ..._nats.deleted import stream_and_deleted
-from ..._nats.errors import ApiError, PermissionDeniedError, RequestTimeoutError, TooLargeError
+from ..._nats.errors import NO_TIER, ApiError, PermissionDeniedError, RequestTimeoutError, TooLargeError
 from ..._nats.leafnodes import LONGEST_SUBJECT
 from ..._nats.model import ConsumerInfo, Listing, StreamInfo
 from ..._snapshot.ranges import Ranges
@@ -54,16 +54,21 @@ async def read_tail(
     """
     check_identity(info, before)
     intake = Intake(info.name, before, info.state.last_seq, sink)
+    refusal: ApiError | None = None
     try:
         room = await js.link.room(info, before.last + 1)
         for reader in _readers(js, info, before, intake, limits, room):
+            # Without a tier R1, every backup of the account would be a full one.
+            if refusal and isinstance(reader, SingleReader) and not (limits.singly or refusal.err_code == NO_TIER):
+                raise refusal
             try:
                 return await _read(js, info, before, intake, reader, consumers, limits)
             except UnusableError:
                 continue
-            except ApiError:
-                if not (limits.singly and isinstance(reader, PushReader)):
+            except ApiError as exc:
+                if not isinstance(reader, PushReader):
                     raise
+                refusal = exc
             finally:
                 await reader.close()
     except PermissionDeniedError as exc:
@@ -83,12 +88,14 @@ def _readers(
         return
     keeps = info.config.get("retention", "limits") == "limits"
     short = info.state.last_seq - before.last <= _SHORT
-    if info.config.get("allow_direct") and js.line.batched_gets and (short or not keeps) and room >= _ADDED:
+    batches = info.config.get("allow_direct") and js.line.batched_gets and room >= _ADDED
+    if batches and (short or not keeps):
         yield BatchReader(js, info, intake)
     if keeps:
         yield PushReader(js, info, intake, limits.stall)
-    if limits.singly or not keeps:
-        yield SingleReader(js, info, intake)
+        if batches and not short:
+            yield BatchReader(js, info, intake)
+    yield SingleReader(js, info, intake)
 
 
 async def _read(
@@ -107,7 +114,7 @@ async def _read(
             break
         # After a failure, read at the moment itself.
         more = reader.more if moment else None
-        head = await take_head(js, info, limits, consumers=consumers, more=more)
+        head = await take_head(js, info, limits, consumers=consumers, more=more, pause=reader.close)
         check_identity(head.info, before)
         if head.last < intake.limit:
             raise ContinuityError(info.name, f"it went back from sequence {intake.limit} to {head.last}.")
@@ -138,18 +145,18 @@ async def _unchanged(js: JetStream, head: Head, intake: Intake) -> bool:
 
 
 async def take_head(
-    js: JetStream, info: StreamInfo, limits: Limits, *, consumers: bool, more: More | None = None
+    js: JetStream, info: StreamInfo, limits: Limits, *, consumers: bool, more: More | None, pause: More
 ) -> Head:
     """Ask for the consumers, then for the stream, and do `more` at the same time. Raises TailError.
 
-    `info`: what is known of the stream.
+    `info`: what is known of the stream. `pause`: gives up the caller's subscription, before another one is needed.
     """
     name = info.name
     listing: Listing[ConsumerInfo] | None = Listing(()) if consumers else None
     for _try in range(_TRIES):
         if consumers and info.state.consumer_count:
             listing = await js.consumers(name)
-        info, gone = await _moment(js, info, limits, more)
+        info, gone = await _moment(js, info, limits, more, pause)
         if listing is None or _count(listing) == info.state.consumer_count:
             answered = parse_ns(info.answered_at) if info.answered_at else time.time_ns()
             return Head(info, gone, max(answered, parse_ns(info.state.last_ts or ZERO)), listing)
@@ -160,10 +167,13 @@ def _count(listing: Listing[ConsumerInfo]) -> int:
     return len({*(each.name for each in listing.items), *listing.missing, *listing.offline})
 
 
-async def _moment(js: JetStream, info: StreamInfo, limits: Limits, more: More | None) -> tuple[StreamInfo, Ranges]:
+async def _moment(
+    js: JetStream, info: StreamInfo, limits: Limits, more: More | None, pause: More
+) -> tuple[StreamInfo, Ranges]:
     """Return the stream and what is deleted in it."""
     deleted, messages = info.state.num_deleted, info.state.messages
     if deleted > _FEW + _TIMES * messages:
+        await pause()
         for _try in range(_TRIES):
             found = await quiet_moment(js, info.name, limits.stall)
             if found is not None:

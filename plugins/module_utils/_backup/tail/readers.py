@@ -20,7 +20,7 @@ from ..._base.times import ZERO, parse_ns
 from ..._base.waiting import Deadline, within
 from ..._nats.api import JetStream
 from ..._nats.connection import Connection, Take
-from ..._nats.errors import NatsError, PermissionDeniedError, RequestTimeoutError
+from ..._nats.errors import NO_CONSUMER, ApiError, NatsError, PermissionDeniedError, RequestTimeoutError
 from ..._nats.model import Json, StoredMessage, StreamInfo
 from ..._snapshot.ranges import Ranges
 from ..._snapshot.v2.reader import Message, subject_text
@@ -180,7 +180,7 @@ class Intake:
 # Reads messages with a direct push consumer, as mirrors do. On a limits stream it leaves no trace.
 #
 # It must not read other streams. It deletes messages of a work queue. On an interest stream, acknowledged messages stay
-# until the server has deleted the consumer.
+# until the server has deleted the consumer. It counts in the tier R1, and servers refuse it with more replicas.
 
 
 class Taker(t.Protocol):
@@ -225,6 +225,8 @@ class PushReader:
             elif time.monotonic() - moved > self._stall:
                 reason = f"none of its new messages came for {self._stall:g} s after sequence {position}"
                 raise TailError(self._info.name, f"{reason}.")
+        if self._js.linked:
+            await self.close()  # behind a leafnode, the caller's next request can need the subscription
         await self._intake.release()
 
     async def more(self) -> None:
@@ -331,14 +333,12 @@ class UnusableError(Exception):
 
 
 class BatchReader:
-    """Reads one stream. Call `close` in the end. Each method raises UnusableError."""
+    """Reads one stream. Each method raises UnusableError."""
 
     def __init__(self, js: JetStream, info: StreamInfo, intake: Taker) -> None:
         self._subject = f"{js.prefix}.DIRECT.GET.{info.name}"
         self._connection, self._stream, self._intake = js.connection, info.name.encode(), intake
         self._patience = _BEHIND if int(info.config.get("num_replicas") or 1) > 1 else 0.0
-        self._inbox = Inbox(js.connection, self._take, self._subject.lower())
-        self._open = False
         self._last = 0
         self._ended = self._unusable = False
 
@@ -357,23 +357,23 @@ class BatchReader:
 
     async def more(self) -> None:
         """Read one batch."""
-        if not self._open:
-            await self._inbox.open()
-            self._open = True
+        inbox = Inbox(self._connection, self._take, self._subject.lower())
+        await inbox.open()
         self._last, self._ended = 0, False
         request = {"seq": self._intake.start(), "batch": _BATCH, "max_bytes": _BYTES}
         try:
-            await self._connection.publish(self._subject, json.dumps(request).encode(), reply=self._inbox.subject)
+            await self._connection.publish(self._subject, json.dumps(request).encode(), reply=inbox.subject)
             while not self._ended:
-                if not await self._inbox.wait(_BATCH_SILENT) or self._unusable:
+                if not await inbox.wait(_BATCH_SILENT) or self._unusable:
                     raise UnusableError
         except PermissionDeniedError:
             raise UnusableError from None
+        finally:
+            await inbox.close()
         await self._intake.release()
 
     async def close(self) -> None:
-        """Stop listening."""
-        await self._inbox.close()
+        """Nothing to do."""
 
     def _take(self, _subject: bytes, _reply: bytes, header: bytes, payload: bytes) -> None:
         at = header.rfind(_OWN)
@@ -414,7 +414,7 @@ class SingleReader:
         count = sequence - first + 1 - gone.between(first, sequence).count
         if count > _MOST:
             raise TailError(
-                self._name, f"{count} new messages of a stream of this kind are too many to read one by one."
+                self._name, f"{count} new messages are too many to read one by one, and no consumer can read them."
             )
         present = _outside(gone, first, sequence)
         while wanted := [each for _number, each in zip(range(self._window), present)]:
@@ -462,7 +462,7 @@ class Inbox:
         self._arrived = asyncio.Event()
         self._error: NatsError | None = None
         self._subscription: t.Any = None
-        self._unwatch = connection.watch(self._on_connection)
+        self._unwatch: t.Callable[[], None] = lambda: None
 
     async def open(self) -> None:
         """Subscribe."""
@@ -472,6 +472,7 @@ class Inbox:
             return self._take(subject, reply, header, payload)
 
         self._subscription = await self._connection.subscribe_raw(self.subject, take)
+        self._unwatch = self._connection.watch(self._on_connection)
 
     async def close(self) -> None:
         """Stop listening. It can be called twice."""
@@ -529,15 +530,8 @@ async def quiet_moment(js: JetStream, name: str, stall: float) -> tuple[StreamIn
     """Return the stream and what is deleted in it. `None` if something was deleted while it was read."""
     info = await js.stream_info(name)
     first, last, messages = info.state.first_seq, info.state.last_seq, info.state.messages
-    if info.config.get("retention", "limits") == "limits":
-        sequences = _Sequences()
-        reader = PushReader(js, info, sequences, stall, bare=True)
-        try:
-            await reader.reach(last)
-        finally:
-            await reader.close()
-        found = sequences.found
-    else:
+    found = await _pushed(js, info, stall) if info.config.get("retention", "limits") == "limits" else None
+    if found is None:
         found = await _one_by_one(js, name, first, messages)
     present = Ranges.of(each for each in found if each <= last)
     after = (await js.stream_info(name)).state
@@ -545,6 +539,21 @@ async def quiet_moment(js: JetStream, name: str, stall: float) -> tuple[StreamIn
     if present.count != messages or int(after["messages"]) != messages + stored:
         return None
     return info, Ranges(((max(first, 1), last),)).without(present)
+
+
+async def _pushed(js: JetStream, info: StreamInfo, stall: float) -> list[int] | None:
+    """The sequences that a consumer delivers. `None` if the account allows no consumer."""
+    sequences = _Sequences()
+    reader = PushReader(js, info, sequences, stall, bare=True)
+    try:
+        await reader.reach(info.last_seq)
+    except ApiError as exc:
+        if exc.err_code not in NO_CONSUMER:
+            raise
+        return None
+    finally:
+        await reader.close()
+    return sequences.found
 
 
 async def _one_by_one(js: JetStream, name: str, sequence: int, messages: int) -> list[int]:

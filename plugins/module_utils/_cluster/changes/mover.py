@@ -6,12 +6,11 @@
 
 from __future__ import annotations
 
-import contextlib
 import typing as t
 
 from ..._base.progress import meter
 from ..._nats.api import JetStream
-from ..._nats.errors import ApiError, RequestTimeoutError
+from ..._nats.errors import NO_CONSUMER, NO_TIER, ApiError, RequestTimeoutError
 from ..errors import NotWholeError
 from ..findings.disks import hindrance, went_off_meanwhile, writes_stopped
 from ..picture.inventory import lists_its_streams
@@ -64,6 +63,7 @@ class Mover:
         self._api = api
         self._everything = everything
         self._failed: dict[str, list[str]] = {}
+        self._without_tier: set[str] = set()
         self._tried = False
         self.changed = False
 
@@ -104,7 +104,7 @@ class Mover:
                 if off:
                     why = went_off_meanwhile(off[0], _reasons(unproven))
                 raise NotWholeError(why, changed=self.changed, values={"unproven": unproven})
-            begin = next((step.item for step in steps if step.do == RAISE), None)
+            begin = [step.item for step in steps if step.do == RAISE]
             if begin and not self._tried:
                 await self._try_disk(begin)
             elif not any(one.name == TRIAL for stream in picture.streams for one in stream.consumers):
@@ -118,23 +118,32 @@ class Mover:
         moved = (one for one in picture.groups() if (one.kind, one.label) in had and one.label in pending)
         return [Step(WAIT, one, pending[one.label]) for one in moved]
 
-    async def _try_disk(self, item: Stream | Consumer) -> None:
+    async def _try_disk(self, items: t.Iterable[Stream | Consumer]) -> None:
         """Make all servers write to their disks before the first copy. JetStream then goes off on a server with a full
         disk, and the next look shows this.
 
         A server with a full disk cannot store that a stream has two copies. After its restart, the new empty copy led
-        and the full one was deleted (2.10.29). The trial consumer ends by itself.
+        and the full one was deleted (2.10.29). The trial consumer ends by itself. It goes to the first stream whose
+        tiers and limits allow it.
         """
         self._tried = True
-        stream = item.stream if isinstance(item, Consumer) else item.name
-        request = {"stream_name": stream, "config": _TRIAL_CONFIG, "action": "create"}
-        with contextlib.suppress(ApiError, RequestTimeoutError):
-            api = await self._api(item.account)
-            await api.call(f"CONSUMER.CREATE.{stream}.{TRIAL}", request, what=f"trial consumer on {stream}")
+        streams = dict.fromkeys((one.account, one.stream if isinstance(one, Consumer) else one.name) for one in items)
+        for account, stream in streams:
+            request = {"stream_name": stream, "config": _TRIAL_CONFIG, "action": "create"}
+            try:
+                api = await self._api(account)
+                await api.call(f"CONSUMER.CREATE.{stream}.{TRIAL}", request, what=f"trial consumer on {stream}")
+            except (ApiError, RequestTimeoutError) as exc:
+                if exc.err_code in NO_CONSUMER:
+                    continue
+            return
 
     def _late(self, picture: Picture, steps: t.Iterable[Step], spent: float) -> str:
         why = {step.item.label: self._failed.get(step.item.label, [step.why])[-1] for step in steps}
         cause = hindrance(picture, picture.alive)
+        if not cause and self._without_tier:
+            accounts = some_of(sorted(self._without_tier))
+            cause = f"A stream moves by getting more replicas for a while. Give the account {accounts} a tier for that."
         several = len(self._targets) > 1
         if several and not cause and why.keys() & self._failed.keys():
             cause = f"If the streams cannot have more replicas for a while: {keep_free(self._label)}"
@@ -170,6 +179,8 @@ class Mover:
             self.changed = True
         except ApiError as exc:
             self._failed.setdefault(item.label, []).append(exc.message)
+            if exc.err_code == NO_TIER:
+                self._without_tier.add(item.account)
 
     async def _raise(self, api: JetStream, _picture: Picture, step: Step) -> None:
         item = step.item

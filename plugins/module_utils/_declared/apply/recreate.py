@@ -26,6 +26,7 @@ from ..._nats.metadata import with_notes
 from ..._nats.model import ConsumerInfo, Json, Listing, StreamInfo, StreamState
 from ..._nats.normal import Change, normal_consumer
 from ..._nats.session import Session
+from ..._nats.subscriptions import TO_CHANGE_STREAMS
 from ..._repository.checks import compare
 from ..._repository.checks.backup import Backup, inspect
 from ..._repository.errors import BackupError
@@ -109,6 +110,7 @@ async def check_recreation(
 
     `changes`: `None` if the new stream begins empty.
     """
+    await js.connection.subscriptions.require(TO_CHANGE_STREAMS)
     check_memory(js, live)
     check_safety_root(root or safety.default_root())
     checks.check_storage(wanted, js)
@@ -147,17 +149,17 @@ async def recreate(js: JetStream, plan: StreamPlan, rules: Rules) -> Applied:
     if plan.live is not None and not plan.live.state.last_seq:
         await _replace_empty(js, plan.live, request(plan.wanted))
         return Applied(None)
-    async with Session(js.connection.options) as session:
-        if plan.live is None:
-            backup = await in_thread(lambda stop: inspect(plan.resumes, "digest", stop))
-            backup.require_valid()
-        else:
-            async with RestoreLock(js, plan.name):
-                backup = await _delete(session, plan.live, plan.wanted, rules.backup_path)
-        if not plan.brings_back:
-            await _begin_empty(session, backup, plan.wanted, rules)
-            return Applied(None, backup.path)
-        result = await _restore(session, backup, rules, _laid_over(backup.config, plan.wanted, plan.changes))
+    session = await Session.over(js)
+    if plan.live is None:
+        backup = await in_thread(lambda stop: inspect(plan.resumes, "digest", stop))
+        backup.require_valid()
+    else:
+        async with RestoreLock(js, plan.name):
+            backup = await _delete(session, plan.live, plan.wanted, rules.backup_path)
+    if not plan.brings_back:
+        await _begin_empty(session, backup, plan.wanted, rules)
+        return Applied(None, backup.path)
+    result = await _restore(session, backup, rules, _laid_over(backup.config, plan.wanted, plan.changes))
     # This run deleted the old stream, or has said already that an earlier one did.
     notes = tuple(note for note in result.warnings if not (isinstance(note, Note) and note.kind == "resumed"))
     return Applied(None, backup.path, notes)
@@ -284,8 +286,7 @@ async def remove_stream(js: JetStream, live: StreamInfo, rules: Rules) -> str:
         if with_own_subjects(live.config) is not None:
             await end_reservation(js, live.name)
         if rules.backup_path and live.state.last_seq:
-            async with Session(js.connection.options) as session:
-                return (await back_up_and_delete(session, live, rules.backup_path, DELETED)).path
+            return (await back_up_and_delete(await Session.over(js), live, rules.backup_path, DELETED)).path
         async with _without_publishers(js, live) as fenced:
             now = await wait_until_quiet(js, live.name, fenced=fenced)
             if now is not None:

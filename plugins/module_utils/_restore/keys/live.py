@@ -12,7 +12,7 @@ import typing as t
 from ..._backup.tail.readers import PushReader
 from ..._base.times import parse_ns
 from ..._nats.api import JetStream
-from ..._nats.errors import ApiError
+from ..._nats.errors import NO_CONSUMER, ApiError
 from ..._nats.model import StreamInfo
 from ..._snapshot.v2.reader import Message
 
@@ -41,14 +41,14 @@ async def read_messages(js: JetStream, info: StreamInfo, sink: t.Callable[[Messa
 
 
 async def _pushed(js: JetStream, info: StreamInfo, taker: _Taker) -> bool:
-    """Read with a consumer. Returns false if the bucket takes no more consumers."""
+    """Read with a consumer. Returns false if the account's tiers or limits allow none."""
     if taker.position < info.last_seq:
         await js.link.room(info, taker.start())
     reader = PushReader(js, info, taker, _STALL)
     try:
         await reader.reach(info.last_seq)
     except ApiError as exc:
-        if exc.error != "maximum_consumers_limit":
+        if exc.err_code not in NO_CONSUMER:
             raise
         return False
     finally:

@@ -56,7 +56,8 @@ async def _ask(js: JetStream, subject: str, payload: bytes = b"", timeout: float
 class RestoreLock:
     """A lock on one stream. Use as an async context manager around every change to the stream.
 
-    Raises LockedError on entry if another run has the lock.
+    Entry waits if the connection is short of subscriptions, so take no second lock inside. It raises LockedError if
+    another run has the lock.
     """
 
     def __init__(self, js: JetStream, stream: str) -> None:
@@ -68,10 +69,15 @@ class RestoreLock:
         self.marker = f"{prefix}.natsops-restore-{hashlib.sha256(stream.encode()).hexdigest()[:20]}"
 
     async def __aenter__(self) -> RestoreLock:
+        connection = self._js.connection
+        self._subscription = await connection.subscribe(
+            self.marker, self._answer, lasting=True, check=self._require_free
+        )
+        return self
+
+    async def _require_free(self) -> None:
         if await _ask(self._js, self.marker):
             raise _locked(self._stream)
-        self._subscription = await self._js.connection.subscribe(self.marker, self._answer, lasting=True)
-        return self
 
     async def __aexit__(self, *exc_info: object) -> None:
         await self._js.connection.unsubscribe(self._subscription)

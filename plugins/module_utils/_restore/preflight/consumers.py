@@ -60,7 +60,8 @@ async def ask_limits(js: JetStream, streams: t.Iterable[StreamInfo]) -> ServerLi
 
 async def _asked(js: JetStream, stream: str, wish: Json, code: int) -> int:
     name = f"natsops_{uuid.uuid4().hex}"
-    config = {"name": name, "ack_policy": "explicit", "inactive_threshold": 1_000_000_000, **wish}
+    # Durable, so that it counts in the tier of its stream, and not in R1.
+    config = {"durable_name": name, "ack_policy": "explicit", "inactive_threshold": 1_000_000_000, **wish}
     request = {"stream_name": stream, "config": config, "action": "update"}
     try:
         await js.call(f"CONSUMER.CREATE.{stream}.{name}", request)

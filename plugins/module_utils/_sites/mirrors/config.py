@@ -9,10 +9,11 @@ from __future__ import annotations
 import dataclasses
 import re
 
+from ..._nats.account_limits import tiers_of
 from ..._nats.errors import OptionsError
 from ..._nats.known_fields import unsupported_stream_fields, without_unused
 from ..._nats.metadata import own_labels
-from ..._nats.model import BUCKETS, Json, StreamInfo
+from ..._nats.model import BUCKETS, Json, StreamInfo, is_queue
 from ..._nats.normal import EMPTY, stream_changes
 from ..._nats.release_lines import Line
 from ..promotion.plan import fixed_at_creation
@@ -22,6 +23,8 @@ from ..settings import settings
 _INACTIVE_NS = 10 * 10**9
 # Defaults that only some servers write out.
 _UNSAID = (("compression", "none"), ("persist_mode", "default"))
+# The first version that is known to choose a consumer's tier by its own replicas, and not by those of its stream.
+_CONSUMERS_HAVE_TIERS = (2, 10, 20)
 #: What no mirror copies, for people.
 NOT_COPIED = (
     "Deletions and purges at the origin. The mirror keeps these messages until it is promoted.",
@@ -129,6 +132,18 @@ def why_no_consumer(origin: StreamInfo, line: Line) -> str:
             f" {name} --max-consumers={number + 1}"
         )
     return ""
+
+
+def why_no_tier(origin: Json, account: Json, line: Line) -> str:
+    """Return why the origin's account refuses the consumer of a mirror; empty if it takes it.
+
+    `account`, `line`: the answer to INFO, and the version, on the site that has the origin.
+    """
+    tiers = tiers_of(account)
+    if not tiers or 1 in tiers or is_queue(origin) or line.version < _CONSUMERS_HAVE_TIERS:
+        return ""
+    known = " and ".join(f"R{one}" for one in sorted(tiers))
+    return f"its account has only the tier {known}, and a mirror's consumer counts in R1. Give the account a tier R1"
 
 
 def why_stopped(origin: Json, line: Line) -> str:

@@ -17,9 +17,9 @@ from ..._base.progress import meter
 from ..._base.threads import in_thread
 from ..._base.times import parse_ns
 from ..._base.waiting import Deadline
-from ..._nats.account_limits import wants_max_bytes
+from ..._nats.account_limits import Allowance, Need, wants_max_bytes
 from ..._nats.api import JetStream
-from ..._nats.errors import NatsError, TooLargeError
+from ..._nats.errors import ApiError, NatsError, TooLargeError, with_remedy
 from ..._nats.model import Json, StreamInfo, is_queue
 from ..._nats.session import Session
 from ..._repository.checks.backup import Backup, inspect
@@ -96,7 +96,10 @@ class Mirroring:
         self._wanted = wanted
         self._seeds = seeds
         self._slots = asyncio.Semaphore(_AT_ONCE)
-        self._wants_max_bytes = False
+        self._account: Json = {}
+        self._origin_account: Json = {}
+        self._planned: dict[str, StreamInfo] = {}
+        self._present: t.Sequence[StreamInfo] = ()
         self.selector = Selector((), wanted.streams, wanted.exclude)
         self.choice = Choice(wanted.streams, wanted.exclude, "")
 
@@ -120,7 +123,9 @@ class Mirroring:
             streams_of(self._session.js, names.__contains__), bucket.promotions()
         )
 
-        self._wants_max_bytes = wants_max_bytes(await self._session.js.start())
+        self._account, self._origin_account = await asyncio.gather(self._session.js.start(), self._there.start())
+        if check and names - existing.keys():
+            self._present = (await self._session.js.streams()).items
 
         async def one(origin: StreamInfo) -> Mirrored:
             name = mirror_name(origin.name, self._wanted.name_format)
@@ -151,7 +156,7 @@ class Mirroring:
             mirror,
             wanted.choices,
             clustered=js.clustered,
-            wants_max_bytes=self._wants_max_bytes,
+            wants_max_bytes=wants_max_bytes(self._account),
         )
         if not why and any(rules.mirrors_site(origin.config, api) for api in (js.prefix, f"$JS.{js.domain}.API")):
             why = f"it is itself a mirror of {origin.config['mirror'].get('name')} on this site"
@@ -159,6 +164,7 @@ class Mirroring:
         why = why or rules.why_stopped(origin.config, js.line)
         why = why or rules.unsupported(config, js.line)
         why = why or ("" if existing else rules.why_no_consumer(origin, self._there.line))
+        why = why or ("" if existing else rules.why_no_tier(origin.config, self._origin_account, self._there.line))
         if why:
             return Mirrored(origin.name, name, "refused", why)
         config = rules.for_server(config, origin.config, js.line)
@@ -206,14 +212,29 @@ class Mirroring:
 
     async def _create(self, origin: StreamInfo, config: Json, later: tuple[str, ...], check: bool) -> Mirrored:
         name, warnings, seeded = str(config["name"]), tuple[str, ...](), 0
+        if check:
+            self._predict(origin, config)
         if self._seeds is not None:
             found = await self._seeds.plant(self._session, self._there, origin, config, check=check)
             warnings, seeded = ((found.why,) if found.why else ()), found.messages
         if not check and not seeded:
-            await self._session.js.create_stream(config)
+            try:
+                await self._session.js.create_stream(config)
+            except ApiError as exc:
+                raise with_remedy(exc) from None
         return Mirrored(
             origin.name, name, "created", config=config, seeded=seeded, messages=seeded, later=later, warnings=warnings
         )
+
+    def _predict(self, origin: StreamInfo, config: Json) -> None:
+        """Raise the error with which this site's account would refuse the mirror."""
+        name = str(config["name"])
+        allowance = Allowance(config, self._account, self._present, self._session.js.line, self._planned)
+        refusal = allowance.refusal(Need(None, 0))
+        if refusal is not None:
+            text = f"create stream {name}: {refusal.reason}. {refusal.remedy}."
+            raise ApiError(text, err_code=refusal.err_code, code=None, description=refusal.reason)
+        self._planned[name] = dataclasses.replace(origin, config=config)
 
 
 async def wait_until_heard(js: JetStream, results: t.Sequence[Mirrored], seconds: float) -> list[Mirrored]:

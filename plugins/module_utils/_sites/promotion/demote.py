@@ -37,7 +37,7 @@ from ..._snapshot.states import time_ns
 from ..content import SLACK_NS, Comparison, Content, content_of, delete
 from ..errors import SiteError
 from ..members import Member, SiteBucket, look_at_origin
-from ..mirrors.config import Choices, Link, for_server, mirror_config, why_no_consumer, why_stopped
+from ..mirrors.config import Choices, Link, for_server, mirror_config, why_no_consumer, why_no_tier, why_stopped
 from ..mirrors.queues import why_harmful
 from ..records import Promotion
 from .plan import following
@@ -111,7 +111,12 @@ class Demotion:
         async with self._slots:
             return await self._run(demoted)
 
+    async def prepare(self) -> None:
+        """Create the bucket of the other site. Its account can refuse that, so do it before any stream changes."""
+        await self._bucket.ensure()
+
     async def _run(self, demoted: Demoted) -> str:
+        await self.prepare()
         path = ""
         if not demoted.mirrors:
             path = await self._replace(demoted)
@@ -181,6 +186,7 @@ class Demotion:
                 error="consumers_missing",
             )
         why = why_no_consumer(here, self._here.line) or why_stopped(here.config, js.line)
+        why = why or why_no_tier(here.config, await self._here.start(), self._here.line)
         if why:
             raise SiteError(
                 f"The stream {member.name} cannot have a mirror: {why}. Then run again.", error="mirror_refused"
@@ -240,7 +246,6 @@ class Demotion:
     async def _remember(self, demoted: Demoted) -> None:
         """Write into the bucket of the other site what it needs to take over again, and forget its old promotion."""
         name = demoted.member.origin_name
-        await self._bucket.ensure()
         seen = await look_at_origin(self._here, await self._here.stream_info(demoted.member.name), name)
         record = dataclasses.replace(seen.record, sources=demoted.promotion.sources)
         _old, revision = await self._bucket.stream_record(name)

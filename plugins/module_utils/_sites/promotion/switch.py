@@ -13,6 +13,7 @@ import typing as t
 
 from ..._base.text import count, listing
 from ..._base.waiting import until
+from ..._nats.api import JetStream
 from ..._nats.errors import ConnectionLostError, NatsError, RequestTimeoutError
 from ..._nats.fence import fills_itself, unfenced_config
 from ..._nats.release_lines import Line
@@ -21,7 +22,7 @@ from ..._snapshot.errors import FormatError
 from ..content import Comparison, Content, content_of
 from ..errors import SiteError
 from ..members import Member, SiteBucket, find_members
-from ..mirrors.config import why_no_consumer, why_stopped
+from ..mirrors.config import why_no_consumer, why_no_tier, why_stopped
 from ..mirrors.queues import why_harmful
 from .candidates import Ready, half_restored, ready_from, split, unchanged
 from .demote import Demotion, compare_old_stream, require_mirrors
@@ -59,7 +60,7 @@ class Switch:
         ready, results = await self._look(mirrors)
         _require_origins(ready)
         _require_consumers(ready)
-        await _require_mirrors_back(ready, there.line)
+        await _require_mirrors_back(ready, self._here.js, there.line)
         results += [half_restored(one) for one in self._members if one.half_restored]
         results += [unchanged(one) for one in self._members if one.promoted]
         if check:
@@ -71,7 +72,7 @@ class Switch:
             return sorted([*results, *await self._work.predict(ready)], key=lambda one: one.stream)
         if ready:
             await self._bucket.ensure()
-            results += await self._take_over(ready, catch_up)
+            results += await self._take_over(ready, demotion, catch_up)
         moved = [one for one in results if one.action in ("promoted", "unchanged")]
         try:
             found, _selector = await find_members(self._here.js, self._bucket, ["*"], [])
@@ -88,11 +89,12 @@ class Switch:
         here, there = self._here.js, self._there.js
         return split(await asyncio.gather(*(ready_from(here, there, one) for one in members)))
 
-    async def _take_over(self, ready: t.Sequence[Ready], catch_up: float) -> list[Promoted]:
+    async def _take_over(self, ready: t.Sequence[Ready], demotion: Demotion, catch_up: float) -> list[Promoted]:
         """Hold the publishers, prove that both sites are equal, and promote. Until then, everything can be undone."""
         there, names = self._there.js, [one.member.origin_name for one in ready]
         # Publishers need not wait for a mirror that is far behind, or that has stopped.
         await self._require_current(ready, catch_up, "Nothing was changed.")
+        await demotion.prepare()
         await self._delete_early(ready)
         await asyncio.gather(*(self._work.note(one, "fencing", 0) for one in ready))
         # Sources and schedules do not go on unharmed after a fence. So they are stopped last.
@@ -247,12 +249,14 @@ def _origin_state(ready: Ready) -> tuple[str, str, int]:
     return ready.member.name, origin.created, origin.last_seq
 
 
-async def _require_mirrors_back(ready: t.Iterable[Ready], line: Line) -> None:
+async def _require_mirrors_back(ready: t.Iterable[Ready], here: JetStream, line: Line) -> None:
     """The promoted streams get the settings of their origins, and then need mirrors on the other site."""
+    account = await here.start()
     for one in ready:
         if one.there is None:
             continue
         why = why_no_consumer(one.there.info, line) or why_stopped(one.there.info.config, line)
+        why = why or why_no_tier(one.there.info.config, account, here.line)
         why = why or await why_harmful(one.there.js, one.there.info, stored=False)
         if why:
             text = f"After the switch, stream {one.member.origin_name} could not get a mirror: {why}."
