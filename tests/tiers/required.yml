@@ -54,6 +54,7 @@ quick:
   - integration/events/test_jetstream_notify.py::test_a_finding_reaches_a_chat_and_a_mailbox
   - integration/cluster/test_jetstream_peer_evacuate.py::test_a_server_that_holds_nothing
   # Regression tests for data loss.
+  - integration/connection/test_account_limits.py::test_a_site_without_a_free_connection_is_alive
   - integration/state/test_nothing_is_lost.py
   - integration/cluster/test_jetstream_account_recover.py
   - integration/backup/test_jetstream_account_backup.py::test_prune_never_removes_the_backups_of_a_lost_account
@@ -78,6 +79,7 @@ ci:
   - integration/cluster/test_faults_cluster.py::test_servers_change_in_a_restore
   - integration/site/test_fence.py
   # Regression tests for data loss.
+  - integration/connection/test_account_limits.py::test_a_site_without_a_free_connection_is_alive
   - integration/chaos/test_sample.py::test_faults_that_were_found
   - integration/chaos/test_sample.py::test_every_replica_has_the_messages_when_a_restore_ends
   - integration/backup/test_last_good_copy.py
