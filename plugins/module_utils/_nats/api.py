@@ -9,6 +9,7 @@ from __future__ import annotations
 import contextlib
 import copy
 import dataclasses
+import functools
 import json
 import re
 import typing as t
@@ -35,6 +36,7 @@ from .pages import read_pages
 from .release_lines import Line
 from .servers import PING, Survey
 from .shapes import USER, decoded, read_answer, shape_of
+from .space import STALE_STATS, is_stale
 from .subjects import check_stream_name, may_publish
 
 # In a cluster, a list waits 4 s for silent servers. Then it names what is missing.
@@ -338,10 +340,14 @@ class JetStream:
         )
         return Listing(tuple(ConsumerInfo.parse(item) for item in items), tuple(missing), offline)
 
-    async def create_stream(self, config: Json) -> StreamInfo:
-        """Create a stream as `config` says."""
+    async def create_stream(self, config: Json, patience: float = STALE_STATS) -> StreamInfo:
+        """Create a stream as `config` says.
+
+        `patience`: seconds for a cluster without free space to notice that another stream was deleted.
+        """
         name = config["name"]
-        info = StreamInfo.parse(await self.call(f"STREAM.CREATE.{name}", config, what=f"create stream {name}"))
+        create = functools.partial(self.call, f"STREAM.CREATE.{name}", config, what=f"create stream {name}")
+        info = StreamInfo.parse(await retried(create, is_stale, patience, pause=1.0))
         self._created[name] = info.created
         return info
 

@@ -42,7 +42,7 @@ from .origins.positions import remove_placeholders
 from .origins.sources import same_but_starts
 from .origins.wait import reaches_origins, wait_for_streams
 from .preflight.requests import plan_rollback, room_for, tried_out
-from .preflight.trial import try_with_probe
+from .preflight.trial import trials_for, try_with_probe
 from .recover.recreated import held_subjects
 from .send import Sender, fitted
 from .verify.restored import verify_restored
@@ -221,9 +221,10 @@ class Execution:
     async def _try_out(self) -> None:
         """Let the server show with empty trial streams what no request could ask."""
         plan = self.plan
-        self.choice = await tried_out(self._js, self._job, plan)
-        if plan.deletes:
-            await try_with_probe(self._js, plan.backup.consumers, plan.config, plan.existing)
+        async with trials_for(self._js, plan.name):
+            self.choice = await tried_out(self._js, self._job, plan)
+            if plan.deletes:
+                await try_with_probe(self._js, plan.backup.consumers, plan.config, plan.existing)
 
     async def _take_up_restored(self) -> None:
         """An earlier run has restored the data: only the rest is left to do."""

@@ -110,7 +110,8 @@ def servers_of(case):
         options |= {"auth": "jwt", "accounts": {"APP": {"limits": {**NO_LIMITS, "tiered_limits": tiers}}}}
     if not case.clustered:
         return Server(Options(**options))
-    return Cluster(Options(**options, versions={f"n{number + 1}": one for number, one in enumerate(case.versions)}))
+    versions = {f"n{number + 1}": one for number, one in enumerate(case.versions)}
+    return Cluster(Options(**options, versions=versions), size=len(versions))
 
 
 def store(endpoint, stream, size, seed, user="app"):

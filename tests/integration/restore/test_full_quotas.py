@@ -9,9 +9,11 @@ import os
 
 import pytest
 
+from integration.cluster import kit
 from integration.expect import works
 from integration.faults import api
 from integration.restore.quotas import MESSAGE, QUOTA, Case, draw, play, run_restore, servers_of, store
+from integration.runbook import Runbooks
 from servers import oracle
 from servers.ansible import run_module
 from servers.binaries import DEFAULT_SERVER
@@ -162,3 +164,42 @@ def test_a_rollback_needs_no_temp_path(make_server, tmp_path):
     done = run_restore({**options, "on_conflict": "replace"}, breaks=True)
     assert done["now"] == "old stream put back", done["msg"]
     assert oracle.dump(target, "S") == before
+
+
+@pytest.mark.slow
+def test_an_empty_stream_is_recreated_in_its_own_reservation():
+    with servers_of(Case(NEW * 3)) as cluster:
+        config = {"name": "S", "subjects": ["S.>"], "max_bytes": QUOTA * 6 // 10, "num_replicas": 3}
+        api(cluster, "STREAM.CREATE.S", config)
+        cluster.settle("S")
+        works("jetstream_stream", {**cluster.connection(), "name": "S", "retention": "workqueue", "recreate": "backup"})
+        assert oracle.stream_info(cluster, "S")["config"].items() >= {**config, "retention": "workqueue"}.items()
+
+
+@pytest.mark.slow
+@pytest.mark.timeout(600)
+@pytest.mark.parametrize(
+    "case",
+    [
+        Case(OLD * 4, "account", share=1),
+        Case(OLD * 4, "account", max_bytes_required=True, share=1, saved=0.1),
+        Case(OLD * 4),
+    ],
+    ids=["account", "max_bytes_required", "server"],
+)
+def test_node_loss_restores_into_a_reserved_quota(case, tmp_path):
+    with servers_of(case) as cluster:
+        size = int(QUOTA * case.share)
+        home = api(cluster, "STREAM.CREATE.S", {"name": "S", "subjects": ["S.>"], "max_bytes": size})["cluster"][
+            "leader"
+        ]
+        store(cluster, "S", int(size * case.saved), "S")
+        saved, runbooks = oracle.dump(cluster, "S"), Runbooks(cluster, tmp_path)
+        runbooks.repository.mkdir()
+        works("jetstream_account_backup", {**cluster.connection(), "path": str(runbooks.repository / "APP")})
+        kit.not_leader(cluster, home)
+        cluster.node(home).kill()
+        done = runbooks.run("node_loss", node_loss_disk="lost", node_loss_server=home, node_loss_confirm_dead=home)
+        assert (done.code, done.report["outcome"]) == (0, "done"), done.output
+        assert oracle.dump(cluster, "S") == saved
+        assert oracle.stream_info(cluster, "S")["config"]["max_bytes"] == size

@@ -85,11 +85,11 @@ class Reservation:
         for size in (-1, 1):
             self.made, self._size = True, size
             try:
-                await js.create_stream({**config, "max_bytes": size})
+                await js.create_stream({**config, "max_bytes": size}, patience=0)
             except RequestTimeoutError:
                 # The meta group refuses other streams also while this one has no leader.
                 if needs_leader:
-                    await require_leader(js, self.name, self._stream)
+                    await require_leader(js, self._stream)
             except (ApiError, PermissionDeniedError) as exc:
                 self.made = False
                 if exc.err_code == _WANTS_MAX_BYTES:

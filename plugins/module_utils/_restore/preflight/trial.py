@@ -16,16 +16,15 @@ import dataclasses
 import json
 import typing as t
 
-from ..._base.waiting import retried
 from ..._nats.account_limits import reserved_by
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, NatsError, PermissionDeniedError, RequestTimeoutError
 from ..._nats.model import Json, StreamInfo
-from ..._nats.space import FULL, NO_PEERS, STALE_STATS, is_stale, lacks_space
+from ..._nats.space import FULL, NO_PEERS, STALE_STATS, lacks_space
 from ..._nats.subjects import may_publish
 from ..._repository.errors import RestoreError
 from ..._repository.manifest import ConsumerRecord
-from .relax import Requests, probe_config, relax_after
+from .relax import Requests, probe_config, probe_name, relax_after
 
 _STREAM_FULL = 10027
 # No server has this tag. If somebody deletes the stream meanwhile, the request cannot create a new one in a cluster.
@@ -109,8 +108,8 @@ async def try_with_probe(
     probe = probe_config(config)
     wanted, held = reserved_by(config), _reserved(existing.config, config) if existing else 0
     try:
-        created = wanted > held and await _create(js, config, wanted - held, STALE_STATS)
-        if not (created or await _create(js, config, min(wanted, 1), 0)):
+        created = wanted > held and await _create(js, probe, wanted - held, STALE_STATS)
+        if not (created or await _create(js, probe, min(wanted, 1), 0)):
             return
     except ApiError as exc:
         if lacks_space(exc) and wanted <= held:
@@ -136,7 +135,7 @@ async def can_place(js: JetStream, config: Json, size: int, patience: float = 0)
     ):
         return None
     try:
-        created = await _create(js, config, size, patience)
+        created = await _create(js, probe, size, patience)
     except (ApiError, PermissionDeniedError) as exc:
         return False if isinstance(exc, ApiError) and lacks_space(exc) else None
     if created:
@@ -144,34 +143,37 @@ async def can_place(js: JetStream, config: Json, size: int, patience: float = 0)
     return created or None
 
 
-async def _create(js: JetStream, config: Json, size: int, patience: float) -> bool:
-    """Create the trial stream for `config`. Returns false if a quota has no room for it. Raises NatsError.
-
-    `patience`: seconds to wait for a cluster to notice that another stream is gone.
-    """
-    probe, stream = probe_config(config), config["name"]
+async def _create(js: JetStream, probe: Json, size: int, patience: float) -> bool:
+    """Create a trial stream. Returns false if a quota has no room for it. Raises ApiError."""
     try:
-        await retried(lambda: js.create_stream({**probe, "max_bytes": size or -1}), is_stale, patience, pause=1.0)
+        await js.create_stream({**probe, "max_bytes": size or -1}, patience)
     except ApiError as exc:
         if exc.err_code not in (*FULL, _STREAM_FULL):
             raise
         return False
-    except RequestTimeoutError:
-        try:
-            await require_leader(js, probe["name"], stream)
-        finally:
-            await _delete(js, probe["name"])
-        raise
     return True
 
 
-async def require_leader(js: JetStream, probe: str, stream: str) -> None:
-    """After the creation of the empty stream `probe` has timed out: raise RestoreError if it has no leader.
+@contextlib.asynccontextmanager
+async def trials_for(js: JetStream, stream: str) -> t.AsyncIterator[None]:
+    """Around trials: if the creation of a trial stream times out, find out why, and remove it."""
+    try:
+        yield
+    except RequestTimeoutError:
+        try:
+            await require_leader(js, stream)
+        finally:
+            await _delete(js, probe_name(stream))
+        raise
+
+
+async def require_leader(js: JetStream, stream: str) -> None:
+    """Raise RestoreError if the trial stream or the reservation for `stream` exists, and has no leader.
 
     A restored stream would get none either. A server whose data exceeds its limit does not stand for election.
     """
     try:
-        found = await js.find_stream(probe) if js.clustered else None
+        found = await js.find_stream(probe_name(stream)) if js.clustered else None
         if found is None or (found.cluster or {}).get("leader"):
             return
     except RequestTimeoutError:
