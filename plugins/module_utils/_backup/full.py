@@ -222,7 +222,7 @@ def _write_manifest(
         format=str(report.format),
         files=(
             FileDigest(BACKUP_JSON, len(backup_json), hashlib.sha256(backup_json).hexdigest()),
-            FileDigest(target, report.size, report.sha256),
+            FileDigest(target, report.size, report.sha256, report.crc32c),
         ),
         config=config,
         state=state,

@@ -52,7 +52,8 @@ def _or_nothing(each: s.Shape) -> s.Shape:
 
 SHA256 = s.matching("[0-9a-f]{64}", "a SHA-256 in hexadecimal")
 _PAIR = s.record({"consumer_seq": s.count, "stream_seq": s.count})
-FILE = s.record({"name": s.one_of(*sorted(STREAM_FILES)), "size": s.count, "sha256": SHA256}, only=True)
+_FILE_FIELDS = {"name": s.one_of(*sorted(STREAM_FILES)), "size": s.count, "sha256": SHA256}
+FILE = s.record(_FILE_FIELDS, only=True)
 _CONSUMER = s.record(
     {
         "name": s.name,
@@ -87,7 +88,7 @@ MANIFEST: s.Shape = s.record(
         "stream": s.name,
         "account": s.text,
         "format": s.one_of("V1", "V2"),
-        "files": s.listed(FILE),
+        "files": s.listed(s.record(_FILE_FIELDS, {"crc32c": s.count}, only=True)),
         "config": _config,
         "state": _state,
         "exact": s.flag,

@@ -45,11 +45,19 @@ def readable(content: t.Mapping[str, t.Any]) -> bytes:
 
 @dataclasses.dataclass(frozen=True)
 class FileDigest:
-    """A file of the backup: its size in bytes and SHA-256 in hexadecimal."""
+    """A file of the backup: its size in bytes and SHA-256 in hexadecimal.
+
+    `crc32c`: only of a snapshot file, and only if the host that wrote it had google-crc32c. So it is not compared.
+    """
 
     name: str
     size: int
     sha256: str
+    crc32c: int | None = dataclasses.field(default=None, compare=False)
+
+    def dump(self) -> Json:
+        """The entry as a manifest has it."""
+        return {key: value for key, value in vars(self).items() if value is not None}
 
 
 @dataclasses.dataclass(frozen=True)
@@ -169,7 +177,7 @@ class Manifest:
         body = with_both_names({"manifest": FORMAT, **vars(self)})
         body.pop("digest", None)
         body.pop(_READ_FROM, None)
-        body["files"] = [vars(entry) for entry in self.files]
+        body["files"] = [entry.dump() for entry in self.files]
         body["consumers"] = [entry.dump() for entry in self.consumers]
         body["sources"] = [vars(entry) for entry in self.sources]
         if not self.sources:
@@ -251,14 +259,20 @@ def load_manifest(directory: str, known: Manifest | None = None) -> Manifest | N
     return Manifest.load(content, path)
 
 
-def digest_of(path: str) -> FileDigest:
-    """Size and SHA-256 of a file."""
+def digest_of(path: str, *, with_crc: bool = False) -> FileDigest:
+    """Size and SHA-256 of a file. `with_crc`: also its CRC-32C, if that is fast here."""
     hasher = hashlib.sha256()
-    size = 0
+    size, crc = 0, None
+    if with_crc:
+        from .._snapshot.codec import crc32c  # noqa: PLC0415  many runs read only manifests
+
+        crc = 0 if crc32c.FAST else None
     for block in read_pieces(path, DATA, _BLOCK):
         hasher.update(block)
         size += len(block)
-    return FileDigest(os.path.basename(path), size, hasher.hexdigest())
+        if crc is not None:
+            crc = crc32c.extend(crc, block)
+    return FileDigest(os.path.basename(path), size, hasher.hexdigest(), crc)
 
 
 # ------------------------------------------------------------

@@ -102,6 +102,7 @@ class SnapshotReport:
 
     - format: "V1", "V2", or None for other files.
     - size: bytes of the file. sha256: of the file, in hexadecimal. raw_size: decoded bytes.
+    - crc32c: of the file, or None without google-crc32c.
     - stream, config: from the snapshot itself, V1 only.
     - state: the state in the snapshot, with the names of the JetStream API, or None. V2 also has consumer_count.
     - first_message, last_message: {"sequence", "subject", "time_ns"}, or None if unknown. V1 has only the first.
@@ -134,6 +135,7 @@ class SnapshotReport:
     early_index: bool = False
     damaged: tuple[int, ...] = ()
     problems: tuple[Problem, ...] = ()
+    crc32c: int | None = None
 
     @property
     def valid(self) -> bool:

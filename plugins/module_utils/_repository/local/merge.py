@@ -115,7 +115,7 @@ def merge(wanted: Wanted, target: str, stop: Stop | None = None, moved: Moved = 
         manifest = dataclasses.replace(
             made,
             format=form,
-            files=(digest_of(os.path.join(target, BACKUP_JSON)), digest_of(file_path)),
+            files=(digest_of(os.path.join(target, BACKUP_JSON)), digest_of(file_path, with_crc=True)),
             config=config,
             state=state,
             # The next backup compares the newest ones with the live stream.

@@ -193,7 +193,7 @@ def _object(file: FileDigest) -> Json:
 
 def index_bytes(index: Index) -> bytes:
     """The content of a set's index."""
-    streams = {name: [dataclasses.asdict(file) for file in files] for name, files in index.streams.items()}
+    streams = {name: [{"name": file.name, **_object(file)} for file in files] for name, files in index.streams.items()}
     return json.dumps({"set_file": index.set_file, "streams": streams}, sort_keys=True).encode()
 
 

@@ -18,6 +18,7 @@ from concurrent.futures import Future, ThreadPoolExecutor
 from dataclasses import replace
 from typing import Any, Callable
 
+from ..codec import crc32c
 from ..codec.s2 import STORED, Frame, FrameParser, check_stored, decode_frame
 from ..data import MOST_CONSUMER, TOO_LARGE, Data, Moved, allowance, ignore, most_decoded, pieces_of
 from ..errors import FormatError
@@ -97,6 +98,7 @@ class QuickCheck:
         self._whole = whole
         self._decode = _once(decode)
         self._digest = _Digest() if hashed else None
+        self._crc = 0 if crc32c.FAST else None
         self._frames = FrameParser()
         self._raw_size = 0
         self._problems: list[Problem] = []
@@ -108,7 +110,7 @@ class QuickCheck:
     def feed(self, data: bytes | bytearray | memoryview) -> None:
         """Take the next bytes. Damage never raises errors: finish reports it.
 
-        After damage, only size and digest are updated.
+        After damage, only size and checksums are updated.
 
         What is read-only is kept without a copy, and must not change. Other data is copied first.
         """
@@ -116,6 +118,8 @@ class QuickCheck:
             data = bytes(data)
         if self._digest:
             self._digest.update(data)
+        if self._crc is not None:
+            self._crc = crc32c.extend(self._crc, data)
         self.size += len(data)
         if self._broken:
             return
@@ -141,7 +145,8 @@ class QuickCheck:
                     self._part.finish()
                 except FormatError as error:
                     self._give_up(error)
-            report = SnapshotReport(None, self.size, self._digest.hexdigest() if self._digest else "", self._raw_size)
+            sha256 = self._digest.hexdigest() if self._digest else ""
+            report = SnapshotReport(None, self.size, sha256, self._raw_size, crc32c=self._crc)
             if any(problem.id == TOO_LARGE for problem in self._problems):
                 self._part = None  # Free the memory, because a repository can have many such files.
             if self._part is not None:

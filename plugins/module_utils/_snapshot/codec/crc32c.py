@@ -101,7 +101,9 @@ def _library_extend() -> Callable[[int, Buffer], int] | None:
 
 
 _native = _library_extend()
-ENGINE = "google-crc32c" if _native is not None else "python"
+#: Whether a CRC-32C costs much less than a SHA-256. Only then is it computed for whole files.
+FAST = _native is not None
+ENGINE = "google-crc32c" if FAST else "python"
 extend: Callable[[int, Buffer], int] = _native if _native is not None else python_extend
 
 
