@@ -110,7 +110,7 @@ async def restore(session: Session, path: str, stream: str) -> None:
     from ansible_collections.natsops.jetstream.plugins.module_utils._restore.stream import restore_stream
 
     if stream:
-        done = await restore_stream(session, inspect(path), RestoreOptions())
+        done = await restore_stream(session, inspect(path, defer_digest=True), RestoreOptions())
         print(done.status)
         return
     results = await AccountRestore(session, path, AccountRestoreOptions(), check=False).run()

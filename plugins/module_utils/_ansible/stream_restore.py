@@ -39,7 +39,7 @@ async def stream_restore(context: Context) -> Outcome:
     if options.stream:
         check_stream_name(options.stream)
     path = normal_path(params["path"])
-    backup = await asyncio.get_running_loop().run_in_executor(None, _open, path, options)
+    backup = await asyncio.get_running_loop().run_in_executor(None, _open, path, options, context.check_mode)
     async with Session(context.connection) as session, stray_finder(context, session) as (strays, notes):
         check_chunk(session, params)
         await session.js.connection.subscriptions.require(TO_CHANGE_STREAMS)
@@ -58,7 +58,7 @@ async def stream_restore(context: Context) -> Outcome:
     )
 
 
-def _open(path: str, options: RestoreOptions) -> Backup:
+def _open(path: str, options: RestoreOptions, check: bool) -> Backup:
     path = held_backup(path)
     if not looks_like_backup(path):
         if any(looks_like_backup(entry.path) for entry in entries(path)):
@@ -69,6 +69,7 @@ def _open(path: str, options: RestoreOptions) -> Backup:
             )
         raise wrong_path_error(path, (STREAM,), "the backup of a stream")
     with meter.waiting(f"Checking the backup {path}"):
-        backup = without_later_damage(inspect(path, options.verify), options.selection.until_ns)
+        found = inspect(path, options.verify, defer_digest=not check)
+        backup = without_later_damage(found, options.selection.until_ns)
     backup.require_valid()
     return backup

@@ -208,7 +208,8 @@ class AccountRestore:
         options = self._options.of(member.name, increments=True)
 
         def look(stop: t.Callable[[], bool]) -> Backup:
-            return without_later_damage(inspect(member.path, options.verify, stop), options.selection.until_ns, stop)
+            found = inspect(member.path, options.verify, stop, defer_digest=not self._check)
+            return without_later_damage(found, options.selection.until_ns, stop)
 
         backup = await in_thread(look)
         backup.require_valid()

@@ -29,7 +29,7 @@ from .._nats.subjects import takes
 from .._repository.checks.backup import Backup
 from .._repository.errors import InvalidBackupError
 from .._repository.local import consumer_states as states
-from .._repository.local.open_data import EditedData, data_to_send, lasting_path, open_data
+from .._repository.local.open_data import EditedData, data_to_send, lasting_path, open_data, require_digest
 from .._repository.manifest import ConsumerRecord, sequences
 from .._snapshot.errors import FormatError
 from .._snapshot.reader import Consumer, Snapshot, open_snapshot
@@ -79,6 +79,9 @@ class Delivery:
         `fates`: of the consumers of other streams. `ends`: the last sequence of origins that this run restored.
         """
         backup, sources = self.backup, bool(self.config.get("sources"))
+        if sources or self.config.get("mirror"):
+            # Before it is sent, its positions move consumers on its origins, and may be written into a new snapshot.
+            await require_digest(backup)
         changes_retention = self.config.get("retention") != backup.config.get("retention")
         if not (fates or sources or (changes_retention and backup.consumers) or states.is_incomplete(backup)):
             return
@@ -120,7 +123,7 @@ class Delivery:
         os.lseek(self._descriptor, 0, os.SEEK_SET)
         if self._edits is None:
             return await data_to_send(self.backup, self._descriptor, config)
-        return EditedData(self._descriptor, self._edits)
+        return EditedData(self.backup, self._descriptor, self._edits)
 
     async def move_own_consumers(self) -> None:
         """Move the consumers that the stream has on its origins to where the backup was."""

@@ -19,6 +19,7 @@ from .._nats.subjects import check_stream_name
 from .._repository.checks import compare
 from .._repository.checks.backup import warnings_of
 from .._repository.local.chain import chained
+from .._repository.local.open_data import require_digest
 from .._repository.results import RestoreResult
 from .job import RestoreJob
 from .live.configuration import relaxed_warning
@@ -142,6 +143,7 @@ async def _examine(js: JetStream, job: RestoreJob, create: Plan, existing: Strea
     """The plan for the stream `existing`, from its differences in messages, configuration and consumers."""
     if existing is None:
         return create
+    await require_digest(create.backup)
     backup, name, replace = create.backup, create.name, job.options.replaces(existing)
     existing = dataclasses.replace(existing, config=with_own_subjects(existing.config) or existing.config)
     existing, of_state, notes = await compare_live_stream(js, backup, existing, job.target.gone_back, replace=replace)

@@ -11,8 +11,9 @@ import dataclasses
 import typing as t
 
 from .._nats.api import JetStream
-from .._nats.errors import NatsError
+from .._nats.errors import ApiError, NatsError
 from .._repository.errors import ConflictError
+from .._repository.local.open_data import require_digest
 from .._repository.local.safety import KEPT, REPLACED
 from .._repository.results import RestoreResult
 from .errors import OccupiedError
@@ -130,6 +131,8 @@ class Run:
             await self._execution.undo_phase(failure)
         if not isinstance(failure, NatsError):
             raise failure
+        if isinstance(failure, ApiError):
+            await require_digest(self._job.backup)  # the server may have met damage before this run did
         if isinstance(failure, ConflictError) and self._job.options.on_conflict == "merge" and not self._merges:
             # An application can have created the stream meanwhile. Then there is something to merge into.
             found = await self._js.find_stream(self._job.name)

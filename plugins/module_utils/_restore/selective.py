@@ -22,7 +22,7 @@ from .._nats.release_lines import Line
 from .._repository.checks.backup import Backup
 from .._repository.errors import InvalidBackupError, RestoreError
 from .._repository.local.chain import chained, lies_between, manifest_of, open_backup, selection_in, summed
-from .._repository.local.open_data import lasting_path, open_data
+from .._repository.local.open_data import lasting_path, open_data, require_digest
 from .._repository.manifest import ConsumerRecord, up_to
 from .._repository.results import RestoreResult
 from .._snapshot.check.consistency import rebuilt_problems
@@ -159,6 +159,7 @@ async def selected_part(js: JetStream, job: RestoreJob) -> t.AsyncIterator[Part]
     """Write what the options select into a temporary file. Check mode reads everything and writes nothing."""
     backup, selection = job.backup, job.options.selection
     meta = _meta(js, backup, job.options)
+    await require_digest(backup)
     with scratch(job, backup.known_bytes) as file:
         snapshot, rewritten = await to_its_end(lambda stop: _rewritten(job, meta, file, stop))
         if not job.may_be_empty:

@@ -17,6 +17,7 @@ from .._nats.session import Session
 from .._repository.checks.backup import Backup, inspect
 from .._repository.errors import RestoreError
 from .._repository.local import safety
+from .._repository.local.open_data import require_digest
 from .._repository.results import RestoreResult
 from .._snapshot.errors import FormatError
 from .job import RestoreJob, Slot
@@ -54,6 +55,7 @@ async def restore_stream(
         return RestoreResult(
             replaced.stream, "would_finish", backup.path, reason="its last merge did not finish", warnings=notes
         )
+    await require_digest(backup)
     for one in left:
         await _put_back(session, job, replaced, one)
     now = await session.run(look_at_target)

@@ -24,9 +24,17 @@ from ..._snapshot.errors import FormatError
 from ..._snapshot.report import ERROR, PROBLEMS, WARNING, Problem, SnapshotReport
 from ..errors import InvalidBackupError
 from ..local.directory import CHECKED, DATA_V1, DATA_V2, DRILLED, MANIFEST, TAILS
-from ..manifest import ConsumerRecord, Manifest, SourceRecord, load_manifest, tails_of
+from ..manifest import ConsumerRecord, FileDigest, Manifest, SourceRecord, load_manifest, tails_of
 from . import suspect
-from .files import UNREADABLE, consistency_problems, find_data, manifest_problems, read_backup_json, wrong_file
+from .files import (
+    UNREADABLE,
+    consistency_problems,
+    crc_matches,
+    find_data,
+    manifest_problems,
+    read_backup_json,
+    wrong_file,
+)
 from .suspect import SUSPECT
 
 if t.TYPE_CHECKING:
@@ -49,6 +57,16 @@ MEANINGS = {
     "empty_directory": "The directory is empty. The nats command line leaves such directories for memory streams.",
 }
 _SET = re.compile(r"\d{8}T\d{6}Z")
+# A smaller file is hashed in less time than it takes to remove a failed restore.
+_WORTH_DEFERRING = 4 * 1024 * 1024
+
+
+@dataclasses.dataclass
+class DeferredDigest:
+    """The SHA-256 that a data file must have, of which only the CRC-32C was checked. Copies of a Backup share it."""
+
+    sha256: str
+    matched: bool = False
 
 
 @dataclasses.dataclass(frozen=True)
@@ -60,6 +78,7 @@ class Backup:
     inode of the directory. `fitted`: the consumers as the restored stream can have them. `unwritten`: in check
     mode, a derived backup has no file of its own. Then this is the backup that it is a part of, which part, and how
     its messages are edited. `copied`: the positions of the sources, where no manifest has them.
+    `deferred`: see `inspect`.
     """
 
     path: str
@@ -77,6 +96,7 @@ class Backup:
     fitted: tuple[ConsumerRecord, ...] | None = None
     unwritten: tuple[Backup, Selection, t.Callable[[Message], Message] | None] | None = None
     copied: tuple[SourceRecord, ...] = ()
+    deferred: DeferredDigest | None = None
 
     @property
     def sources(self) -> tuple[SourceRecord, ...]:
@@ -162,12 +182,22 @@ def problems_json(problems: t.Iterable[Problem]) -> list[Json]:
     ]
 
 
-def inspect(path: str, level: str = "quick", stop: t.Callable[[], bool] | None = None, moved: Moved = ignore) -> Backup:
+def inspect(
+    path: str,
+    level: str = "quick",
+    stop: t.Callable[[], bool] | None = None,
+    moved: Moved = ignore,
+    *,
+    defer_digest: bool = False,
+) -> Backup:
     """Read the backup in a directory; damage is in `problems`, never raised. Raises UnreadableError.
 
     `level`: `none` compares names and sizes only. `digest` also compares the files with the manifest's digests.
     `quick` reads every byte once. `full` also decodes and counts everything. If `stop` returns true, the check ends
     with an exception.
+
+    `defer_digest`: `quick` may compare the CRC-32C of the data file in place of its SHA-256. The caller must then send
+    the file through `EditedData`, or call `require_digest` before it relies on the data in any other way.
     """
     about = status(path, follow=True)
     place = (about.st_dev, about.st_ino) if about else None
@@ -187,9 +217,11 @@ def inspect(path: str, level: str = "quick", stop: t.Callable[[], bool] | None =
         except OSError as exc:
             problems.append(wrong_file(data, exc))
             data = ""
+    expected = _deferrable(manifest, data) if defer_digest and level == "quick" else None
     if data and level not in ("none", "digest"):
+        known = int((content.get("state") or {}).get("bytes") or 0)
         try:
-            report = check_file(data, level, stop, int((content.get("state") or {}).get("bytes") or 0), moved)
+            report = check_file(data, level, stop, known, moved, hashed=expected is None)
         except OSError as exc:
             problems.append(wrong_file(data, exc))
         else:
@@ -199,7 +231,20 @@ def inspect(path: str, level: str = "quick", stop: t.Callable[[], bool] | None =
     found = Backup(
         path, level, manifest=manifest, data=data, size=size, report=report, problems=tuple(problems), place=place
     )
+    if expected and report and crc_matches(report, expected):
+        found = dataclasses.replace(found, deferred=DeferredDigest(expected.sha256))
     return concluded(found, content, lambda name: os.path.join(path, name), stop)
+
+
+def _deferrable(manifest: Manifest | None, data: str) -> FileDigest | None:
+    """The manifest's entry for the data file, if it saves time to check its SHA-256 later."""
+    from ..._snapshot.codec import crc32c  # noqa: PLC0415  many runs read only manifests
+
+    # A backup with increments is never sent as it is.
+    if manifest is None or manifest.chain is not None or not crc32c.FAST:
+        return None
+    entry = next((one for one in manifest.files if one.name == os.path.basename(data)), None)
+    return entry if entry and entry.crc32c is not None and entry.size >= _WORTH_DEFERRING else None
 
 
 def survey(path: str, level: str, stop: t.Callable[[], bool] | None = None, moved: Moved = ignore) -> Backup:

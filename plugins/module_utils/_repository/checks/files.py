@@ -17,9 +17,14 @@ from ..._snapshot.check.consistency import check_directory_consistency
 from ..._snapshot.report import WARNING, Problem, SnapshotReport
 from .. import formats
 from ..local.directory import BACKUP_JSON, BASE_JSON, DATA_V1, DATA_V2, TAILS
-from ..manifest import Manifest, digest_of
+from ..manifest import FileDigest, Manifest, digest_of
 
 UNREADABLE = "unreadable"
+
+
+def wrong_digest(name: str) -> Problem:
+    """The problem of a file with another SHA-256 than the manifest has."""
+    return Problem("digest_differs", name, "its SHA-256 differs from the manifest")
 
 
 def wrong_file(path: str, exc: OSError) -> Problem:
@@ -75,7 +80,10 @@ def consistency_problems(recorded: int, report: SnapshotReport, content: Json) -
 def manifest_problems(
     path: str, manifest: Manifest, data: str, size: int, report: SnapshotReport | None, *, hashed: bool
 ) -> t.Iterator[Problem]:
-    """Where the files of a directory differ from the manifest. `hashed`: also hash the data file."""
+    """Where the files of a directory differ from the manifest. `hashed`: also hash the data file.
+
+    A `report` without a SHA-256 is compared by its CRC-32C. If that differs, the SHA-256 decides.
+    """
     for expected in manifest.files:
         file_path = os.path.join(path, expected.name)
         if not is_regular(file_path):
@@ -87,8 +95,10 @@ def manifest_problems(
             text = f"the file has {actual_size} bytes; it had {expected.size} when it was backed up"
             yield Problem("digest_differs", expected.name, text)
             continue
-        if file_path == data and report is not None:
+        if file_path == data and report is not None and report.sha256:
             sha256 = report.sha256
+        elif file_path == data and report is not None and crc_matches(report, expected):
+            continue
         elif (file_path == data or expected.name in TAILS) and not hashed and report is None:
             sha256 = expected.sha256
         else:
@@ -98,4 +108,9 @@ def manifest_problems(
                 yield wrong_file(file_path, exc)
                 continue
         if sha256 != expected.sha256:
-            yield Problem("digest_differs", expected.name, "its SHA-256 differs from the manifest")
+            yield wrong_digest(expected.name)
+
+
+def crc_matches(report: SnapshotReport, expected: FileDigest) -> bool:
+    """Whether both have a CRC-32C, and it is the same."""
+    return report.crc32c is not None and report.crc32c == expected.crc32c

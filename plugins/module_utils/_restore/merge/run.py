@@ -19,7 +19,7 @@ from ..._nats.metadata import with_merge
 from ..._nats.model import StreamInfo
 from ..._repository.checks.backup import warnings_of
 from ..._repository.local.chain import chained, lies_between
-from ..._repository.local.open_data import lasting_path, open_data
+from ..._repository.local.open_data import lasting_path, open_data, require_digest
 from ..._repository.results import RestoreResult
 from ..errors import require_selected
 from ..job import RestoreJob
@@ -48,6 +48,7 @@ async def plan_as_merge(
     """Plan the merge of the job's backup into the live stream `info`. The backup stays open as long as `files`."""
     backup = job.backup
     backup.require_valid()
+    await require_digest(backup)
     info = dataclasses.replace(info, config=with_own_subjects(info.config) or info.config)
     data = lasting_path(files.enter_context(open_data(backup)), backup.data)
     with reading(backup), meter.waiting(f"Comparing {info.name} with its backup"):

@@ -20,6 +20,7 @@ from ..._nats.model import Json, StreamInfo
 from ..._repository.checks.backup import Backup
 from ..._repository.checks.compare import MARKER
 from ..._repository.errors import ConflictError, RestoreError
+from ..._repository.local.open_data import require_digest
 from ..._repository.results import RestoreResult
 from ..._snapshot.states import State, is_recreated, of_backup, time_ns
 from ..live.marker import marker_of
@@ -66,6 +67,7 @@ async def clear_strays(js: JetStream, backup: Backup, options: RestoreOptions, *
     config = wanted_config(backup, options)
     require_rights(js, name, replaces=True, keeps=False)
     if not check:
+        await require_digest(backup)
         await _clear(js, strays, config, max(options.settle_timeout, _PATIENCE), deletes=deletes)
     if not deletes:
         return None

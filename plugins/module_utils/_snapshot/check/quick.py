@@ -186,14 +186,14 @@ class QuickCheck:
 
 
 def quick_file(
-    path: Data, stop: Callable[[], bool] | None = None, known: int = 0, moved: Moved = ignore
+    path: Data, stop: Callable[[], bool] | None = None, known: int = 0, moved: Moved = ignore, *, hashed: bool = True
 ) -> SnapshotReport:
     """Check a file. Damage is in the report. Raises OSError if the file cannot be read.
 
     stop is called now and then; if it returns True, the check ends with FormatError "stopped". known: the bytes of the
-    stream, by its state. They limit how much of the file is decoded.
+    stream, by its state. They limit how much of the file is decoded. Without hashed, the report has no SHA-256.
     """
-    check = QuickCheck()
+    check = QuickCheck(hashed=hashed)
     for data in pieces_of(path):
         if stop is not None and stop():
             raise FormatError("stopped", _STOPPED)
