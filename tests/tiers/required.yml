@@ -64,6 +64,9 @@ quick:
   - integration/backup/test_other_users.py::test_an_unreadable_newest_backup_is_refused[prune-set]
   - integration/backup/test_other_users.py::test_an_unreadable_newest_backup_is_refused[recover-repository]
   - integration/backup/test_jetstream_backup_fetch.py::test_a_damaged_local_copy_is_repaired[byte]
+  - integration/restore/test_deferred_digest.py::test_a_wrong_sha256_ends_the_transfer[jetstream_stream_restore]
+  - integration/restore/test_deferred_digest.py::test_a_live_stream_is_not_touched[replace-purge]
+  - integration/restore/test_deferred_digest.py::test_a_live_stream_is_not_touched[merge-purge]
 
 ci:
   # A user who is not root, the newest ansible-core, and runs that must not succeed.

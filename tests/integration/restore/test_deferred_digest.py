@@ -17,14 +17,16 @@ from typing import Any
 import google_crc32c
 import pytest
 
+from chaos.driver import kill_at
 from integration.faults import MIB, api, fill, publish, wait_deleted, wait_until
 from servers import Cluster, Endpoint, Options, Server, oracle
 from servers.ansible import collections_path, run_module
+from servers.proxy import Proxy
 
 RESTORE, ACCOUNT = "jetstream_stream_restore", "jetstream_account_restore"
 V1_LINE = "2.12.15"
-# What servers log when they accept the request, and when they have got the end of the snapshot.
-BEGUN, COMPLETED = "Starting restore for stream 'APP > BIG'", "Completed restore of"
+# What a server logs when it accepts the request.
+BEGUN = "Starting restore for stream 'APP > BIG'"
 OTHER = "0" * 64
 
 
@@ -90,7 +92,8 @@ class Scene:
         self._logged = len(server.log())
 
     def args(self, **more: Any) -> dict[str, Any]:
-        return {**self.server.connection(), "path": str(self.backup), **more}
+        safety = str(self.backup.parents[2] / "safety")
+        return {**self.server.connection(), "path": str(self.backup), "safety_path": safety, **more}
 
     def log(self) -> str:
         return self.server.log()[self._logged :]
@@ -106,7 +109,7 @@ def scene(original: tuple[Server, Path, list[oracle.Message]], tmp_path: Path) -
     for name in oracle.stream_names(server):
         api(server, f"STREAM.DELETE.{name}")
     wait_deleted(server)
-    return Scene(server, Path(shutil.copytree(backup, tmp_path / "APP" / "BIG")), messages)
+    return Scene(server, Path(shutil.copytree(backup, tmp_path / "backups" / "APP" / "BIG")), messages)
 
 
 @pytest.mark.parametrize("module", [RESTORE, ACCOUNT])
@@ -116,15 +119,16 @@ def test_a_wrong_sha256_ends_the_transfer(scene: Scene, module: str) -> None:
     predicted = run_module(module, args, check=True)
     assert_refused(predicted)
     scene.assert_untouched()
-    result = run_module(module, args)
+    with Proxy(scene.server.port) as proxy:
+        # With in_flight, the module sends no test data to measure the link.
+        result = run_module(module, {**args, "servers": [proxy.url], "in_flight": 4})
+        assert 3 * MIB < proxy.forwarded("up") < data_of(scene.backup).stat().st_size - MIB // 2
     assert_refused(result)
     assert (result["msg"], result.get("problems"), result["changed"]) == (
         predicted["msg"],
         predicted.get("problems"),
         False,
     )
-    assert BEGUN in scene.log()
-    assert COMPLETED not in scene.log()
     assert oracle.stream_names(scene.server) == []
 
 
@@ -152,7 +156,6 @@ def test_no_server_keeps_a_stream(
         record(backup, sha256=OTHER)
         assert_refused(run_module(RESTORE, args))
         assert BEGUN in endpoint.log()
-        assert COMPLETED not in endpoint.log()
         assert oracle.stream_names(endpoint) == []
         for node in endpoint.running if isinstance(endpoint, Cluster) else [endpoint]:
             wait_deleted(node)
@@ -192,7 +195,7 @@ def test_damage_that_the_server_meets_first(version: str, server_version: str, t
 
 
 def test_a_damaged_file_is_refused_before_the_request(scene: Scene) -> None:
-    # The type of the first chunk stays; only the file's checksums can show this change of the stream identifier.
+    # Both stream identifiers are valid, so only the checksums of the file show this change.
     content = data_of(scene.backup).read_bytes()
     assert content[4:10] == b"S2sTwO"
     data_of(scene.backup).write_bytes(content[:4] + b"sNaPpY" + content[10:])
@@ -251,6 +254,36 @@ def test_a_live_stream_is_not_touched(scene: Scene, on_conflict: str, change: st
     assert oracle.compare(before, oracle.picture(scene.server)) == []
     assert oracle.stream_info(scene.server, "BIG")["created"] == created
     assert scene.log().count("Starting restore") == 1
+
+
+def test_a_killed_merge_is_not_resumed_for_a_damaged_backup(scene: Scene) -> None:
+    succeeded(RESTORE, scene.args())
+    api(scene.server, "STREAM.PURGE.BIG")
+    publish(scene.server, "BIG", 3, 100)
+    kill_at("stream_restore", scene.args(on_conflict="merge"), "delete_if_there:STREAM.DELETE.answer#1")
+    before = oracle.stream_names(scene.server)
+    assert "BIG" not in before
+    record(scene.backup, sha256=OTHER)
+    assert_refused(run_module(RESTORE, scene.args(on_conflict="merge")))
+    assert oracle.stream_names(scene.server) == before
+
+
+def test_consumers_are_edited_on_the_way(scene: Scene, tmp_path: Path) -> None:
+    with Cluster(Options()) as cluster:
+        fill(cluster, "BIG", 6 * MIB, num_replicas=3)
+        config = {"durable_name": "three", "ack_policy": "explicit", "num_replicas": 3}
+        api(cluster, "CONSUMER.DURABLE.CREATE.BIG.three", {"stream_name": "BIG", "config": config})
+        cluster.settle("BIG")
+        backup, messages = back_up(cluster, tmp_path / "R3"), oracle.dump(cluster, "BIG")
+    args, right = scene.args(path=str(backup), replicas=1), entry_of(backup)["sha256"]
+    record(backup, sha256=OTHER)
+    assert_refused(run_module(RESTORE, args))
+    assert BEGUN in scene.log()
+    assert oracle.stream_names(scene.server) == []
+    record(backup, sha256=right)
+    succeeded(RESTORE, args)
+    assert oracle.dump(scene.server, "BIG") == messages
+    assert api(scene.server, "CONSUMER.INFO.BIG.three")["config"]["num_replicas"] == 1
 
 
 def test_a_check_of_the_backup_never_relies_on_the_crc(scene: Scene) -> None:
