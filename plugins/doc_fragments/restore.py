@@ -169,6 +169,9 @@ options:
       - How to check the backup before the module changes anything.
       - V(quick) checks SHA-256 and size against the manifest, the frames of the archive, the checksums of
         uncompressed blocks, and the archive's head and end.
+      - With V(quick) and C(google-crc32c), a large stream that does not exist is checked by the CRC-32C of its manifest
+        first. Its SHA-256 is computed during the transfer. If that differs, the module aborts the transfer before its
+        end, and deletes the partial stream.
       - V(full) also decodes every block and compares its checksum, parses every record, and counts the messages.
     type: str
     choices: [quick, full]
