@@ -120,6 +120,11 @@ class Line:
         return next((version for line, version in _INDEX_VERSIONS if self.version >= line), 1)
 
     @property
+    def requests_assignments(self) -> bool:
+        """A server asks the meta leader to assign restored consumers. An older meta leader ignores that request."""
+        return self.version >= (2, 15, 0)
+
+    @property
     def writes_early_index(self) -> bool:
         """A snapshot has its index before the message blocks, so the index can be out of date."""
         return (2, 0, 0) <= self.version < (2, 10, 21)

@@ -102,7 +102,8 @@ class Survey:
         self._connection = connection
         self._domain = self._home = ""
         self._everywhere = False
-        self._assumed = self._connected()
+        #: The release series of the meta leader when the run began.
+        self.meta_leader = self._assumed = self._connected()
         self._proven: tuple[Version, ...] = ()
         self._lines: dict[str, Line] = {}
         self._named: dict[str, Line] = {}
@@ -118,7 +119,7 @@ class Survey:
         # A level names only a release series.
         versions = [leader] if linked else [own] if own[:2] == leader[:2] or not clustered else [own, leader]
         self._assumed = Line.spanning(versions, certain=not (clustered or linked))
-        self._domain, self._everywhere = domain, linked
+        self.meta_leader, self._domain, self._everywhere = Line(leader), domain, linked
         self._home = "" if linked else str(self._connection.info.get("cluster"))
         self._lines.clear()
         if may_ask and (clustered or linked):

@@ -74,6 +74,22 @@ def test_a_memory_stream_follows_its_own_servers(make_cluster, tmp_path):
     assert messages(cluster) == saved
 
 
+def test_consumers_return_under_an_older_meta_leader(make_cluster, tmp_path):
+    """A meta leader of 2.14 never assigns the consumers that a server of 2.15 has restored."""
+    cluster = make_cluster(version="2.14.10", versions={"n1": "2.15.3"}, tags={"n1": ["new"]})
+    api(cluster, "STREAM.CREATE.S", {"name": "S", "subjects": ["S.>"], "placement": {"tags": ["new"]}})
+    worker = {"durable_name": "worker", "ack_policy": "explicit"}
+    api(cluster, "CONSUMER.DURABLE.CREATE.S.worker", {"stream_name": "S", "config": worker})
+    publish(cluster, "S", 10, 100)
+    api(cluster, "CONSUMER.RESET.S.worker", {"seq": 4})
+    options = {**cluster.connection(), "path": str(tmp_path / "S")}
+    works("jetstream_stream_backup", {**options, "stream": "S"})
+    api(cluster, "STREAM.DELETE.S")
+    lead_meta(cluster, "n2")
+    works("jetstream_stream_restore", options)
+    assert api(cluster, "CONSUMER.INFO.S.worker")["num_pending"] == 7
+
+
 def test_a_leaf_node_is_newer_than_its_hub(make_server, tmp_path):
     source, port = make_server(version="2.15.3"), free_ports(1)[0]
     rounds.create_streams(source, ["S"])

@@ -70,11 +70,11 @@ async def wait_for_consumers(
 
     In the returned listing, `missing` and `offline` name consumers that exist but did not answer.
     """
+    return await until(lambda: _list(js, stream), lambda found: _is_complete(found, wanted), patience, pause=0.1)
 
-    def complete(found: Listing[ConsumerInfo]) -> bool:
-        return not (found.missing or found.offline or set(wanted) - {consumer.name for consumer in found.items})
 
-    return await until(lambda: _list(js, stream), complete, patience, pause=0.1)
+def _is_complete(found: Listing[ConsumerInfo], wanted: t.Collection[str]) -> bool:
+    return not (found.missing or found.offline or set(wanted) - {consumer.name for consumer in found.items})
 
 
 async def finish_consumers(
@@ -89,7 +89,11 @@ async def finish_consumers(
     if not backup.consumers:
         return [], []
     archived = [record.name for record in records if record.in_archive]
-    listing = await wait_for_consumers(js, stream, archived, _PATIENCE_CLUSTERED if js.clustered else _PATIENCE)
+    listing = await wait_for_consumers(js, stream, archived, _PATIENCE)
+    if js.clustered and not _is_complete(listing, archived):
+        leader = js.line_of(await js.stream_info(stream))
+        ignored = leader.requests_assignments and not js.servers.meta_leader.requests_assignments
+        listing = await wait_for_consumers(js, stream, () if ignored else archived, _PATIENCE_CLUSTERED)
     silent = {*listing.missing, *listing.offline}
     first_seq = info.state.first_seq
     differences, absent = compare.consumer_differences(records, listing.items, first_seq, retention)
@@ -110,7 +114,7 @@ async def finish_consumers(
             warnings.append(
                 Note(
                     "consumer_missing",
-                    f"consumer {stream} > {record.name} was not in the archive, and could not be created: {exc}.",
+                    f"consumer {stream} > {record.name} {_why_absent(record)}, and could not be created: {exc}.",
                 )
             )
             continue
@@ -255,12 +259,16 @@ async def create_at(js: JetStream, stream: str, config: Json, sequence: int) -> 
     return None
 
 
+def _why_absent(record: ConsumerRecord) -> str:
+    return "was missing" if record.in_archive else "was not in the archive"
+
+
 def recreated_warning(record: ConsumerRecord, stream: str, difference: Difference | None) -> Note:
     """The warning about a consumer that was created again."""
     floor = int(record.ack_floor["stream_seq"])
     start = f"from sequence {floor + 1}" if floor else "from its own start"
     pending = f"; {record.num_ack_pending} pending acknowledgements are lost" if record.num_ack_pending else ""
-    text = f"consumer {stream} > {record.name} was not in the archive; it was created from the manifest"
+    text = f"consumer {stream} > {record.name} {_why_absent(record)}; it was created from the manifest"
     if difference and difference.change is Change.OWN_START:
         return Note("consumer_changed", f"{text}: {difference}{pending}.")
     more = f": {difference}." if difference else "."
