@@ -139,6 +139,9 @@ def _create(endpoint, case, name, user="app", **config):
 
 def _fill(endpoint, case, path):
     """Make the streams and the backup. Returns the stream as it was backed up."""
+    for node in endpoint.running if case.clustered else ():
+        # In operator mode, each server loads an account at its first login.
+        wait_for(lambda node=node: "error" not in oracle.request(node, "$JS.API.INFO", None) or None, 10, "JetStream")
     size, copy = int(QUOTA * case.share), 2000 * case.sourced
     rest, user = int((QUOTA - size) * case.rest), "other" if case.neighbour == "stores elsewhere" else "app"
     if case.sourced:
