@@ -33,7 +33,7 @@ class Refusal:
 
 def for_snapshot(refusal: Refusal, what: str) -> Refusal:
     """Return a refusal for a stream that would fit, but not with its snapshot. `what`: the thing to raise."""
-    remedy = f"Raise {what} for the time of the restore, free room, or leave out the oldest messages with since"
+    remedy = f"Raise {what} for the time of the restore, free up space, or leave out the oldest messages with since"
     return dataclasses.replace(refusal, remedy=remedy, in_config=False, shortage=what)
 
 

@@ -340,14 +340,14 @@ class JetStream:
         )
         return Listing(tuple(ConsumerInfo.parse(item) for item in items), tuple(missing), offline)
 
-    async def create_stream(self, config: Json, patience: float = STALE_STATS) -> StreamInfo:
+    async def create_stream(self, config: Json, wait: float = STALE_STATS) -> StreamInfo:
         """Create a stream as `config` says.
 
-        `patience`: seconds for a cluster without free space to notice that another stream was deleted.
+        `wait`: seconds for a cluster without free space to notice that another stream was deleted.
         """
         name = config["name"]
         create = functools.partial(self.call, f"STREAM.CREATE.{name}", config, what=f"create stream {name}")
-        info = StreamInfo.parse(await retried(create, is_stale, patience, pause=1.0))
+        info = StreamInfo.parse(await retried(create, is_stale, wait, pause=1.0))
         self._created[name] = info.created
         return info
 

@@ -156,7 +156,7 @@ class Line:
 
     @property
     def reserves_own_replicas(self) -> bool:
-        """Without tiers, an account needs room for each replica of a new stream. Up to 2.12.0, one is enough."""
+        """Without tiers, an account needs space for each replica of a new stream. Up to 2.12.0, one is enough."""
         return self.versions[-1] > (2, 12, 0)
 
     @property

@@ -40,7 +40,7 @@ from .order import Member, end_of, restore_order
 from .origins.sources import origins, sourced
 from .origins.wait import wait_for_names
 from .plan import look_at_target
-from .preflight.room import all_fit
+from .preflight.capacity import all_fit
 from .selective import why_rewrite
 from .stream import restore_stream
 
@@ -81,8 +81,8 @@ class AccountRestore:
         also = sourced(member.config for member in members)
         target = dataclasses.replace(target, sourced=target.sourced | also, coming=tuple(m.config for m in members))
         if len(members) > 1:
-            target = dataclasses.replace(target, roomy=await self._all_fit(members, target))
-        if target.roomy is False:
+            target = dataclasses.replace(target, spare_space=await self._all_fit(members, target))
+        if target.spare_space is False:
             self._ahead = asyncio.Semaphore(1)
         size = self._options.arrivals.size if self._options.arrivals else bytes_in
         self._sizes = {member.name: size(member.path) for member in members}
@@ -113,7 +113,7 @@ class AccountRestore:
         levels = restore_order(members)
         while levels:
             for level in levels:
-                if target.roomy is False:
+                if target.spare_space is False:
                     # A full stream needs more than its own reservation for a moment. The later ones still leave it.
                     level.sort(key=lambda member: reserved_by(dict(member.config)) - member.size)
                 found = await asyncio.gather(*(self._one(member, target, slots) for member in level))

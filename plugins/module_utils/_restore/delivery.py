@@ -323,7 +323,7 @@ class Delivery:
 
     async def _add_placeholders(self, snapshot: Snapshot, placeholders: tuple[Message, ...], temp_path: str) -> str:
         """Write the snapshot again, with these messages. Returns why that is impossible, if it is."""
-        if not holders.has_room(self.config, self.backup.state, placeholders):
+        if not holders.has_space(self.config, self.backup.state, placeholders):
             return "it is full, and has no room for a message with its position"
         if not snapshot.knows_deleted:
             return "its archive has no index"

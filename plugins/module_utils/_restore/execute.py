@@ -41,7 +41,7 @@ from .origins.followers import (
 from .origins.positions import remove_placeholders
 from .origins.sources import same_but_starts
 from .origins.wait import reaches_origins, wait_for_streams
-from .preflight.requests import plan_rollback, room_for, tried_out
+from .preflight.requests import capacity_for, plan_rollback, tried_out
 from .preflight.trial import trials_for, try_with_probe
 from .recover.recreated import held_subjects
 from .send import Sender, fitted
@@ -130,8 +130,8 @@ class Execution:
         await delete_old(self._js, self.plan)
         self._old.note_deleted()
         proven = [one.requests.peak for one in (self.choice, self.plan.rollback) if one is not None and one.proven]
-        held = room_for(self._js, self._job, self.plan.existing).held(self.plan.config)
-        self._job.replaced.room = max(self._job.replaced.room, held, *proven)
+        held = capacity_for(self._js, self._job, self.plan.existing).held(self.plan.config)
+        self._job.replaced.proven_space = max(self._job.replaced.proven_space, held, *proven)
 
     async def send(self) -> None:
         """Send the snapshot. After a refusal by the server, it can be called again."""

@@ -109,7 +109,7 @@ class Target:
     reserved: t.Mapping[str, Json] = dataclasses.field(default_factory=dict)
     #: Whether all streams of this run fit at once with space to spare; `None` if nobody knows. If they do not, they are
     #: restored one by one, and `planned` has them outside of check mode too.
-    roomy: bool | None = None
+    spare_space: bool | None = None
 
     def with_stream(self, name: str, info: StreamInfo | None) -> Target:
         """The account with a newer state of one stream; `None` if it does not exist."""

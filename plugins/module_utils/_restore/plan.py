@@ -31,10 +31,10 @@ from .model import Action, Choice, Plan, Target, wanted_config
 from .origins.sources import same_but_starts, sourced
 from .outcome import with_outcome
 from .preflight import checks
+from .preflight.capacity import NoSpaceError
 from .preflight.consumers import ConsumerCheck, ask_limits, of_clients, with_fitting_replicas
 from .preflight.relax import possible_config
-from .preflight.requests import choose_requests, notes_on_unproven, plain_requests, plan_rollback, room_for
-from .preflight.room import NoRoomError
+from .preflight.requests import capacity_for, choose_requests, notes_on_unproven, plain_requests, plan_rollback
 from .preflight.trial import ask_if_restorable
 from .resume import require_recovered
 from .selective import Part, accepts_v2, selected_part, why_rewrite
@@ -115,7 +115,7 @@ async def preflight(js: JetStream, job: RestoreJob, plan: Plan) -> Plan:
     """The plan with the requests that fit the limits. Raises RestoreError for what makes it impossible."""
     backup, config, target = plan.backup, plan.config, job.target
     if not job.options.preflight:
-        with contextlib.suppress(NoRoomError):
+        with contextlib.suppress(NoSpaceError):
             return dataclasses.replace(plan, choice=await choose_requests(js, job, plan))
         return plan
     checks.check_storage(config, js)
@@ -124,7 +124,7 @@ async def preflight(js: JetStream, job: RestoreJob, plan: Plan) -> Plan:
     await checks.check_replicas(config, js)
     checks.check_subjects(config, target.streams.items)
     plan = dataclasses.replace(plan, choice=await choose_requests(js, job, plan))
-    allow = room_for(js, job, plan.existing).allowance(config)
+    allow = capacity_for(js, job, plan.existing).allowance(config)
     ConsumerCheck(config, allow, target.limits, counted=not (js.clustered or is_far(js))).check(
         of_clients(backup.consumers)
     )
@@ -133,7 +133,7 @@ async def preflight(js: JetStream, job: RestoreJob, plan: Plan) -> Plan:
         await ask_if_restorable(js, plan.choice.requests)
         rollback = None if plan.leftover else await plan_rollback(js, job, plan.existing, plan.existing_consumers)
         plan = dataclasses.replace(plan, rollback=rollback)
-    if job.check or target.roomy is False:
+    if job.check or target.spare_space is False:
         target.planned[plan.name] = StreamInfo(config, backup.state, "")
     unproven = notes_on_unproven(plan) if job.check else []
     return plan.with_result(*checks.notes_on_quota(config, allow, backup.state.bytes), *unproven)

@@ -241,7 +241,7 @@ def notes_on_name(config: Json, name: str, changes: Json) -> list[Note]:
     return [Note("configuration_changed", f"{text}: {why}.")]
 
 
-def require_room(backup: Backup, state: StreamState, config: Json) -> None:
+def require_fit(backup: Backup, state: StreamState, config: Json) -> None:
     """Refuse if only the new name makes the messages too large for max_bytes. `state`: of the renamed messages.
 
     Raises RestoreError. The server would delete the oldest keys or chunks.

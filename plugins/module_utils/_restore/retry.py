@@ -24,7 +24,7 @@ from .live.marker import marker_of, seconds_until_dropped
 from .model import Choice, Phase
 from .preflight.relax import relax_after
 from .preflight.requests import can_rewrite, is_returning
-from .preflight.server_room import is_single
+from .preflight.server_space import is_single
 from .preflight.sizing import SIZED
 
 # Attempts after lost connections, against others who change the stream, and at one transfer.
@@ -125,7 +125,7 @@ class Retries:
             return Phase.SEND
         if unplaced:
             # A smaller max_bytes passes the placement. That helps only if the servers can reserve the final one.
-            ends_well = reserved_by(plan.config) <= job.replaced.room
+            ends_well = reserved_by(plan.config) <= job.replaced.proven_space
             smaller = [
                 way for way in choice.fallbacks if ends_well and reserved_by(way.restore) < reserved_by(now.restore)
             ]

@@ -72,7 +72,7 @@ class ReplacedStream:
         self.deleting = self.gone = self.arrived = self.sent = self.held = False
         self.opened_at = 0.0
         #: Bytes that the servers have for this stream once the old one is gone, as far as the plan could prove it.
-        self.room: int = first.room if first else 0
+        self.proven_space: int = first.proven_space if first else 0
         #: The old stream behind the fence.
         self.last: StreamInfo | None = None
         #: The old stream when the fence began, and whether it lost its subjects.

@@ -34,7 +34,7 @@ from .errors import require_selected
 from .job import RestoreJob
 from .model import RestoreOptions, wanted_config
 from .preflight.checks import check_storage, supported_config
-from .renamed_bucket import Renaming, renaming_of, require_room
+from .renamed_bucket import Renaming, renaming_of, require_fit
 
 if t.TYPE_CHECKING:
     from .._snapshot.increments.chain import ChainSnapshot
@@ -168,7 +168,7 @@ async def selected_part(js: JetStream, job: RestoreJob) -> t.AsyncIterator[Part]
         chosen = renaming.selection(selection) if renaming else selection
         derived = selected_backup(backup, snapshot, chosen, rewritten, path_of(file) if file else "")
         if renaming:
-            require_room(backup, rewritten.state, wanted_config(derived, job.options))
+            require_fit(backup, rewritten.state, wanted_config(derived, job.options))
             derived = renaming.records(derived)
         yield Part(job, derived, snapshot, rewritten)
 

@@ -28,8 +28,8 @@ from servers.sites import Sites
 
 NAMES = [f"S{number}" for number in range(6)]
 CONNECTIONS = 4
-ROOMY = {"mem_storage": 0, "disk_storage": 100 * MIB, "streams": 20, "consumer": 10}
-STRICT = {**ROOMY, "consumer": 1, "max_ack_pending": 2, "max_bytes_required": True, "disk_max_stream_bytes": 4 * MIB}
+LARGE = {"mem_storage": 0, "disk_storage": 100 * MIB, "streams": 20, "consumer": 10}
+STRICT = {**LARGE, "consumer": 1, "max_ack_pending": 2, "max_bytes_required": True, "disk_max_stream_bytes": 4 * MIB}
 
 
 def tiers(**limits: dict[str, Any]) -> dict[str, Any]:
@@ -131,7 +131,7 @@ def test_few_subscriptions_and_one_connection(
     life_of_an_account(endpoint, run, tmp_path, {"num_replicas": 3 if clustered else 1})
 
 
-@pytest.mark.parametrize(("replicas", "tier"), [(3, ROOMY), (3, STRICT), (1, STRICT)], ids=["R3", "strict R3", "R1"])
+@pytest.mark.parametrize(("replicas", "tier"), [(3, LARGE), (3, STRICT), (1, STRICT)], ids=["R3", "strict R3", "R1"])
 def test_one_tier(make_cluster: MakeCluster, tmp_path: Path, replicas: int, tier: dict[str, Any]) -> None:
     cluster = make_cluster(**tiers(**{f"R{replicas}": tier}))
 
@@ -142,7 +142,7 @@ def test_one_tier(make_cluster: MakeCluster, tmp_path: Path, replicas: int, tier
     life_of_an_account(cluster, run, tmp_path, {"num_replicas": replicas, "max_bytes": 2 * MIB})
 
 
-@pytest.mark.parametrize(("replicas", "tier"), [(3, ROOMY), (1, STRICT)], ids=["R3", "no consumer left"])
+@pytest.mark.parametrize(("replicas", "tier"), [(3, LARGE), (1, STRICT)], ids=["R3", "no consumer left"])
 def test_buckets_without_a_consumer(
     make_cluster: MakeCluster, tmp_path: Path, replicas: int, tier: dict[str, Any]
 ) -> None:
@@ -174,7 +174,7 @@ def test_buckets_without_a_consumer(
         (few(2), 1, "account_restore", {"on_conflict": "replace"}, "maximum_subscriptions_limit", "allows 2"),
         (few(3), 1, "account_backup", {"lock": "kv"}, "connection_failed", "one run needs two"),
         (
-            tiers(R1={**ROOMY, "streams": 1}),
+            tiers(R1={**LARGE, "streams": 1}),
             0,
             "account_backup",
             {"lock": "kv"},
@@ -182,7 +182,7 @@ def test_buckets_without_a_consumer(
             "max_streams",
         ),
         (
-            tiers(R1={**ROOMY, "disk_storage": MIB}),
+            tiers(R1={**LARGE, "disk_storage": MIB}),
             0,
             "account_backup",
             {"lock": "kv"},
@@ -257,7 +257,7 @@ def test_a_site_without_a_free_connection_is_alive(server_version: str, tmp_path
 
 @pytest.mark.min_server("2.10.20")
 def test_no_mirror_without_the_tier_r1(make_cluster: MakeCluster) -> None:
-    cluster = make_cluster(**tiers(R3=ROOMY))
+    cluster = make_cluster(**tiers(R3=LARGE))
     rounds.create_stream(cluster, "A", num_replicas=3)
     options = {**cluster.connection(), "origin": cluster.connection(), "name_format": "{stream}_COPY"}
     (refused,) = ran("site_mirror", options)["refused"]

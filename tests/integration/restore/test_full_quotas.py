@@ -39,7 +39,9 @@ IN_CLUSTERS = {
     "data-of-another-account": Case(OLD * 3, replicas=3, saved=0.4, live=0.4, neighbour="stores elsewhere", rest=1),
     "small-tier-R1": Case(NEW * 3, "tiers", ((1, 0.2), (3, 1)), replicas=3, share=0.3, sourced=True),
     "only-tier-R3": Case(NEW * 3, "tiers", ((3, 1),), replicas=3, sourced=True, breaks=True),
-    "room-for-one-replica": Case(OLD * 3, "account", max_bytes_required=True, replicas=3, share=1, saved=0.9, live=0.9),
+    "space-for-one-replica": Case(
+        OLD * 3, "account", max_bytes_required=True, replicas=3, share=1, saved=0.9, live=0.9
+    ),
 }
 
 
@@ -56,7 +58,7 @@ def test_a_stream_returns(case, tmp_path):
 
 @pytest.mark.parametrize("saved", [0.02, 0.9], ids=["the rollback", "the restore"])
 def test_what_cannot_return_is_not_deleted(saved, tmp_path):
-    """With max_bytes_required, a server before 2.15 needs room for the messages twice."""
+    """With max_bytes_required, a server before 2.15 needs space for the messages twice."""
     assert play(Case(OLD, "account", max_bytes_required=True, saved=saved, live=0.9, rest=1), tmp_path) == "refused"
 
 

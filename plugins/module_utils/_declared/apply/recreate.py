@@ -40,8 +40,8 @@ from ..._restore.live.reservation import Reservation, has_room, reserved_for
 from ..._restore.model import RestoreOptions
 from ..._restore.plan import look_at_target
 from ..._restore.preflight import checks
+from ..._restore.preflight.capacity import Capacity, NoSpaceError
 from ..._restore.preflight.permissions import require_rights
-from ..._restore.preflight.room import NoRoomError, Room
 from ..._restore.preflight.trial import ask_once, try_with_probe
 from ..._restore.stream import restore_stream
 from ..._snapshot.errors import FormatError
@@ -129,11 +129,11 @@ async def check_recreation(
                 await check_consumer(js, queue, config, partitions=True)
     await ask_once(js, request(wanted), live)
     # The messages must fit the quotas with the old configuration too, for a rollback.
-    room = Room(js, await look_at_target(js), live)
+    capacity = Capacity(js, await look_at_target(js), live)
     for config in (live.config, *([] if changes is None else [_laid_over(live.config, wanted, changes)])):
         try:
-            await room.way_back(live, consumers, config)
-        except NoRoomError as exc:
+            await capacity.way_back(live, consumers, config)
+        except NoSpaceError as exc:
             text = f"it could not be restored after its deletion: {exc.refusal.reason}."
             remedy = f"Raise {exc.refusal.shortage} for the time of this run."
             raise refused(live.name, f"{text} {remedy}", error=exc.error) from exc

@@ -85,7 +85,7 @@ class Reservation:
         for size in (-1, 1):
             self.made, self._size = True, size
             try:
-                await js.create_stream({**config, "max_bytes": size}, patience=0)
+                await js.create_stream({**config, "max_bytes": size}, wait=0)
             except RequestTimeoutError:
                 # The meta group refuses other streams also while this one has no leader.
                 if needs_leader:

@@ -276,10 +276,10 @@ def _limits(
             yield name, size, used.get(name, limit) + size > limit, refuses
 
 
-def has_room(config: Json, state: StreamState, placeholders: t.Collection[Message]) -> bool:
+def has_space(config: Json, state: StreamState, placeholders: t.Collection[Message]) -> bool:
     """Whether a stream with this final configuration can have placeholders.
 
-    A copy could take the room that is added for them. The final limit would then push a message out, which a stream
+    A copy could take the space that is added for them. The final limit would then push a message out, which a stream
     that discards new messages never does.
     """
     return not any(full and refuses for _name, _size, full, refuses in _limits(config, state, placeholders))

@@ -21,8 +21,8 @@ from ..._snapshot.v1.blocks import files_size
 from ..job import RestoreJob
 from ..model import Action, Choice, Plan
 from ..selective import accepts_v2
+from .capacity import Capacity, Load, NoSpaceError
 from .relax import Requests, keep_publishers_out, relax
-from .room import Load, NoRoomError, Room
 from .sizing import written
 from .trial import can_place
 
@@ -33,8 +33,8 @@ def plain_requests(js: JetStream, config: Json, backup: Backup) -> Requests:
     return dataclasses.replace(requests, need=Need(backup.format, backup.state.bytes))
 
 
-def room_for(js: JetStream, job: RestoreJob, existing: StreamInfo | None) -> Room:
-    return Room(js, job.target, existing, check=job.check, proven=job.replaced.room)
+def capacity_for(js: JetStream, job: RestoreJob, existing: StreamInfo | None) -> Capacity:
+    return Capacity(js, job.target, existing, check=job.check, proven=job.replaced.proven_space)
 
 
 def is_returning(job: RestoreJob, plan: Plan) -> bool:
@@ -49,12 +49,12 @@ def can_rewrite(job: RestoreJob, plan: Plan) -> bool:
 
 
 async def choose_requests(js: JetStream, job: RestoreJob, plan: Plan) -> Choice:
-    """The requests for the plan's backup that fit the limits. Raises NoRoomError."""
-    backup, config, room = plan.backup, plan.config, room_for(js, job, plan.existing)
+    """The requests for the plan's backup that fit the limits. Raises NoSpaceError."""
+    backup, config, capacity = plan.backup, plan.config, capacity_for(js, job, plan.existing)
     # Otherwise there is nothing to choose and nothing to lose, and the server says itself what does not fit.
     asks = job.check or job.rolls_back or job.replaced.gone or plan.existing is not None or reserved_by(config) > 0
     base = plain_requests(js, config, backup)
-    if backup.format == "V1" and (asks or room.allowance(config).is_limited):
+    if backup.format == "V1" and (asks or capacity.allowance(config).is_limited):
         base = dataclasses.replace(base, need=await _files_of(backup, config))
     forms = ["V2"] * accepts_v2(js, job.backup, job.options) + ["V1"] if can_rewrite(job, plan) else []
     memory = not backup.derived and backup.config.get("storage") == "memory"
@@ -65,7 +65,9 @@ async def choose_requests(js: JetStream, job: RestoreJob, plan: Plan) -> Choice:
         for form in forms
         if form != backup.format or (form == "V1" and not backup.derived)
     ]
-    return await room.choose(Load([base, *others], backup.state, backup.consumers, is_returning(job, plan)), asks=asks)
+    return await capacity.choose(
+        Load([base, *others], backup.state, backup.consumers, is_returning(job, plan)), asks=asks
+    )
 
 
 async def _files_of(backup: Backup, config: Json) -> Need:
@@ -87,8 +89,8 @@ async def plan_rollback(
     if not (merges or (job.options.safety_backup and old.last_seq)):
         return None
     try:
-        return await room_for(js, job, old).way_back(old, consumers, old.config)
-    except NoRoomError as exc:
+        return await capacity_for(js, job, old).way_back(old, consumers, old.config)
+    except NoSpaceError as exc:
         without = "" if merges else " Or set safety_backup: false, and back the stream up yourself if you need it."
         raise RestoreError(
             f"stream {old.name} is not {'merged' if merges else 'replaced'}, because it could not be rolled back after"
@@ -105,7 +107,7 @@ def notes_on_unproven(plan: Plan) -> list[Note]:
         return []
     limit = "max_memory_store" if plan.config.get("storage") == "memory" else "max_file_store"
     text = (
-        f"stream {plan.name}: check mode could not see whether {limit} has room for its max_bytes. A cluster says that"
+        f"stream {plan.name}: check mode could not see whether {limit} has space for its max_bytes. A cluster says that"
         " only when it places a stream, and a single server only to a user who may create the stream."
     )
     return [Note("room_unproven", text)]
@@ -116,10 +118,10 @@ async def tried_out(js: JetStream, job: RestoreJob, plan: Plan) -> Choice:
     choice, back = plan.choice, plan.rollback
     least = min(way.peak for way in back.ways) if back is not None and not back.proven else 0
     has_smaller = any(way.peak < choice.requests.peak for way in choice.fallbacks)
-    doubtful = plan.existing is not None or (has_smaller and not job.target.roomy)
+    doubtful = plan.existing is not None or (has_smaller and not job.target.spare_space)
     if (choice.proven and not least) or not doubtful or not job.options.preflight or job.replaced.gone:
         return choice
-    held = room_for(js, job, plan.existing).held(plan.config)
+    held = capacity_for(js, job, plan.existing).held(plan.config)
     sizes = [max(way.peak, least) - held for way in choice.ways]
     for size in dict.fromkeys(sizes):
         placed = size <= 0 or await can_place(js, plan.config, size, STALE_STATS if size == min(sizes) else 0)
@@ -128,8 +130,8 @@ async def tried_out(js: JetStream, job: RestoreJob, plan: Plan) -> Choice:
             return Choice(first, tuple(later), proven=bool(placed))
     raise RestoreError(
         f"stream {plan.name}: the restore needs {min(sizes)} more bytes than are reserved now, and the cluster has too"
-        " few servers with room for them. Nothing was changed. Raise max_file_store or max_memory_store, free room, or"
-        " lower max_bytes in config.",
+        " few servers with space for them. Nothing was changed. Raise max_file_store or max_memory_store, free up"
+        " space, or lower max_bytes in config.",
         error="no_suitable_peers",
         err_code=NO_PEERS,
     )

@@ -39,7 +39,7 @@ _OWN = ("name", "durable_name", "filter_subject", "filter_subjects", "deliver_su
 async def ask_if_restorable(js: JetStream, requests: Requests) -> None:
     """Ask whether the server accepts the requests in place of the existing stream. Changes nothing.
 
-    Space is not the question: the old stream still uses some, and `room.py` has counted it. Raises RestoreError.
+    Space is not the question: the old stream still uses some, and `capacity.py` has counted it. Raises RestoreError.
     """
     final = requests.final
     if final.get("subjects"):
@@ -127,7 +127,7 @@ async def try_with_probe(
         await _delete(js, probe["name"])
 
 
-async def can_place(js: JetStream, config: Json, size: int, patience: float = 0) -> bool | None:
+async def can_place(js: JetStream, config: Json, size: int, wait: float = 0) -> bool | None:
     """Whether a cluster places an empty trial stream that reserves `size` bytes; `None` if it cannot be tried."""
     probe = probe_config(config)
     if not all(
@@ -135,7 +135,7 @@ async def can_place(js: JetStream, config: Json, size: int, patience: float = 0)
     ):
         return None
     try:
-        created = await _create(js, probe, size, patience)
+        created = await _create(js, probe, size, wait)
     except (ApiError, PermissionDeniedError) as exc:
         return False if isinstance(exc, ApiError) and lacks_space(exc) else None
     if created:
@@ -143,10 +143,10 @@ async def can_place(js: JetStream, config: Json, size: int, patience: float = 0)
     return created or None
 
 
-async def _create(js: JetStream, probe: Json, size: int, patience: float) -> bool:
-    """Create a trial stream. Returns false if a quota has no room for it. Raises ApiError."""
+async def _create(js: JetStream, probe: Json, size: int, wait: float) -> bool:
+    """Create a trial stream. Returns false if a quota has no space for it. Raises ApiError."""
     try:
-        await js.create_stream({**probe, "max_bytes": size or -1}, patience)
+        await js.create_stream({**probe, "max_bytes": size or -1}, wait)
     except ApiError as exc:
         if exc.err_code not in (*FULL, _STREAM_FULL):
             raise

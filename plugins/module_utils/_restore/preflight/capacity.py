@@ -17,7 +17,7 @@ from ..._repository.errors import RestoreError
 from ..model import Choice, Target
 from .consumers import ConsumerCheck, of_clients
 from .relax import Requests
-from .server_room import can_reserve, is_on_every_server, is_single
+from .server_space import can_reserve, is_on_every_server, is_single
 from .sizing import Consumers, ways, written
 from .trial import can_place
 
@@ -38,7 +38,7 @@ class Load:
     returns: bool
 
 
-class NoRoomError(RestoreError):
+class NoSpaceError(RestoreError):
     """No way to restore a stream fits the limits."""
 
     def __init__(self, stream: str, refusal: Refusal) -> None:
@@ -49,7 +49,7 @@ class NoRoomError(RestoreError):
         self.refusal = refusal
 
 
-class Room:
+class Capacity:
     """The space that there is for one stream, once `existing` is deleted.
 
     `check`: the streams that `target` has as planned do not exist yet. `proven`: bytes that the servers are known to
@@ -81,7 +81,7 @@ class Room:
         name, allow = str(final["name"]), self.allowance(final)
         refusal = allow.refusal(Need(None, 0), offline=self._offline(name))
         if refusal is not None:
-            raise NoRoomError(name, refusal)
+            raise NoSpaceError(name, refusal)
         refusals: list[tuple[int, Refusal]] = []
         unproven: Choice | None = None
         for base in load.snapshots:
@@ -97,7 +97,7 @@ class Room:
                     refusals.append((way.peak, self._server_refusal(way)))
         if unproven is not None:
             return unproven
-        raise NoRoomError(name, min(refusals, key=lambda one: one[0])[1])
+        raise NoSpaceError(name, min(refusals, key=lambda one: one[0])[1])
 
     async def way_back(self, old: StreamInfo, consumers: Consumers, config: Json) -> Choice:
         """How a backup of the stream `old`, which is not made yet, would return as `config`. Raises RestoreError."""
@@ -191,8 +191,8 @@ class Room:
         memory, single = _in_memory(way.final), is_single(self._js)
         limit = "max_memory_store" if memory else "max_file_store"
         refusal = Refusal(
-            f"it needs {self._more(way)} more bytes than are reserved now, and the server has no room for them",
-            f"Raise {limit}, free room, or lower max_bytes",
+            f"it needs {self._more(way)} more bytes than are reserved now, and the server has no space for them",
+            f"Raise {limit}, free up space, or lower max_bytes",
             "insufficient_resources" if single else "no_suitable_peers",
             NO_PEERS if not single else 10028 if memory else 10047,
             in_config=True,
@@ -212,9 +212,9 @@ async def all_fit(js: JetStream, target: Target, streams: t.Sequence[StreamInfo]
         )
         for one in streams
     }
-    room = Room(js, dataclasses.replace(target, planned=ample), None)
+    capacity = Capacity(js, dataclasses.replace(target, planned=ample), None)
     for one in {(replicas_of(one.config), _in_memory(one.config)): one for one in ample.values()}.values():
-        allow = room.allowance(one.config)
+        allow = capacity.allowance(one.config)
         if allow.refusal(Need(None, 0)) or allow.overflow(Need(None, one.bytes)):
             return False
     if not (is_single(js) or any(reserved_by(one.config) for one in streams)):
