@@ -148,9 +148,9 @@ class Execution:
                 await asyncio.sleep(requests.pause)
         config = delivery.request(self._with_starts(requests.restore))
         # Before the request: after it, the server waits only 5 s for data.
+        data = await delivery.data(config)
         async with fitted(js, self.plan.backup.size, self.upload) as (upload, arrived):
             subject = await self._announce(config)
-            data = await delivery.data(config)
             answer = await Sender(js, name, subject, upload).send(
                 data.read, arrived, small=self.plan.backup.size <= SMALL
             )
