@@ -18,6 +18,7 @@ from .._nats.model import ConsumerInfo, Listing, StreamInfo
 from .._nats.subjects import check_stream_name
 from .._repository.checks import compare
 from .._repository.checks.backup import warnings_of
+from .._repository.errors import RestoreError
 from .._repository.local.chain import chained
 from .._repository.local.open_data import require_digest
 from .._repository.results import RestoreResult
@@ -113,11 +114,20 @@ async def _compared(js: JetStream, job: RestoreJob) -> tuple[Plan, list[Note]]:
 
 async def preflight(js: JetStream, job: RestoreJob, plan: Plan) -> Plan:
     """The plan with the requests that fit the limits. Raises RestoreError for what makes it impossible."""
-    backup, config, target = plan.backup, plan.config, job.target
     if not job.options.preflight:
         with contextlib.suppress(NoSpaceError):
             return dataclasses.replace(plan, choice=await choose_requests(js, job, plan))
         return plan
+    try:
+        return await _checked(js, job, plan)
+    except RestoreError as exc:
+        if plan.existing is not None and not plan.leftover:
+            exc.values["now"] = "old stream"
+        raise
+
+
+async def _checked(js: JetStream, job: RestoreJob, plan: Plan) -> Plan:
+    backup, config, target = plan.backup, plan.config, job.target
     checks.check_storage(config, js)
     checks.check_interest(config, backup)
     checks.check_name(backup, plan.existing, js)

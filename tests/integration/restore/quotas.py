@@ -192,6 +192,17 @@ def run_restore(options, *, breaks):
     )
 
 
+def restore_while_space_goes(server, options, size):
+    """Replace a stream. Just before its deletion, another account reserves `size` bytes, which no plan can foresee."""
+
+    def reserve(point, _running):
+        if point.name == "restore.delete.delete_if_there:STREAM.DELETE#1":
+            oracle.ask(server, "STREAM.CREATE.TAKEN", {"name": "TAKEN", "max_bytes": size}, "other")
+        return ""
+
+    return drive("stream_restore", {**server.connection(), "on_conflict": "replace", **options}, reserve)
+
+
 def play(case, folder):
     """Play a case and judge it. Returns "restored", "rolled back" or "refused", and what check mode could not see."""
     with servers_of(case) as endpoint:

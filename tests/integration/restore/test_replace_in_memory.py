@@ -11,6 +11,7 @@ import pytest
 
 from integration import rounds
 from integration.faults import MIB, fill
+from integration.restore.quotas import restore_while_space_goes
 from integration.traffic import Publisher
 from servers import oracle
 
@@ -60,12 +61,12 @@ def test_its_messages_and_consumers_are_kept(make_server, tmp_path, version, con
 
 
 def test_it_is_put_back_if_the_restore_fails(make_server, tmp_path):
-    large, server = make_server(version=V1_LINE), make_server(version=V1_LINE, max_file=2 * MIB)
+    large, server = make_server(version=V1_LINE), make_server(version=V1_LINE, max_file=8 * MIB)
     fill(large, "S", 3 * MIB)
     rounds.backup_stream(large, tmp_path / "large" / "S", "S")
     options = in_memory(server, tmp_path)
     before = oracle.picture(server)
-    result = rounds.restore_stream(server, tmp_path / "large" / "S", ok=False, **options)
+    result = restore_while_space_goes(server, {**options, "path": str(tmp_path / "large" / "S")}, 6 * MIB)
     assert result["now"] == "old stream put back", result
     assert "It has file storage now" in result["msg"]
     assert rounds.differences(as_files(before), oracle.picture(server)) == []

@@ -21,6 +21,7 @@ from typing import Any
 import pytest
 
 from integration.faults import MARKER, MIB, api, fill, publish, small_disk, tree, wait_until
+from integration.restore.quotas import restore_while_space_goes
 from servers import Options, Server, oracle
 from servers.ansible import ModuleProcess, playbook_environment, run_module
 from servers.config import User
@@ -115,7 +116,7 @@ def test_the_old_stream_is_kept_and_named(scene: Scene, nats_cli: Any) -> None:
 
 
 def outgrown(small: Server, tmp_path: Path) -> Path:
-    """A backup of BIG that does not fit into the server, which has a smaller BIG: only the restore itself shows it."""
+    """A backup of BIG with 3 MiB, and a much smaller BIG on the server."""
     with Server(Options(version=small.version)) as server:
         fill(server, "BIG", 3 * MIB)
         backup = tmp_path / "backup" / "BIG"
@@ -129,11 +130,11 @@ def outgrown(small: Server, tmp_path: Path) -> Path:
 def test_put_back_when_the_restore_fails(version: str, server_version: str, tmp_path: Path) -> None:
     """The server has no room, which it says in the middle: the old stream comes back, with its consumers."""
     wanted = server_version if version == "newest" else version
-    with Server(Options(version=wanted, max_file=2 * MIB)) as server:
+    with Server(Options(version=wanted, max_file=8 * MIB)) as server:
         backup = outgrown(server, tmp_path)
         before = picture(server)
         args = {**server.connection(), "path": str(backup), "safety_path": str(tmp_path / "safety")}
-        result = run_module(RESTORE, {**args, "on_conflict": "replace"}, timeout=180)
+        result = restore_while_space_goes(server, args, 6 * MIB)
         assert result["failed"], result
         assert result["now"] == "old stream put back", result
         assert result["error"] in ("insufficient_resources", "restore_failed"), result
@@ -146,13 +147,16 @@ def test_put_back_when_the_restore_fails(version: str, server_version: str, tmp_
         # Nothing is left that the next run would take for unfinished.
         again = run_module(RESTORE, {**args, "on_conflict": "fail"})
         assert again["error"] == "stream_exists"
+        # Now the plan sees that the space is gone.
+        refused = run_module(RESTORE, {**args, "on_conflict": "replace"})
+        assert (refused["error"], refused["now"], refused["changed"]) == ("insufficient_resources", "old stream", False)
 
 
 def test_without_a_safety_backup_the_loss_is_told(server_version: str, tmp_path: Path) -> None:
-    with Server(Options(version=server_version, max_file=2 * MIB)) as server:
+    with Server(Options(version=server_version, max_file=8 * MIB)) as server:
         backup = outgrown(server, tmp_path)
-        args = {**server.connection(), "path": str(backup), "on_conflict": "replace", "safety_backup": False}
-        result = run_module(RESTORE, {**args, "safety_path": str(tmp_path / "safety")}, timeout=180)
+        args = {"path": str(backup), "safety_backup": False, "safety_path": str(tmp_path / "safety")}
+        result = restore_while_space_goes(server, args, 6 * MIB)
         assert result["failed"], result
         assert result["now"] in ("missing", "empty", "partial"), result
         assert (result["now"] == "missing") == ("BIG" not in oracle.stream_names(server))
@@ -375,7 +379,7 @@ def test_refused_where_it_cannot_be_taken(tmp_path: Path) -> None:
     user = User("nosnap", permissions={"publish": {"deny": ["$JS.API.STREAM.SNAPSHOT.>"]}})
     with Server(Options(version=V1_LINE, users=(user,))) as server:
         fill(server, "BIG", 100_000, message=1000)
-        account = tmp_path / "account"
+        account = tmp_path / "APP"
         run_module("jetstream_account_backup", {**server.connection(), "path": str(account), "sets": True})
         (backup,) = account.glob("2*Z/BIG")
         publish(server, "BIG", 3, 100, "live")
