@@ -156,9 +156,12 @@ class AccountBackup:
         self._selector = Selector(listing.names, self._options.streams, self._options.exclude)
         self._refuse(listing)
         self._selector.require_named()
-        await self._session.js.ask_leaders(self._chosen(listing))
-        notes = release_line_notes(self._session.js, self._chosen(listing), self._options.stream.critical)
-        elsewhere = other_accounts(self._chosen(listing)) if self._options.consistent else ()
+        js, chosen = self._session.js, self._chosen(listing)
+        await js.ask_leaders(chosen)
+        if len(chosen) > 1:
+            js.connection.subscriptions.expect_several()
+        notes = release_line_notes(js, chosen, self._options.stream.critical)
+        elsewhere = other_accounts(chosen) if self._options.consistent else ()
         return listing, (*self._selector.warnings(), *notes, *elsewhere)
 
     async def _list_again(self, staging: Staging) -> Listing[StreamInfo]:

@@ -45,6 +45,11 @@ class SubscriptionBudget:
         self._allowed, self._at_limit = 1 if refused else _ASSUMED, False
         self._changed.set()
 
+    def expect_several(self) -> None:
+        """Probe before the first subscription. A later probe would wait behind its data, and delay the others."""
+        if self._probing is None:
+            self._allowed = 1
+
     async def _allows(self, number: int) -> bool:
         while number > self._allowed and not self._at_limit:
             if self._probing is None or self._probing.done():

@@ -37,7 +37,7 @@ switch restore.consumers.create_at:CONSUMER.DURABLE.CREATE#1 timeout
 rejoin backup.receive.request:STREAM.SNAPSHOT.answer#1 wrong
 replace restore.trial.delete:STREAM.DELETE#1 timeout
 recreate_stream restore.delete.delete_if_there:STREAM.DELETE.answer#1 timeout
-restore_chain restore.selective.scratch_in:open#1 ENOSPC
+restore_chain restore.selective.scratch:open#1 ENOSPC
 fetch repository.set_file.store:fsync#2 kill
 """
 SLOW = """
