@@ -75,8 +75,11 @@ class Child(subprocess.Popen[str]):
         return output, errors
 
     def _look(self, timeout: float | None) -> int | None:
+        # Modules that ran in this process still hold their locks, so the descriptor can be too high for select().
+        poll = select.poll()
+        poll.register(self._status, select.POLLIN)
         with self._looking:
-            if self.returncode is None and select.select([self._status], [], [], timeout)[0]:
+            if self.returncode is None and poll.poll(None if timeout is None else timeout * 1000):
                 data = os.read(self._status, NUMBER.size)
                 if not data:
                     raise RuntimeError("the process that waited for a module was killed")
