@@ -8,3 +8,4 @@ bugfixes:
   - >-
     In a cluster with mixed versions, or through a leafnode, restores used the version of the connected server, and failed with
     10062. Backups and restores now follow the servers that do the work.
+  - If a recovery with ``placement`` failed after it had created the stream elsewhere, the next run forgot that placement.

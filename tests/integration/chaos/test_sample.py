@@ -48,6 +48,7 @@ apply restore.trial.delete:STREAM.DELETE#1 kill
 hold_elsewhere restore.trial.create:STREAM.CREATE#1 timeout
 hold_elsewhere restore.trial.try_consumer:CONSUMER.DURABLE.CREATE#1 stop
 recover_elsewhere restore.dead_leader.delete_unanswered:STREAM.DELETE#1 kill
+recover_elsewhere restore.trial.create:STREAM.CREATE.answer#1 wrong
 recover_elsewhere restore.send.publish:chunk#1 kill
 recover_elsewhere restore.send.send:chunk#1 kill
 recover_unheld restore.delete.delete_if_there:STREAM.DELETE.answer#1 kill

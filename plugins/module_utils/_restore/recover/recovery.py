@@ -359,7 +359,8 @@ class HeldStreams:
 
         An empty held stream takes its place if possible, so that no application creates it and publishes.
         """
-        self._record.write(with_phase(self.entries[name], DELETED, placement=verdict.placement))
+        self.entries[name] = with_phase(self.entries[name], DELETED, placement=verdict.placement)
+        self._record.write(self.entries[name])
         if verdict.manifest is not None and verdict.manifest.config.get("subjects"):
             held = recreated.held_config(verdict.manifest.config)
             await replace_unanswered(js, {**held, "placement": verdict.placement})
