@@ -54,13 +54,12 @@ async def read_tail(
     """
     check_identity(info, before)
     intake = Intake(info.name, before, info.state.last_seq, sink)
-    refusal: ApiError | None = None
+    fatal: list[ApiError] = []
     try:
         room = await js.link.room(info, before.last + 1)
         for reader in _readers(js, info, before, intake, limits, room):
-            # Without a tier R1, every backup of the account would be a full one.
-            if refusal and isinstance(reader, SingleReader) and not (limits.singly or refusal.err_code == NO_TIER):
-                raise refusal
+            if fatal and isinstance(reader, SingleReader):
+                raise fatal[0]
             try:
                 return await _read(js, info, before, intake, reader, consumers, limits)
             except UnusableError:
@@ -68,7 +67,9 @@ async def read_tail(
             except ApiError as exc:
                 if not isinstance(reader, PushReader):
                     raise
-                refusal = exc
+                # A full backup is faster than single requests. But without a tier R1, every backup would be a full one.
+                if not (limits.singly or exc.err_code == NO_TIER):
+                    fatal.append(exc)
             finally:
                 await reader.close()
     except PermissionDeniedError as exc:

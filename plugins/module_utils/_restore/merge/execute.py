@@ -91,7 +91,7 @@ class MergeExecution(_Merging):
         self.live = MergedStream(job.replaced.session, job.backup, job.options)
         super().__init__(js, dataclasses.replace(job, replaced=self.live), plan, attempt, merge)
         self._files, self._predicted, self._planned = attempt.files, plan.result, merge
-        self._existing = t.cast("StreamInfo", plan.existing)
+        self._existing: StreamInfo = t.cast("StreamInfo", plan.existing)
         self._result = RestoreResult(plan.name, "", "")
         self.sending: RestoreJob | None = None
         if merge.history.kind is Kind.SAME and not merged_at(self._existing.config):

@@ -98,7 +98,7 @@ async def plan_rollback(
             f" the restore.{without}",
             error=exc.error,
             err_code=exc.err_code,
-        ) from exc
+        ) from None
 
 
 def notes_on_unproven(plan: Plan) -> list[Note]:

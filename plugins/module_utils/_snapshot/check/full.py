@@ -98,7 +98,8 @@ def _checked(
         found = _v2(work, parts, report)
     elif report.early_index:
         # Opening only reads the data from its start, which a Remote can do too.
-        found = _v1_rebuilt(work, parts, report, lambda: open_snapshot(cast("Path", path), stop, known))
+        readable: Path = cast("Path", path)
+        found = _v1_rebuilt(work, parts, report, lambda: open_snapshot(readable, stop, known))
     else:
         found = _v1(work, parts, report, _index_of(parts))
     problems = (*report.problems, *found.problems)[:_MOST_PROBLEMS]
