@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
+import hashlib
 import json
 from functools import partial
 from typing import Any
@@ -90,22 +91,25 @@ def keys(stage: Stage) -> Scene:
     """Of three keys, one was overwritten and one deleted. A fourth is new. No key may be written twice."""
     server = stage.enter_context(Server(Options(version=stage.version)))
 
-    async def write(values: dict[str, bytes | None]) -> dict[str, list[bytes]]:
-        """Returns the history of each key."""
+    async def write(values: dict[str, bytes | None]) -> None:
         client = await oracle.connect(server)
         made = await client.jetstream().create_key_value(bucket="b", history=10)
         for key, value in values.items():
             await (made.delete(key) if value is None else made.put(key, value))
-        found = {key: [one.value or b"" for one in await made.history(key)] for key in values or "abcd"}
         await client.close()
-        return found
+
+    def histories() -> dict[str, list[str]]:
+        # The client's own history() can end before its first message has arrived.
+        stored = oracle.dump(server, "KV_b")
+        return {key: [one.sha256 for one in stored if one.subject == f"$KV.b.{key}"] for key in "abcd"}
 
     oracle.run(write({"a": b"1", "b": b"2", "c": b"3"}))
     run("account_backup", **server.connection(), path=stage.account, sets=True)
     oracle.run(write({"a": b"wrong", "b": None, "d": b"new"}))
-    wanted = {"a": [b"1", b"wrong", b"1"], "b": [b"2", b"", b"2"], "c": [b"3"], "d": [b"new", b""]}
+    values = {"a": [b"1", b"wrong", b"1"], "b": [b"2", b"", b"2"], "c": [b"3"], "d": [b"new", b""]}
+    wanted = {key: [hashlib.sha256(one).hexdigest() for one in history] for key, history in values.items()}
     options = {**server.connection(), "path": str(stage.account), "set": "latest", "bucket": "b", "keys": [">"]}
-    return Scene("kv_restore", {**options, "prune": True}, lambda: same(oracle.run(write({})), wanted), None, server)
+    return Scene("kv_restore", {**options, "prune": True}, lambda: same(histories(), wanted), None, server)
 
 
 def recreate(stage: Stage, *, consumer: bool = False) -> Scene:

@@ -14,7 +14,7 @@ from integration.expect import works
 from integration.faults import api
 from integration.restore.quotas import MESSAGE, QUOTA, Case, draw, play, run_restore, servers_of, store
 from integration.runbook import Runbooks
-from servers import oracle
+from servers import oracle, wait_for
 from servers.ansible import run_module
 from servers.binaries import DEFAULT_SERVER
 
@@ -174,6 +174,13 @@ def test_an_empty_stream_is_recreated_in_its_own_reservation():
         config = {"name": "S", "subjects": ["S.>"], "max_bytes": QUOTA * 6 // 10, "num_replicas": 3}
         api(cluster, "STREAM.CREATE.S", config)
         cluster.settle("S")
+
+        def is_reported():
+            answer = oracle.request(cluster, "STREAM.CREATE.T", {**config, "name": "T", "subjects": ["T.>"]})
+            oracle.request(cluster, "STREAM.DELETE.T")
+            return answer.get("error", {}).get("err_code") == 10005 or None
+
+        wait_for(is_reported, 30, "the meta leader to know the reservation")
         works("jetstream_stream", {**cluster.connection(), "name": "S", "retention": "workqueue", "recreate": "backup"})
         assert oracle.stream_info(cluster, "S")["config"].items() >= {**config, "retention": "workqueue"}.items()
 
