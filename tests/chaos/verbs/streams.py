@@ -109,7 +109,8 @@ def keys(stage: Stage) -> Scene:
     values = {"a": [b"1", b"wrong", b"1"], "b": [b"2", b"", b"2"], "c": [b"3"], "d": [b"new", b""]}
     wanted = {key: [hashlib.sha256(one).hexdigest() for one in history] for key, history in values.items()}
     options = {**server.connection(), "path": str(stage.account), "set": "latest", "bucket": "b", "keys": [">"]}
-    return Scene("kv_restore", {**options, "prune": True}, lambda: same(histories(), wanted), None, server)
+    options |= {"prune": True, "safety_path": f"{stage.root}/safety"}
+    return Scene("kv_restore", options, lambda: same(histories(), wanted), None, server)
 
 
 def recreate(stage: Stage, *, consumer: bool = False) -> Scene:
