@@ -10,6 +10,7 @@ import dataclasses
 import typing as t
 
 from .._base.text import count
+from .errors import NO_TIER
 from .model import Json, StreamInfo
 from .release_lines import Line
 
@@ -77,19 +78,25 @@ def reserved_by(config: Json) -> int:
     return max(int(config.get("max_bytes") or -1), 0)
 
 
+def in_memory(config: Json) -> bool:
+    """Return whether a stream counts against the limits for memory, and not those for files."""
+    return config.get("storage") == "memory"
+
+
+def reserved_like(config: Json, like: Json) -> int:
+    """Return the bytes that a stream reserves of the storage that `like` uses."""
+    return reserved_by(config) if in_memory(config) == in_memory(like) else 0
+
+
 def unlisted_bytes(config: Json, account: Json, listed: t.Iterable[StreamInfo]) -> int:
     """Return the bytes by which the account's other streams exceed their reservations, for each replica of `config`."""
-    memory = config.get("storage") == "memory"
-    kind, same = _KINDS["memory" if memory else "file"][0], [one for one in listed if _is_file(one) != memory]
+    memory = in_memory(config)
+    kind, same = _KINDS["memory" if memory else "file"][0], [one for one in listed if in_memory(one.config) == memory]
     used = int(account.get(kind) or 0) - sum(one.bytes * replicas_of(one.config) for one in same)
     totals = [int(one.get(f"reserved_{kind}") or 0) for one in (account.get("tiers") or {"": account}).values()]
     # Version 2.10 adds -1 for each stream without max_bytes, and reports the sum without a sign.
     reserved = sum(one for one in totals if one < 1 << 63) - sum(reserved_by(one.config) for one in same)
     return max(used // replicas_of(config) - max(reserved, 0), 0)
-
-
-def _is_file(info: StreamInfo) -> bool:
-    return info.config.get("storage") != "memory"
 
 
 class Allowance:
@@ -114,8 +121,8 @@ class Allowance:
         self._tiers = account.get("tiers") or {}
         self._mine = self._tiers.get(f"R{self.replicas}") or {} if self._tiers else account
         self.limits: Json = self._mine.get("limits") or {}
-        self._file = config.get("storage") != "memory"
-        self.kind, self._code = _KINDS["file" if self._file else "memory"]
+        self._memory = in_memory(config)
+        self.kind, self._code = _KINDS["memory" if self._memory else "file"]
         self._line = line
         if not self.is_limited and self._number("max_streams") <= 0:
             streams, planned = (), {}  # an account can have thousands
@@ -138,7 +145,7 @@ class Allowance:
 
     def _uses(self, info: StreamInfo | None) -> int:
         """Return the bytes that a stream uses of this storage, with all replicas."""
-        if info is None or _is_file(info) != self._file:
+        if info is None or in_memory(info.config) != self._memory:
             return 0
         replicas = replicas_of(info.config)
         return 0 if self._tiers and replicas != self.replicas else info.state.bytes * replicas
@@ -174,7 +181,7 @@ class Allowance:
                 f"the account has limits for {known}, and none for {count(self.replicas, 'replica')}",
                 "Set replicas to a number that has limits",
                 "insufficient_resources",
-                10120,
+                NO_TIER,
             )
         most = self._number("max_streams")
         if 0 < most <= len(self._others) + (0 if self._tiers else offline):
@@ -217,7 +224,7 @@ class Allowance:
         limit = self._number(f"max_{self.kind}")
         if limit < 0:
             return None
-        same_kind = (one for one in self._others if _is_file(one) == self._file)
+        same_kind = (one for one in self._others if in_memory(one.config) == self._memory)
         reserved = sum(self._counted(one.config, reserved_by(one.config)) for one in same_kind)
         if reserved + wanted <= limit:
             return None

@@ -20,11 +20,7 @@ from .._snapshot.rewrite.selection import Selection
 
 
 class OccupiedError(RestoreError):
-    """Somebody created or changed the stream after this attempt had looked at it. The next attempt starts over.
-
-    `values["began"]` is set if it can be our own: a cluster can take a stream that it has just created for another
-    one.
-    """
+    """Somebody created or changed the stream after this attempt had looked at it. The next attempt starts over."""
 
 
 def nothing_done(results: t.Sequence[RestoreResult], selection: Selection) -> RestoreError | None:

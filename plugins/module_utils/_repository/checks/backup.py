@@ -219,7 +219,7 @@ def inspect(
             data = ""
     expected = _deferrable(manifest, data) if defer_digest and level == "quick" else None
     if data and level not in ("none", "digest"):
-        known = int((content.get("state") or {}).get("bytes") or 0)
+        known = StreamState(content.get("state") or {}).bytes
         try:
             report = check_file(data, level, stop, known, moved, hashed=expected is None)
         except OSError as exc:

@@ -9,7 +9,17 @@ from __future__ import annotations
 import dataclasses
 import typing as t
 
-from ..._nats.account_limits import Allowance, Need, Refusal, for_snapshot, replicas_of, reserved_by, unlisted_bytes
+from ..._nats.account_limits import (
+    Allowance,
+    Need,
+    Refusal,
+    for_snapshot,
+    in_memory,
+    replicas_of,
+    reserved_by,
+    reserved_like,
+    unlisted_bytes,
+)
 from ..._nats.api import JetStream
 from ..._nats.model import Json, StreamInfo, StreamState
 from ..._nats.space import NO_PEERS, STALE_STATS
@@ -69,8 +79,7 @@ class Capacity:
 
     def held(self, config: Json) -> int:
         """The bytes that the existing stream has reserved in the storage of `config`."""
-        same = self._existing is not None and _in_memory(self._existing.config) == _in_memory(config)
-        return reserved_by(self._existing.config) if self._existing and same else 0
+        return reserved_like(self._existing.config, config) if self._existing else 0
 
     async def choose(self, load: Load, *, asks: bool = True) -> Choice:
         """The first way that fits, and the later ones with the same snapshot. Raises RestoreError if none does.
@@ -101,11 +110,11 @@ class Capacity:
 
     async def way_back(self, old: StreamInfo, consumers: Consumers, config: Json) -> Choice:
         """How a backup of the stream `old`, which is not made yet, would return as `config`. Raises RestoreError."""
-        line, memory = self._js.line, _in_memory(config)
+        line, memory = self._js.line, in_memory(config)
         v2 = line.writes_v2 and (line.certain or memory)
         forms = [("V2", config)] * v2 + [("V1", {**config, "storage": "file"})] * (not (v2 and memory))
         snapshots = [
-            Requests(one, one, written(form, one, old.state, consumers, from_memory=_in_memory(old.config)))
+            Requests(one, one, written(form, one, old.state, consumers, from_memory=in_memory(old.config)))
             for form, one in forms
         ]
         return await self.choose(Load(snapshots, old.state, consumers, returns=True))
@@ -171,7 +180,7 @@ class Capacity:
         config, target = way.final, self._target
 
         def shares(info: StreamInfo) -> bool:
-            return _in_memory(info.config) == _in_memory(config) and is_on_every_server(self._js, info.config)
+            return in_memory(info.config) == in_memory(config) and is_on_every_server(self._js, info.config)
 
         # Some servers also compare the data of all their streams with their limit. So does a cluster: in its
         # placement, and in its elections.
@@ -188,7 +197,7 @@ class Capacity:
         return max(way.peak + after, used) - now - self.held(config)
 
     def _server_refusal(self, way: Requests) -> Refusal:
-        memory, single = _in_memory(way.final), is_single(self._js)
+        memory, single = in_memory(way.final), is_single(self._js)
         limit = "max_memory_store" if memory else "max_file_store"
         refusal = Refusal(
             f"it needs {self._more(way)} more bytes than are reserved now, and the server has no space for them",
@@ -213,16 +222,16 @@ async def all_fit(js: JetStream, target: Target, streams: t.Sequence[StreamInfo]
         for one in streams
     }
     capacity = Capacity(js, dataclasses.replace(target, planned=ample), None)
-    for one in {(replicas_of(one.config), _in_memory(one.config)): one for one in ample.values()}.values():
+    for one in {(replicas_of(one.config), in_memory(one.config)): one for one in ample.values()}.values():
         allow = capacity.allowance(one.config)
         if allow.refusal(Need(None, 0)) or allow.overflow(Need(None, one.bytes)):
             return False
     if not (is_single(js) or any(reserved_by(one.config) for one in streams)):
         return None
     verdicts: list[bool | None] = []
-    for memory in {_in_memory(one.config) for one in streams}:
-        kind = [one for one in ample.values() if _in_memory(one.config) == memory]
-        live = [one for one in target.streams.items if one.name in ample and _in_memory(one.config) == memory]
+    for memory in {in_memory(one.config) for one in streams}:
+        kind = [one for one in ample.values() if in_memory(one.config) == memory]
+        live = [one for one in target.streams.items if one.name in ample and in_memory(one.config) == memory]
         more = sum(reserved_by(one.config) for one in kind) - sum(reserved_by(one.config) for one in live)
         config = max(kind, key=lambda one: replicas_of(one.config)).config
         if live or is_single(js):
@@ -232,7 +241,3 @@ async def all_fit(js: JetStream, target: Target, streams: t.Sequence[StreamInfo]
         else:
             verdicts.append(None if check else await can_place(js, config, more))
     return False if False in verdicts else all(verdicts) or None
-
-
-def _in_memory(config: Json) -> bool:
-    return config.get("storage") == "memory"

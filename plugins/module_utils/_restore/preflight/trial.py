@@ -16,7 +16,7 @@ import dataclasses
 import json
 import typing as t
 
-from ..._nats.account_limits import reserved_by
+from ..._nats.account_limits import reserved_by, reserved_like
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, NatsError, PermissionDeniedError, RequestTimeoutError
 from ..._nats.model import Json, StreamInfo
@@ -71,7 +71,7 @@ async def ask_once(js: JetStream, config: Json, existing: StreamInfo) -> None:
     try:
         await ask_restore(js, config)
     except ApiError as exc:
-        wanted, held = _reserved(config, config), _reserved(existing.config, config)
+        wanted, held = reserved_by(config), reserved_like(existing.config, config)
         if exc.err_code not in FULL or not wanted or not held:
             raise
         # The server still counts the space that the old stream has reserved.
@@ -95,18 +95,12 @@ async def ask_restore(js: JetStream, config: Json) -> None:
     raise ApiError(f"stream {config['name']}: {text}", err_code=10059, code=404, description=text)
 
 
-def _reserved(config: Json, like: Json) -> int:
-    """The bytes that a stream reserves of the storage that `like` uses."""
-    same = (config.get("storage") == "memory") == (like.get("storage") == "memory")
-    return reserved_by(config) if same else 0
-
-
 async def try_with_probe(
     js: JetStream, records: t.Sequence[ConsumerRecord], config: Json, existing: StreamInfo | None
 ) -> None:
     """Create an empty trial stream with the same configuration and consumers, and delete it. Raises RestoreError."""
     probe = probe_config(config)
-    wanted, held = reserved_by(config), _reserved(existing.config, config) if existing else 0
+    wanted, held = reserved_by(config), reserved_like(existing.config, config) if existing else 0
     try:
         created = wanted > held and await _create(js, probe, wanted - held, STALE_STATS)
         if not (created or await _create(js, probe, min(wanted, 1), 0)):
