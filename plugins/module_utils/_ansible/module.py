@@ -24,7 +24,7 @@ from ansible.module_utils.basic import AnsibleModule
 from .._base.arguments import Arguments, read_options
 from .._base.files import FileError, why
 from .._base.fold import fold
-from .._base.notes import kinds
+from .._base.notes import details, kinds
 from .._base.paths import is_address
 from .._base.progress import meter
 from .._base.text import each_text, shown, without_secrets
@@ -201,7 +201,8 @@ def _import_error() -> str | None:
 
 def judged(outcome: Outcome, params: t.Mapping[str, t.Any]) -> Outcome:
     """The outcome with the kinds of its warnings. It fails if one of them counts as an error."""
-    outcome = dataclasses.replace(outcome, values={**outcome.values, "warning_kinds": kinds(outcome.warnings)})
+    warned = {"warning_kinds": kinds(outcome.warnings), "warning_details": details(outcome.warnings)}
+    outcome = dataclasses.replace(outcome, values={**outcome.values, **warned})
     reason = critical(params).reason(outcome.warnings)
     if outcome.failure is not None or not reason:
         return outcome

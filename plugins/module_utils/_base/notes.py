@@ -57,15 +57,49 @@ KINDS: tuple[str, ...] = t.get_args(Kind)
 
 
 class Note(str):
-    """The sentence of a warning: a `str` that also has the word of its kind."""
+    """A warning: its message, and the data on which programs decide.
+
+    `cause` distinguishes the warnings of one kind. `origin`: the stream that `stream` mirrors or sources. `sequences`:
+    the first and the last affected one, in `origin` if that is set. `messages`: at most so many are affected.
+    """
 
     kind: Kind
+    cause: str
+    stream: str
+    consumer: str
+    origin: str
+    sequences: tuple[int, int] | None
+    messages: int | None
 
-    def __new__(cls, kind: Kind, text: str) -> Note:
-        """A sentence of this kind."""
+    def __new__(
+        cls,
+        kind: Kind,
+        text: str,
+        *,
+        cause: str = "",
+        stream: str = "",
+        consumer: str = "",
+        origin: str = "",
+        sequences: tuple[int, int] | None = None,
+        messages: int | None = None,
+    ) -> Note:
+        """A warning of this kind."""
         made = super().__new__(cls, text)
-        made.kind = kind
+        made.kind, made.cause, made.stream, made.consumer, made.origin = kind, cause, stream, consumer, origin
+        made.sequences, made.messages = sequences, messages
         return made
+
+    def to_result(self) -> dict[str, t.Any]:
+        """An entry of `warning_details`. What does not apply is null."""
+        first, last = self.sequences or (None, None)
+        names = {name: getattr(self, name) or None for name in ("cause", "stream", "consumer", "origin")}
+        figures = {"first_seq": first, "last_seq": last, "messages": self.messages}
+        return {"code": self.kind, **names, **figures, "msg": str(self)}
+
+
+def details(notes: t.Iterable[str]) -> list[dict[str, t.Any]]:
+    """The result `warning_details`: each of these warnings once."""
+    return [note.to_result() for note in dict.fromkeys(notes) if isinstance(note, Note)]
 
 
 def kinds(notes: t.Iterable[str]) -> list[str]:
