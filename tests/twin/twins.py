@@ -13,6 +13,7 @@ from servers.oracle import OracleError
 
 from .application import Application
 from .case import Fault, Void, arguments
+from .excuses import Excuses
 from .losses import LOSSES
 from .picture import declared, differences, filters_of, message_differences, origins
 from .system import System
@@ -71,6 +72,7 @@ class Twins:
         self.safety = str(directory / "safety")
         self.played_alone = []
         self.named = {}
+        self.excuses = Excuses()
         self.loose = set()
         self.log, self.complaints = [], []
         self._saved, self._touched = set(), False
