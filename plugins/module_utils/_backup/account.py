@@ -352,7 +352,9 @@ class AccountBackup:
         if result.manifest and options.consumers and not self._options.stream.consumers:
             retention = info.config.get("retention")
             note = Note(
-                "consumers_included", f"stream {info.name} has {retention} retention: its consumers were backed up too."
+                "consumers_included",
+                f"stream {info.name} has {retention} retention: its consumers were backed up too.",
+                stream=info.name,
             )
             return dataclasses.replace(result, warnings=(*result.warnings, note))
         return result
@@ -468,6 +470,8 @@ def clean_account_directory(
                     "stream_deleted",
                     f"stream {name}: the stream no longer exists, but {directory} still has its backup. A restore of"
                     " the account does not use it. Set prune to remove it.",
+                    cause="backup_left",
+                    stream=name,
                 )
             )
         else:

@@ -115,6 +115,8 @@ async def _receive(
             "consumer_not_archived",
             f"{exc.message} The stream was then backed up without consumers; the manifest has their configurations and"
             " positions.",
+            cause="snapshot_failed",
+            stream=source.info.name,
         )
     await worker.call(lambda: _remove(data))
     return await receive(consumers=False), [*source.notes, note]
@@ -206,16 +208,18 @@ def _write_manifest(
     os.rename(data, os.path.join(stage, target))
     archived = {consumer.name for consumer in report.consumers}
     records = tuple(ConsumerRecord.of(info, in_archive=info.name in archived) for info in _recorded(source, report))
-    left_out = [record.name for record in records if not record.in_archive]
-    if left_out:
-        warnings.append(
-            Note(
-                "consumer_not_archived",
-                f"stream {name}: the server left {len(left_out)} consumer(s) out of the snapshot"
-                f" ({', '.join(left_out[:5])}). The manifest has their configurations and positions, and a restore"
-                " creates them from there.",
-            )
+    warnings += [
+        Note(
+            "consumer_not_archived",
+            f"consumer {name} > {record.name}: the server left it out of the snapshot. The manifest has its"
+            " configuration and position, and a restore creates it from there.",
+            cause="left_out",
+            stream=name,
+            consumer=record.name,
         )
+        for record in records
+        if not record.in_archive
+    ]
     manifest = Manifest(
         stream=name,
         account=source.account,

@@ -78,7 +78,12 @@ async def take_increment(
     try:
         last = moment_before(before) if _ends_short(manifest) else await worker.call(lambda: moment_before(before))
     except (FormatError, OSError) as exc:
-        return Note("continuity_broken", f"its last increment cannot be read: {exc}")
+        return Note(
+            "continuity_broken",
+            f"its last increment cannot be read: {exc}",
+            cause="increment_damaged",
+            stream=source.info.name,
+        )
     writer = IncrementWriter(before, stage)
     done = False
     try:
@@ -125,13 +130,18 @@ async def take_increment(
         written, size = finish() if writer.is_small else await worker.call(finish)
         done = True
     except ContinuityError as exc:
-        return Note("continuity_broken", exc.reason)
+        return Note("continuity_broken", exc.reason, cause="stream_changed", stream=source.info.name)
     except DeniedError as exc:
-        return Note("increment_denied", exc.reason)
+        return Note("increment_denied", exc.reason, stream=source.info.name)
     except TailError as exc:
         return exc.reason
     except FormatError as exc:
-        return Note("continuity_broken", f"an earlier increment is damaged: {exc}")
+        return Note(
+            "continuity_broken",
+            f"an earlier increment is damaged: {exc}",
+            cause="increment_damaged",
+            stream=source.info.name,
+        )
     finally:
         if not done:
             await worker.call(writer.abandon)

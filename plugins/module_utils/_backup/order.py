@@ -277,49 +277,51 @@ class Order:
         """Why the backups that this run took or found current may not fit together; empty if they do."""
         short = self.rounds.short()
         notes = [
-            not_consistent(f"stream {name}: {text}.")
+            not_consistent(name, "consumer_position", f"stream {name}: {text}.")
             for name, text in sorted(self._doubts.items())
             if name in self.rounds.taken
         ]
-        if short:
-            removing = sorted({other for others in short.values() for other in others})
+        for name, removing in sorted(short.items()):
             notes.append(
                 not_consistent(
-                    f"{listing(sorted(short), _NAMED)} got messages while {listing(removing, _NAMED)} removed finished"
+                    name,
+                    "busy",
+                    f"{name} got messages while {listing(sorted(removing), _NAMED)} removed finished"
                     " ones. If a worker reads one of these streams and writes to another, a restore can lack some of"
-                    " its results. Run again when they are quiet, or let one of them keep its messages."
+                    " its results. Run again when they are quiet, or let one of them keep its messages.",
                 )
             )
         return notes
 
 
-def not_consistent(why: str) -> Note:
+def not_consistent(stream: str, cause: str, why: str) -> Note:
     """The warning about a backup whose streams may not fit together."""
-    return Note("not_consistent", f"The backup is not consistent: {why}")
+    return Note("not_consistent", f"The backup is not consistent: {why}", cause=cause, stream=stream)
 
 
 def left_behind(names: t.Collection[str]) -> list[Note]:
-    """The warning about streams that have messages which their backups lack."""
-    if not names:
-        return []
+    """A warning for each stream that has messages which its backup lacks."""
     return [
         not_consistent(
-            f"it lacks the newest messages of {listing(sorted(names), _NAMED)}, which this run did not back up. If"
+            name,
+            "not_backed_up",
+            f"it lacks the newest messages of {name}, which this run did not back up. If"
             " workers write their results there, a restore lacks them. Back up all streams in one run, or exclude"
-            " these from every backup in this place."
+            " this one from every backup in this place.",
         )
+        for name in sorted(names)
     ]
 
 
 def other_accounts(infos: t.Iterable[StreamInfo]) -> list[Note]:
-    """The warning about streams that are seen to get their messages from elsewhere."""
+    """A warning for each stream that is seen to get its messages from elsewhere."""
     names = sorted(info.name for info in infos if not all(map(_is_here, _origins(info.config))))
-    if not names:
-        return []
     return [
         Note(
             "origin_elsewhere",
-            f"The origins of {listing(names, _NAMED)} are in another account or domain. A backup is consistent only"
-            " within its account. Back up queues there before this account, and other origins after it.",
+            f"stream {name}: it has an origin in another account or domain. A backup is consistent only within its"
+            " account. Back up queues there before this account, and other origins after it.",
+            stream=name,
         )
+        for name in names
     ]

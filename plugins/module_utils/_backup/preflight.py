@@ -86,6 +86,9 @@ async def read_stream(
         Note(
             "not_compared",
             f"stream {info.name}: consumer {name} did not answer. It was not compared, and the backup may lack it.",
+            cause="no_answer",
+            stream=info.name,
+            consumer=name,
         )
         for name in (*listing.missing, *listing.offline)
     ]

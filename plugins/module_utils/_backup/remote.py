@@ -161,7 +161,11 @@ class PlaceBackup(SetBackup):
                 if exc.error not in ("backup_invalid", "store_object_missing"):
                     self._closed = (name, exc)
                     return None
-                self._notes.append(Note("repository_damaged", f"The set {name} cannot be restored. {exc.message}"))
+                self._notes.append(
+                    Note(
+                        "repository_damaged", f"The set {name} cannot be restored. {exc.message}", cause="set_unusable"
+                    )
+                )
         else:
             return None
         about = self._source.about

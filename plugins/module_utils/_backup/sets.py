@@ -143,6 +143,7 @@ class SetBackup(AccountBackup):
                 "repository_damaged",
                 f"The set {one.path} is not finished ({one.trouble or 'its file is missing'}). It is not used, and not"
                 " changed.",
+                cause="set_unfinished",
             )
             for one in sets
             if not (one.whole or one.gone or one.unreadable)
@@ -272,6 +273,8 @@ class SetBackup(AccountBackup):
                         "repository_damaged",
                         f"stream {stream}: its earlier backup {self._place(stream)} is damaged, and the new set does"
                         f" not contain it: {wrong}.",
+                        cause="backup_damaged",
+                        stream=stream,
                     )
                 )
             elif stream in lacking:

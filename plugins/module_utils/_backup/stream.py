@@ -173,7 +173,17 @@ def _compared(source: Source, before: Manifest, path: str, options: BackupOption
     if merged_since(before, source.info.config):
         return source  # the merge has said which consumers get messages again
     back = consumers_back(before.consumers, source.consumers or ())
-    notes = [Note("consumer_went_back", f"stream {name}: {text}. It gets messages again.") for text in back]
+    notes = [
+        Note(
+            "consumer_went_back",
+            f"stream {name}: consumer {consumer} went back: it had acknowledged up to {was}, now {floor}. It gets"
+            " messages again.",
+            stream=name,
+            consumer=consumer,
+            sequences=(floor + 1, was),
+        )
+        for consumer, was, floor in back
+    ]
     return dataclasses.replace(source, notes=(*source.notes, *notes))
 
 
@@ -260,7 +270,12 @@ async def _increment(
         return dataclasses.replace(result, manifest=await in_thread(lambda stop: merge_in_place(directory, stop)))
     except InvalidBackupError as exc:
         # Increments do not read what they follow, so the damage can be old. A full backup ends it.
-        return Note("continuity_broken", f"its increments cannot be merged: {exc.message}")
+        return Note(
+            "continuity_broken",
+            f"its increments cannot be merged: {exc.message}",
+            cause="increment_damaged",
+            stream=source.info.name,
+        )
 
 
 async def _make(source: Source, staging: Staging, writer: Worker) -> str:
@@ -433,7 +448,7 @@ def with_full_reason(result: StreamResult, why: Reason, full: str) -> StreamResu
     """The result of a full backup in place of an increment. `why` and `full`: as in `why_full`, and its answer."""
     reason = (full if why.cause is Cause.CHANGED else str(why)).rstrip(".")
     text = f"stream {result.stream}: all its messages were transferred: {reason}."
-    notes = (Note(full.kind, text),) if isinstance(full, Note) else ()
+    notes = (Note(full.kind, text, cause=full.cause, stream=result.stream),) if isinstance(full, Note) else ()
     return dataclasses.replace(result, full_reason=reason, warnings=(*result.warnings, *notes))
 
 

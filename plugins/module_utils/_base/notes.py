@@ -60,7 +60,8 @@ class Note(str):
     """A warning: its message, and the data on which programs decide.
 
     `cause` distinguishes the warnings of one kind. `origin`: the stream that `stream` mirrors or sources. `sequences`:
-    the first and the last affected one, in `origin` if that is set. `messages`: at most so many are affected.
+    the first and the last affected one, in `origin` if that is set; the last is `None` if it is not known.
+    `messages`: at most so many are affected.
     """
 
     kind: Kind
@@ -68,7 +69,7 @@ class Note(str):
     stream: str
     consumer: str
     origin: str
-    sequences: tuple[int, int] | None
+    sequences: tuple[int, int | None] | None
     messages: int | None
 
     def __new__(
@@ -80,13 +81,14 @@ class Note(str):
         stream: str = "",
         consumer: str = "",
         origin: str = "",
-        sequences: tuple[int, int] | None = None,
+        sequences: tuple[int, int | None] | None = None,
         messages: int | None = None,
     ) -> Note:
         """A warning of this kind."""
         made = super().__new__(cls, text)
         made.kind, made.cause, made.stream, made.consumer, made.origin = kind, cause, stream, consumer, origin
-        made.sequences, made.messages = sequences, messages
+        empty = sequences is not None and sequences[1] is not None and sequences[1] < sequences[0]
+        made.sequences, made.messages = (None, 0) if empty else (sequences, messages)
         return made
 
     def to_result(self) -> dict[str, t.Any]:

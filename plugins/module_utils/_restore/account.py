@@ -139,7 +139,14 @@ class AccountRestore:
             notes = await self._session.run(lambda js: wait_for_names(js, names, timeout))
         except ConnectionLostError as exc:
             notes = {
-                name: [Note("replicas_behind", f"stream {name}: its replicas and origins were not checked: {exc}")]
+                name: [
+                    Note(
+                        "replicas_behind",
+                        f"stream {name}: its replicas and origins were not checked: {exc}",
+                        cause="not_checked",
+                        stream=name,
+                    )
+                ]
                 for name in names
             }
         return [
@@ -156,6 +163,7 @@ class AccountRestore:
             "older_backup",
             f"stream {result.stream}: its backup is from {member.current_at or 'an earlier set'}, older than the set,"
             f" because later backups failed: {member.reason}",
+            stream=result.stream,
         )
         return dataclasses.replace(result, warnings=(*result.warnings, note))
 
@@ -344,7 +352,12 @@ def _left_out(
         failure = RestoreError(text, error="nothing_restored")
         return RestoreResult(name, "failed", directory, reason=text, failure=failure)
     return RestoreResult(
-        name, "skipped", directory, reason=reason, cause=cause, warnings=(Note("stream_skipped", text),)
+        name,
+        "skipped",
+        directory,
+        reason=reason,
+        cause=cause,
+        warnings=(Note("stream_skipped", text, cause="no_usable_backup", stream=name),),
     )
 
 

@@ -91,7 +91,9 @@ class Delivery:
         except FormatError as exc:
             # Servers read some snapshots that are beyond the bounds of this code.
             text = f"the positions of its consumers and sources are restored as the archive has them ({exc.message})."
-            self.notes.append(Note("not_compared", f"stream {self._name}: {text}"))
+            self.notes.append(
+                Note("not_compared", f"stream {self._name}: {text}", cause="snapshot_unreadable", stream=self._name)
+            )
             return
         try:
             await in_thread(lambda stop: self._place_consumers(snapshot, fates, stop))
@@ -148,7 +150,16 @@ class Delivery:
                     f"stream {self._name}: up to {len(finished) - done} finished jobs stay, from sequence"
                     f" {sequence} on, because they cannot be deleted ({exc}). They waited for a copy that is gone."
                 )
-                self.notes.append(Note("consumer_missing", text))
+                self.notes.append(
+                    Note(
+                        "consumer_missing",
+                        text,
+                        cause="finished_jobs_stay",
+                        stream=self._name,
+                        sequences=(sequence, finished[-1]),
+                        messages=len(finished) - done,
+                    )
+                )
                 return
 
     async def resume_consumers(self, info: StreamInfo) -> None:
@@ -163,9 +174,18 @@ class Delivery:
         domain = str(self._js.connection.info.get("domain") or "")
         for one in self._through_consumers:
             if is_local(one.source, domain) and not await pass_copied(self._js, one):
-                origin = one.source.get("name")
+                origin = one.source["name"]
                 text = f"it may copy messages of {origin} a second time: its consumer could not be moved."
-                self.notes.append(Note("duplicates_possible", f"stream {self._name}: {text}"))
+                self.notes.append(
+                    Note(
+                        "duplicates_possible",
+                        f"stream {self._name}: {text}",
+                        cause="source_consumer_not_moved",
+                        stream=self._name,
+                        origin=origin,
+                        sequences=(1, one.seq),
+                    )
+                )
             elif one.origin and time_ns(one.origin.created) > self.backup.newest and one.origin.last_seq > one.certain:
                 # The consumer was restored with its origin, and a copy acknowledges late.
                 self.notes += _notes_on_position(self._name, dataclasses.replace(one, seq=one.certain, known=False))
@@ -243,7 +263,17 @@ class Delivery:
                 f"consumer {self._name} > {consumer.name}: it had given up messages, and the server would delete them."
                 f" So it delivers the messages after sequence {kept.state['delivered']['stream_seq']} again."
             )
-            self.notes.append(Note("messages_redelivered", text))
+            again = (kept.state["delivered"]["stream_seq"] + 1, consumer.state["delivered"]["stream_seq"])
+            self.notes.append(
+                Note(
+                    "messages_redelivered",
+                    text,
+                    cause="given_up",
+                    stream=self._name,
+                    consumer=consumer.name,
+                    sequences=again,
+                )
+            )
         return kept
 
     def _of_other_stream(
@@ -259,7 +289,9 @@ class Delivery:
                 f"{begin}: it copies for stream {owner.stream}, which was not found. It is restored, because no other"
                 " consumer keeps its messages. If that stream does not come back, delete the consumer."
             )
-            self.notes.append(Note("consumer_changed", text))
+            self.notes.append(
+                Note("consumer_changed", text, cause="owner_missing", stream=self._name, consumer=consumer.name)
+            )
             return consumer
         if fate.lives is None:
             text = (
@@ -267,13 +299,17 @@ class Delivery:
                 " Finished messages stay until that stream has copied them. If it does not come within five minutes,"
                 " the server deletes the consumer. If that stream is gone, delete the consumer now."
             )
-            self.notes.append(Note("consumer_changed", text))
+            self.notes.append(
+                Note("consumer_changed", text, cause="owner_unseen", stream=self._name, consumer=consumer.name)
+            )
             return dataclasses.replace(consumer, config={**consumer.config, "inactive_threshold": _OWNER_COMES})
         text = (
             f"{begin} is left out: no stream {owner.stream} copies from this one, and finished messages would wait for"
             " it for ever. If that stream comes back, it creates its consumer again, and misses what is finished."
         )
-        self.notes.append(Note("consumer_missing", text))
+        self.notes.append(
+            Note("consumer_missing", text, cause="owner_missing", stream=self._name, consumer=consumer.name)
+        )
         return None
 
     async def _place_sources(self, snapshot: Snapshot, ends: t.Mapping[str, int], temp_path: str) -> None:
@@ -319,6 +355,10 @@ class Delivery:
             "duplicates_possible",
             f"stream {self._name}: it copies the messages {first} to {position.seq} of {position.source.get('name')} a"
             f" second time, because {why}.",
+            cause="source_position_lost",
+            stream=self._name,
+            origin=position.source["name"],
+            sequences=(first, position.seq),
         )
 
     async def _add_placeholders(self, snapshot: Snapshot, placeholders: tuple[Message, ...], temp_path: str) -> str:
@@ -380,21 +420,40 @@ class Delivery:
 def notes_on_doubts(stream: str, consumers: t.Iterable[Consumer]) -> list[Note]:
     """Warnings about consumers whose given-up messages are not known."""
     return [
-        Note("position_unproven", f"consumer {stream} > {one.name}: {one.doubt}.") for one in consumers if one.doubt
+        Note(
+            "position_unproven",
+            f"consumer {stream} > {one.name}: {one.doubt}.",
+            cause="given_up",
+            stream=stream,
+            consumer=one.name,
+        )
+        for one in consumers
+        if one.doubt
     ]
 
 
 def _notes_on_position(stream: str, position: Position) -> list[Note]:
     if position.proven:
         return []
-    name = position.source.get("name")
+    name = position.source["name"]
+    cause = "source_may_miss" if position.known else "source_may_repeat"
+    doubtful = (position.certain + 1, position.seq) if position.known else (position.seq + 1, None)
     text = (
         f"By the times of their messages, it goes on after sequence {position.seq}. If it was behind then, it misses"
         " what it had not copied."
         if position.known
         else f"It had copied at least up to sequence {position.seq}. It may copy later messages a second time."
     )
-    return [Note("position_unproven", f"stream {stream}: the backup does not say how far it had copied {name}. {text}")]
+    return [
+        Note(
+            "position_unproven",
+            f"stream {stream}: the backup does not say how far it had copied {name}. {text}",
+            cause=cause,
+            stream=stream,
+            origin=name,
+            sequences=doubtful,
+        )
+    ]
 
 
 def _waits(consumer: Consumer, sequence: int) -> bool:

@@ -280,6 +280,8 @@ class Execution:
                 f"stream {info.name}: opt_start_seq of its sources was set ({', '.join(self._delivery.starts)}), so"
                 " that it does not copy messages a second time from restored origins. Remove it only after a new"
                 " message from each origin has arrived.",
+                cause="source_start",
+                stream=info.name,
             )
         )
         return self._with_starts(config)
@@ -290,7 +292,11 @@ class Execution:
             " then, sourcing streams copy new messages again whenever the leader changes. Restart the servers one by"
             " one."
         )
-        return [Note("restart_needed", text)] if self.plan.sends and self.choice.requests.identity_splits else []
+        return (
+            [Note("restart_needed", text, cause="creation_times_differ", stream=self.plan.name)]
+            if self.plan.sends and self.choice.requests.identity_splits
+            else []
+        )
 
     async def _announce(self, config: Json) -> str:
         """Ask the server to restore the stream. Returns the subject that takes the data."""

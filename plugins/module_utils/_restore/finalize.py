@@ -63,19 +63,25 @@ def _health_notes(js: JetStream, info: StreamInfo) -> list[Note]:
         ' fails /healthz with "monitor goroutine not running", although the stream works. Restart that server when all'
         " replicas are current."
     )
-    return [Note("restart_needed", text)]
+    return [Note("restart_needed", text, cause="healthz", stream=info.name)]
 
 
 def interest_notes(consumers: t.Mapping[str, Json], info: StreamInfo, wanted: Json) -> list[Note]:
     """Only when they load a stream do servers prepare to drop what a consumer without acknowledgements has received."""
     names = [name for name, config in consumers.items() if config.get("ack_policy") == "none"]
-    if not names or wanted.get("retention") != "interest" or info.config.get("retention") == "interest":
+    if wanted.get("retention") != "interest" or info.config.get("retention") == "interest":
         return []
-    text = (
-        f"stream {info.name}: it keeps the messages that consumers without acknowledgements have received"
-        f" ({', '.join(names[:5])}), until its server restarts. No message is lost, but the stream can fill up."
-    )
-    return [Note("restart_needed", text)]
+    return [
+        Note(
+            "restart_needed",
+            f"consumer {info.name} > {name}: it does not acknowledge, and the stream keeps the messages that it has"
+            " received until the server restarts. No message is lost, but the stream can fill up.",
+            cause="ack_none",
+            stream=info.name,
+            consumer=name,
+        )
+        for name in names
+    ]
 
 
 async def _try_config(js: JetStream, info: StreamInfo, wanted: Json) -> None:
@@ -121,6 +127,8 @@ def notes_on_loss(backup: Backup, config: Json) -> list[Note]:
                 f"stream {name}: its de-duplication window ({window:g} s) starts empty. If a publisher sends a recent"
                 " message again with the same Nats-Msg-Id, the message is stored twice. To rebuild the window, restart"
                 " the server, or let the leader of a replicated stream step down.",
+                cause="dedup_window_empty",
+                stream=name,
             )
         )
     elif recent and _removed_within(backup.state, config, window):
@@ -129,6 +137,8 @@ def notes_on_loss(backup: Backup, config: Json) -> list[Note]:
                 "duplicates_possible",
                 f"stream {name}: its de-duplication window ({window:g} s) lacks the messages that were removed before"
                 " the backup. If a publisher sends one of them again with the same Nats-Msg-Id, it is stored again.",
+                cause="dedup_window_partial",
+                stream=name,
             )
         )
     clustered = bool(backup.manifest and backup.manifest.server.get("cluster"))
@@ -149,6 +159,10 @@ def notes_on_loss(backup: Backup, config: Json) -> list[Note]:
                     f" {'was' if record.num_ack_pending == 1 else 'were'} waiting for"
                     f" acknowledgement, and {what} does not say which. All messages after sequence"
                     f" {record.ack_floor['stream_seq']} are delivered again, and their delivery counts start at 1.",
+                    cause="pending_unknown",
+                    stream=name,
+                    consumer=record.name,
+                    sequences=(int(record.ack_floor["stream_seq"]) + 1, int(record.delivered["stream_seq"])),
                 )
             )
     return notes

@@ -75,6 +75,9 @@ def _resumed(plan: Plan, replaced: ReplacedStream, *, forget: bool) -> Plan:
         f"stream {plan.name}: an earlier run deleted the old stream, and then did not finish. The old stream had"
         f" {count(replaced.lost.get('messages', 0), 'message')} up to sequence {replaced.lost.get('last_seq', 0)}."
         f" They are in the safety backup {replaced.path}.",
+        cause="replace",
+        stream=plan.name,
+        messages=replaced.lost.get("messages"),
     )
     if forget:
         replaced.forget()
@@ -117,6 +120,10 @@ def application_notes(existing: StreamInfo, backup: Backup) -> tuple[Note, ...]:
                 f"stream {existing.name}: it goes back from sequence {now} to {last}. Running applications with ordered"
                 f" consumers or key-value watchers wait for higher sequences, and miss up to"
                 f" {count(now - last, 'new message')}. Restart these applications.",
+                cause="sequence_went_back",
+                stream=existing.name,
+                sequences=(last + 1, now),
+                messages=now - last,
             )
         )
     if existing.name.startswith(MQTT):
@@ -126,6 +133,8 @@ def application_notes(existing: StreamInfo, backup: Backup) -> tuple[Note, ...]:
                 f"stream {existing.name}: servers keep MQTT sessions and retained messages in memory, and do not notice"
                 " that their stream was replaced. Restart the servers one by one. Otherwise retained messages are not"
                 " delivered.",
+                cause="mqtt",
+                stream=existing.name,
             )
         )
     return tuple(found)

@@ -189,5 +189,13 @@ async def _examine(js: JetStream, job: RestoreJob, create: Plan, existing: Strea
 
 
 def _not_compared(stream: str, silent: t.AbstractSet[str]) -> list[Note]:
-    text = f"stream {stream}: these consumers did not answer and were not compared: {', '.join(sorted(silent))}."
-    return [Note("not_compared", text)] if silent else []
+    return [
+        Note(
+            "not_compared",
+            f"consumer {stream} > {name} did not answer and was not compared.",
+            cause="no_answer",
+            stream=stream,
+            consumer=name,
+        )
+        for name in sorted(silent)
+    ]

@@ -238,7 +238,7 @@ def notes_on_name(config: Json, name: str, changes: Json) -> list[Note]:
     if found is None or not (why := _why_plain(found, changes)):
         return []
     text = f"stream {name}: its messages keep the subjects of {found.old}, so clients cannot use it as a bucket"
-    return [Note("configuration_changed", f"{text}: {why}.")]
+    return [Note("configuration_changed", f"{text}: {why}.", cause="not_a_bucket", stream=name)]
 
 
 def require_fit(backup: Backup, state: StreamState, config: Json) -> None:

@@ -235,6 +235,10 @@ class ReplacedStream:
                 "created_meanwhile",
                 f"stream {self.stream}: somebody created it again while it was replaced. The {self.lost['messages']}"
                 f" messages of that stream, up to sequence {self.lost['last_seq']}, {fate}.",
+                cause="saved" if self.path else "lost",
+                stream=self.stream,
+                sequences=(1, self.lost["last_seq"]),
+                messages=self.lost["messages"],
             )
         )
 
@@ -266,6 +270,8 @@ class ReplacedStream:
                     "safety_backup_behind",
                     f"stream {self.stream}: it went on copying from its origins while it was replaced. Messages after"
                     f" sequence {self._up_to} are not in the safety backup {self.path}, but its origins have them.",
+                    stream=self.stream,
+                    sequences=(self._up_to + 1, None),
                 )
             )
             self._note(js, safety.DELETING)

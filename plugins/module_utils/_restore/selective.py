@@ -143,7 +143,12 @@ class Part:
             warnings=(
                 *result.warnings,
                 *(
-                    Note("deleted_messages_back", f"stream {result.stream}: {one.message}. {PROBLEMS[one.id]}")
+                    Note(
+                        "deleted_messages_back",
+                        f"stream {result.stream}: {one.message}. {PROBLEMS[one.id]}",
+                        cause=one.id,
+                        stream=result.stream,
+                    )
                     for one in _differences(whole, self.archive)
                     if one.severity != ERROR
                 ),
@@ -341,28 +346,19 @@ def notes_on_moment(stream: str, lies: Json | None) -> list[Note]:
             f"stream {stream}: its state lies between the increments of {since} and {until}. Messages that were"
             " deleted or acknowledged between them may be there or missing. Its configuration and its consumers are"
             " as they were at the first of them. A limit is that of the second if the messages prove it.",
+            cause="increments",
+            stream=stream,
         )
     ]
 
 
 def notes_on_consumers(stream: str, rewritten: Rewritten) -> list[Note]:
     """Warnings about consumers that were ahead of the selected part."""
-    notes = []
-    last = rewritten.state.last_seq
-    if rewritten.moved:
-        notes.append(
-            Note(
-                "consumer_changed",
-                f"stream {stream}: these consumers were moved back to its new end {last}:"
-                f" {', '.join(rewritten.moved)}.",
-            )
-        )
-    if rewritten.left_out:
-        notes.append(
-            Note(
-                "consumer_missing",
-                f"stream {stream}: these consumers are ahead of its new end {last}, and were left out:"
-                f" {', '.join(rewritten.left_out)}.",
-            )
-        )
+    last, notes = rewritten.state.last_seq, []
+    for name in rewritten.moved:
+        text = f"consumer {stream} > {name} was moved back to the stream's new end {last}."
+        notes.append(Note("consumer_changed", text, cause="ahead_of_end", stream=stream, consumer=name))
+    for name in rewritten.left_out:
+        text = f"consumer {stream} > {name} is ahead of the stream's new end {last}, and was left out."
+        notes.append(Note("consumer_missing", text, cause="ahead_of_end", stream=stream, consumer=name))
     return notes

@@ -88,6 +88,9 @@ def _note_on(stream: str, left: safety.Note) -> Note:
         "resumed",
         f"stream {stream}: an earlier merge deleted it, and did not finish. First, its"
         f" {count(left.lost.get('messages', 0), 'message')} come back from the safety backup {left.path}.",
+        cause="merge",
+        stream=stream,
+        messages=left.lost.get("messages"),
     )
 
 

@@ -225,7 +225,7 @@ def test_a_chain_of_queues_is_proven_only_while_it_is_quiet(server: Server, tmp_
     with start(server, TWO_QUEUES) as work, between_steps(server, work) as way:
         busy = backup_account(server, path, sets=True, consistent=True, **way)
     assert (busy["consistent"], said(path / "latest"), busy["warning_kinds"]) == (False, False, ["not_consistent"])
-    assert "B, Z got messages while B, Z removed finished ones" in warnings(busy)[0]
+    assert [(one["cause"], one["stream"]) for one in busy["warning_details"]] == [("busy", "B"), ("busy", "Z")]
     quiet = backup_account(server, path, sets=True, consistent=True)
     assert (quiet["consistent"], said(path / "latest"), warnings(quiet)) == (True, True, [])
     assert lost_by_module(server, work, path, set="latest") == []

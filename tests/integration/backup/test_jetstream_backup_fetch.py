@@ -56,7 +56,7 @@ def test_a_damaged_local_copy_is_repaired(make_server: MakeServer, tmp_path: Pat
     }[damage]()
     assert run_module("jetstream_backup_fetch", options, check=True)["changed"]
     repaired = works("jetstream_backup_fetch", options)
-    assert "the backups of HURT were missing or damaged" in str(repaired["warnings"])
+    assert [(one["cause"], one["stream"]) for one in repaired["warning_details"]] == [("fetched_again", "HURT")]
     assert tree(fetched / name) == tree(account / name)
     assert data_of(fetched / name / "GOOD").stat().st_ino == kept
     assert not works("jetstream_backup_fetch", options)["changed"]

@@ -102,4 +102,4 @@ def test_a_stream_of_a_set_is_gone(server: Server, tmp_path: Path) -> None:
     shutil.rmtree(account / name / "ONE")
     looked = rounds.info(account)
     assert looked["valid"] is False
-    assert any("the backups of ONE are missing" in text for text in rounds.warnings(looked))
+    assert any("stream ONE: its backup is missing" in text for text in rounds.warnings(looked))

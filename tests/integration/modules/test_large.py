@@ -57,7 +57,7 @@ def test_a_large_repository(make_server: MakeServer, tmp_path: Path) -> None:
 
     old = sorted(path.glob("2*Z"))[2]
     shutil.rmtree(old / "S00007")
-    assert "the backups of S00007 are missing" in str(run("account_backup", **options)["warnings"])
+    assert "stream S00007: its backup is missing" in str(run("account_backup", **options)["warnings"])
     problems = run("backup_report", path=path, dest=tmp_path / "page.html")["problems"]
     assert [(one["stream"], one["set"]) for one in problems if one["id"] == "backup_damaged"] == [("S00007", old.name)]
     run("account_restore", **server.connection(), path=path, set=old.name, streams=["S00000"])

@@ -131,7 +131,7 @@ def test_consumers_that_v1_leaves_out(
     if user == "barred":
         assert "CONSUMER.RESET" in " ".join(rounds.warnings(result))
     (gone,) = [text for text in rounds.warnings(result) if "ephemeral" in text]
-    assert gone.startswith("stream ONE: 1 ephemeral consumer is not restored (watcher).")
+    assert gone.startswith("consumer ONE > watcher is ephemeral, and is not restored.")
 
     async def following() -> list[bytes]:
         client = await oracle.connect(server, "app")

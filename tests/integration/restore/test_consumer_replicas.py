@@ -52,7 +52,7 @@ def replicas(endpoint: Endpoint, stream: str) -> dict[str, int]:
 
 
 def warned(result: dict[str, Any]) -> bool:
-    return "4 consumers will have 1 replica," in str(result.get("warnings"))
+    return sum("will have 1 replica," in one["msg"] for one in result["warning_details"]) == 4
 
 
 @pytest.mark.slow
@@ -96,4 +96,4 @@ def test_in_a_drill(saved: tuple[Cluster, Path]) -> None:
     assert not result.get("failed"), result["msg"]
     assert result["summary"]["identical"] == len(KINDS)
     for stream in result["streams"]:
-        assert any("4 consumers will have 1 replica," in note for note in stream["notes"])
+        assert sum("will have 1 replica," in note for note in stream["notes"]) == 4

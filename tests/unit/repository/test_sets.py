@@ -322,7 +322,8 @@ def test_what_somebody_removed_from_a_set_is_told(account: Path) -> None:
     shutil.rmtree(account / DAYS[1] / "S")
     gone, emptied = loss_warnings(sets_of(str(account)))
     assert f"{DAYS[0]} cannot be used: its directory is missing" in gone
-    assert f"{DAYS[1]}, the backups of S are missing" in emptied
+    assert (emptied.cause, emptied.stream) == ("backup_missing", "S")
+    assert DAYS[1] in emptied
 
 
 def test_a_moment_does_not_hide_a_later_backup_that_cannot_be_read(tmp_path: Path) -> None:

@@ -73,7 +73,7 @@ def test_a_stream_that_has_its_messages_again_is_no_loss() -> None:
 
 def test_warnings_name_the_sets_with_the_lost_messages() -> None:
     noted = {"GONE": Vanished(ONE, AT), "BACK": Vanished(ONE, AT, exists=True, others=(TWO,))}
-    gone, back = loss_notes(noted)
+    back, gone = loss_notes(noted)
     assert gone.startswith(f"stream GONE no longer exists. The last backup is in {ONE}.")
     assert back.startswith(f"stream BACK went back. The lost messages are in {ONE}, {TWO}.")
     assert loss_notes({}) == lacking(a_set(TWO, {}, noted), Selector(noted, ["OTHER"])) == []

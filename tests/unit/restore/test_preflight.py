@@ -211,7 +211,7 @@ def test_more_consumers_than_the_account_allows(counted: bool) -> None:
 
 @pytest.mark.parametrize(
     ("retention", "replicas", "fitted", "warned"),
-    [("limits", 5, [0, 1, 5], []), ("limits", 3, [0, 1, 3], ["c5"]), ("workqueue", 3, [0, 3, 3], ["c1, c5"])],
+    [("limits", 5, [0, 1, 5], []), ("limits", 3, [0, 1, 3], ["c5"]), ("workqueue", 3, [0, 3, 3], ["c1", "c5"])],
 )
 def test_consumers_get_the_replicas_that_their_stream_allows(
     retention: str, replicas: int, fitted: list[int], warned: list[str]
@@ -219,7 +219,7 @@ def test_consumers_get_the_replicas_that_their_stream_allows(
     saved = backup(fitted=tuple(record(f"c{number}", num_replicas=number) for number in (0, 1, 5)))
     found, notes = with_fitting_replicas(saved, {"name": "A", "retention": retention, "num_replicas": replicas})
     assert [one.config["num_replicas"] for one in found.consumers] == fitted
-    assert [note.partition("(")[2].partition(")")[0] for note in notes] == warned
+    assert [note.consumer for note in notes] == warned
 
 
 def test_consumers_get_replicas_that_have_a_tier():

@@ -300,6 +300,8 @@ def warnings_of(backup: Backup) -> list[Note]:
             f"stream {backup.stream}: the backup is suspect: {problem.message}. {MEANINGS[SUSPECT]}"
             if problem.id == SUSPECT
             else f"{backup.path}: {problem.message} ({problem.place}). {MEANINGS.get(problem.id, '')}".strip(),
+            cause=problem.id,
+            stream=backup.stream,
         )
         for problem in backup.problems
         if problem.severity == WARNING

@@ -112,15 +112,15 @@ def advised(state: StreamState, config: Json, backup: Manifest | None = None) ->
     return on_conflict_for(of_backup("", "", state, {}, config=config), before)
 
 
-def consumers_back(before: t.Iterable[ConsumerRecord], now: t.Iterable[ConsumerInfo]) -> list[str]:
-    """Durable consumers that have acknowledged less than in their backup: a sentence about each."""
+def consumers_back(before: t.Iterable[ConsumerRecord], now: t.Iterable[ConsumerInfo]) -> list[tuple[str, int, int]]:
+    """Durable consumers that have acknowledged less than in their backup: name, ack floor then, and ack floor now."""
     live = {one.name: one for one in now if one.durable}
     found = []
     for one in before:
         if one.name in live and not stays_behind_given_up(one, live[one.name]):
             was, floor = int(one.ack_floor["stream_seq"]), int(live[one.name].ack_floor.get("stream_seq") or 0)
             if floor < was:
-                found.append(f"consumer {one.name} went back: it had acknowledged up to {was}, now {floor}")
+                found.append((one.name, was, floor))
     return found
 
 

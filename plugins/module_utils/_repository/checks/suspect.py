@@ -79,7 +79,13 @@ class Suspicion:
             "sequences": "Publish to a new stream.",
             "lost": "Keep the earlier backups, and compare with them.",
         }.get(self.kind, "Check the server's disk, and keep the earlier backups.")
-        return Note("backup_suspect", f"stream {stream}: the backup is suspect: {self.text}. {what}")
+        return Note(
+            "backup_suspect",
+            f"stream {stream}: the backup is suspect: {self.text}. {what}",
+            cause=self.kind,
+            stream=stream,
+            messages=self.count or None,
+        )
 
     def problem(self) -> Problem:
         """The problem that a check reports."""

@@ -43,6 +43,7 @@ def move_latest_aside(path: str, *, check: bool) -> list[Note]:
         "repository_damaged",
         f"{directory} is a directory, not a link to a set: the repository was copied with links followed. It {done} to"
         f" {os.path.join(path, aside)}. Check the sets, then remove that directory.",
+        cause="latest_copied",
     )
     return [text]
 
@@ -63,28 +64,31 @@ def lost_streams(one: BackupSet) -> list[str]:
 
 
 def loss_warnings(sets: t.Iterable[BackupSet]) -> list[Note]:
-    """A warning for each set that is unreadable, or has missing backups."""
+    """A warning for each set that is unreadable, and for each stream with missing backups."""
     warnings = []
+    lost: dict[str, list[str]] = {}
     for one in sets:
-        lost = lost_streams(one)
         if one.unreadable:
-            warnings.append(Note("repository_damaged", f"{one.unreadable} Until then, this set is not used."))
+            warnings.append(
+                Note(
+                    "repository_damaged", f"{one.unreadable} Until then, this set is not used.", cause="set_unreadable"
+                )
+            )
         elif one.gone:
             warnings.append(
                 Note(
                     "repository_damaged",
                     f"The set {one.path} cannot be used: its directory is missing. jetstream_backup_prune removes the"
                     " rest.",
+                    cause="set_missing",
                 )
             )
-        elif lost:
-            names = listing(lost, 5)
-            warnings.append(
-                Note(
-                    "repository_damaged",
-                    f"In the set {one.path}, the backups of {names} are missing. Find out who removed them.",
-                )
-            )
+        else:
+            for stream in lost_streams(one):
+                lost.setdefault(stream, []).append(one.path)
+    for stream, paths in lost.items():
+        text = f"stream {stream}: its backup is missing in {listing(paths, 3)}. Find out who removed it."
+        warnings.append(Note("repository_damaged", text, cause="backup_missing", stream=stream))
     return warnings
 
 
@@ -95,6 +99,7 @@ def skipped_sets(sets: t.Iterable[BackupSet], used: BackupSet, before: str = "")
             "repository_damaged",
             f"The newer set {one.path} cannot be used ({one.trouble.rstrip('.') or 'its file is missing'}), so this run"
             f" uses {used.name}. Newer messages may be missing.",
+            cause="newer_set_unusable",
         )
         for one in sets
         if one.damaged and one.name > used.name and not (before and parse_moment(one.name) > parse_moment(before))

@@ -96,28 +96,33 @@ def vanished_json(vanished: t.Mapping[str, Vanished], advice: t.Mapping[str, str
 
 
 def loss_notes(vanished: t.Mapping[str, Vanished]) -> list[Note]:
-    """A warning about the streams that are gone, and one about those that went back."""
+    """A warning for each stream that is gone, or went back."""
     notes = []
-    for exists in (False, True):
-        names = sorted(name for name, one in vanished.items() if one.exists == exists)
-        if not names:
-            continue
-        what = f"stream {names[0]}" if len(names) == 1 else f"streams {listing(names, 5)}"
-        sets = listing(sorted({one for name in names for one in (vanished[name].set, *vanished[name].others)}), 5)
-        if exists:
-            text = f"{what} went back. The lost messages are in {sets}. That is kept until you restore them"
-            notes.append(Note("stream_went_back", f"{text}, or confirm the loss with given_up."))
+    for name, one in sorted(vanished.items()):
+        sets = listing(sorted({one.set, *one.others}), 5)
+        if one.exists:
+            text = (
+                f"stream {name} went back. The lost messages are in {sets}. That is kept until you restore them, or"
+                " confirm the loss with given_up."
+            )
         else:
-            text = f"{what} no longer exist{'s' if len(names) == 1 else ''}. The last backup is in {sets}"
-            notes.append(Note("stream_deleted", f"{text}. It is kept until you confirm the loss with given_up."))
+            text = (
+                f"stream {name} no longer exists. The last backup is in {sets}. It is kept until you confirm the loss"
+                " with given_up."
+            )
+        notes.append(Note("stream_went_back" if one.exists else "stream_deleted", text, cause="set_kept", stream=name))
     return notes
 
 
 def lacking(one: BackupSet, selector: Selector) -> list[Note]:
     """A warning if messages of the selected streams were lost before this set, and are in older ones."""
-    lost = {name: gone for name, gone in sorted(unconfirmed(one).items()) if name in selector}
-    if not lost:
-        return []
-    sets = listing(sorted({gone.set for gone in lost.values()}), 5)
-    text = f"the set {one.name} lacks messages of {listing(lost, 5)}, which were lost before it. They are in {sets}."
-    return [Note("stream_went_back", text)]
+    return [
+        Note(
+            "stream_went_back",
+            f"the set {one.name} lacks messages of {name}, which were lost before it. They are in {gone.set}.",
+            cause="lost_before_set",
+            stream=name,
+        )
+        for name, gone in sorted(unconfirmed(one).items())
+        if name in selector
+    ]

@@ -66,7 +66,11 @@ def check_sets(
         except StoreError as exc:
             if exc.error not in _LOST:
                 raise
-            lost[name] = Note("repository_damaged", f"The set {name} of {account} cannot be restored. {exc.message}")
+            lost[name] = Note(
+                "repository_damaged",
+                f"The set {name} of {account} cannot be restored. {exc.message}",
+                cause="set_unusable",
+            )
     # What a prune has removed meanwhile is not damaged.
     there = [name for name in layout.set_names(store, account) if name in names]
     return [found[name] for name in there if name in found], [lost[name] for name in there if name in lost]

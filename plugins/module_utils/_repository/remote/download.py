@@ -17,7 +17,6 @@ from ..._base.files import bytes_in, make_directories, make_directory, write_chu
 from ..._base.lookup import entries, is_dir, names_in
 from ..._base.notes import Note
 from ..._base.progress import meter
-from ..._base.text import listing
 from ..._base.threads import in_thread
 from ..._store.place import StoreError
 from ..._store.store import Store
@@ -186,9 +185,12 @@ def _fetch(source: Source, index: layout.Index, path: str, parallel: int, *, che
                 link_stream(os.path.join(final, name), directory_of(stage, name))
             _fetch_streams(source, stage, lacking, parallel)
             _publish(path, stage, about.name, arriving)
-    done = "would be fetched again" if check else "were fetched again"
-    text = f"In {final}, the backups of {listing(damaged, 5)} were missing or damaged, and {done}."
-    return _Done(missing, changed, (Note("repository_damaged", text),) if damaged else ())
+    done = "would be fetched again" if check else "was fetched again"
+    text = f"its backup in {final} was missing or damaged, and {done}."
+    notes = (
+        Note("repository_damaged", f"stream {name}: {text}", cause="fetched_again", stream=name) for name in damaged
+    )
+    return _Done(missing, changed, tuple(notes))
 
 
 def _is_intact(place: str) -> bool:

@@ -113,7 +113,7 @@ class Heir:
                     f"The set {name} in {store.place}/{account} was not compared with the newest backups, so it is"
                     f' kept. {exc.message} If nobody needs it, set given_up to "*" once.'
                 )
-                self.notes.append(Note("not_compared", text))
+                self.notes.append(Note("not_compared", text, cause="set_unreadable"))
                 return None
         else:
             before = {one.stream: one for one in opened.manifests.values() if not shard or shard.has(one.stream)}

@@ -173,32 +173,40 @@ class KeyRestore:
         )
 
     def _notes(self, plan: _Plan) -> t.Iterator[Note]:
-        about = f"bucket {self._options.bucket}:"
+        about, stream = f"bucket {self._options.bucket}:", self._info.name
         if self._revisions.unmatched:
-            yield Note("key_unmatched", f"{about} {self._unmatched()}")
+            yield Note("key_unmatched", f"{about} {self._unmatched()}", stream=stream)
         if not self.moment.exact:
             lies = self.moment.summary()
             yield Note(
                 "moment_between",
                 f"{about} some writes after its backup of {lies['from']} are in no backup and no longer in the bucket."
                 f" If they came before {lies['to']}, their keys get an older value, or count as missing then.",
+                cause="writes_missing",
+                stream=stream,
             )
         if plan.renewed.number:
             yield Note(
                 "lifetime_renewed",
                 f"{about} these keys would have expired by now, and their lifetime begins again: {plan.renewed}.",
+                stream=stream,
+                messages=plan.renewed.number,
             )
         if plan.lose_ttl.number:
             yield Note(
                 "configuration_changed",
                 f"{about} it no longer allows a time to live for single keys, so these lose theirs: {plan.lose_ttl}.",
+                cause="key_ttl_lost",
+                stream=stream,
+                messages=plan.lose_ttl.number,
             )
-        if plan.writes and self._info.config.get("sources"):
-            origins = listing(one["name"] for one in self._info.config["sources"])
+        for source in (self._info.config.get("sources") or ()) if plan.writes else ():
             yield Note(
                 "origin_differs",
-                f"{about} it also copies keys from {origins}. They keep their values there, and their next write there"
-                " replaces the restored value.",
+                f"{about} it also copies keys from {source['name']}. They keep their values there, and their next write"
+                " there replaces the restored value.",
+                stream=stream,
+                origin=source["name"],
             )
 
     def _conflicts(self) -> list[Note]:
@@ -207,7 +215,7 @@ class KeyRestore:
             f"bucket {self._options.bucket}: {count(some.number, 'key')} changed during this run, and stayed as"
             f" somebody wrote them: {some}. Another run would overwrite them."
         )
-        return [Note("key_changed", text)] if some.number else []
+        return [Note("key_changed", text, stream=self._info.name, messages=some.number)] if some.number else []
 
     async def _save(self, info: StreamInfo, backup: str, *, check: bool) -> None:
         """Back the bucket up after it was read: a value that is younger than this backup is never overwritten."""

@@ -121,7 +121,10 @@ def relaxed_warning(stream: str, field: Json) -> Note:
     return Note(
         "configuration_changed",
         f"stream {stream}: {field['field']} is {field['stream']!r} instead of {field['backup']!r}, because the server"
-        f" refuses the value of the backup ({field['reason']}). {remedy}",
+        f" refuses the value of the backup ({field['reason']}). An application that declares the original value will"
+        f" fail. {remedy}",
+        cause="declaration_fails",
+        stream=stream,
     )
 
 

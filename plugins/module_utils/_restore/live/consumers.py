@@ -13,7 +13,6 @@ import time
 import typing as t
 
 from ..._base.notes import Note
-from ..._base.text import count, is_or_are, listing
 from ..._base.times import SECOND, ZERO, format_time, parse_ns
 from ..._base.waiting import until
 from ..._nats.api import JetStream
@@ -96,8 +95,15 @@ async def finish_consumers(
         listing = await wait_for_consumers(js, stream, () if ignored else archived, _PATIENCE_CLUSTERED)
     silent = {*listing.missing, *listing.offline}
     first_seq = info.state.first_seq
-    differences, absent = compare.consumer_differences(records, listing.items, first_seq, retention)
-    created, warnings = [], [Note("consumer_changed", f"{line}.") for line in differences]
+    found = {consumer.name: consumer for consumer in listing.items}
+    absent = [record for record in records if record.name not in found]
+    created = []
+    warnings = [
+        Note("consumer_changed", f"stream {stream}: {line}.", cause="differs", stream=stream, consumer=record.name)
+        for record in records
+        if record.name in found
+        for line in compare.consumer_differences([record], [found[record.name]], first_seq, retention)[0]
+    ]
     for record in absent:
         if record.name in silent:
             warnings.append(
@@ -105,6 +111,9 @@ async def finish_consumers(
                     "consumer_missing",
                     f"consumer {stream} > {record.name} was restored, but does not answer yet. Check that it gets a"
                     " leader.",
+                    cause="no_answer",
+                    stream=stream,
+                    consumer=record.name,
                 )
             )
             continue
@@ -115,12 +124,15 @@ async def finish_consumers(
                 Note(
                     "consumer_missing",
                     f"consumer {stream} > {record.name} {_why_absent(record)}, and could not be created: {exc}.",
+                    cause="create_failed",
+                    stream=stream,
+                    consumer=record.name,
                 )
             )
             continue
         created.append(record.name)
         warnings.append(recreated_warning(record, stream, difference))
-    present = {*silent, *(consumer.name for consumer in listing.items)}
+    present = {*silent, *found}
     warnings += ephemeral_left_out(stream, backup.consumers, [record.name for record in records], present)
     if js.clustered and int(info.config.get("num_replicas") or 1) > 1:
         await _wait_for_pending(js, stream, records)
@@ -270,22 +282,26 @@ def recreated_warning(record: ConsumerRecord, stream: str, difference: Differenc
     pending = f"; {record.num_ack_pending} pending acknowledgements are lost" if record.num_ack_pending else ""
     text = f"consumer {stream} > {record.name} {_why_absent(record)}; it was created from the manifest"
     if difference and difference.change is Change.OWN_START:
-        return Note("consumer_changed", f"{text}: {difference}{pending}.")
-    more = f": {difference}." if difference else "."
-    return Note("consumer_changed", f"{text} and delivers {start}{pending}{more}")
+        cause, first, text = "recreated_at_start", 1, f"{text}: {difference}{pending}."
+    else:
+        more = f": {difference}." if difference else "."
+        cause, first, text = "recreated", floor + 1, f"{text} and delivers {start}{pending}{more}"
+    again = (first, int(record.delivered["stream_seq"]))
+    return Note("consumer_changed", text, cause=cause, stream=stream, consumer=record.name, sequences=again)
 
 
 def ephemeral_left_out(
     stream: str, records: t.Iterable[ConsumerRecord], wanted: t.Collection[str], present: t.Collection[str]
 ) -> list[Note]:
-    """A warning that names ephemeral consumers. No restore brings them back; their clients create them again."""
-    gone = [
-        one.name
+    """A warning for each ephemeral consumer. No restore brings them back; their clients create them again."""
+    return [
+        Note(
+            "consumer_missing",
+            f"consumer {stream} > {one.name} is ephemeral, and is not restored. Its client has to create it again.",
+            cause="ephemeral",
+            stream=stream,
+            consumer=one.name,
+        )
         for one in records
         if one.name not in wanted and one.name not in present and not one.config.get("sourcing")
     ]
-    if not gone:
-        return []
-    named = listing(gone, 5)
-    text = f"stream {stream}: {count(len(gone), 'ephemeral consumer')} {is_or_are(len(gone))} not restored ({named})."
-    return [Note("consumer_missing", f"{text} Their clients have to create them again.")]

@@ -48,6 +48,9 @@ async def origin_differences(
                     "not_compared",
                     f"stream {info.name}: its origin {name} is in another account or domain, so this run cannot check"
                     " whether the origin was restored too. If it was, delete this stream and run again.",
+                    cause="origin_elsewhere",
+                    stream=info.name,
+                    origin=name,
                 )
             )
             continue
@@ -71,7 +74,16 @@ def notes_on_lead(js: JetStream, info: StreamInfo, last: int, gone_back: t.Mappi
         f" {mirror['name']} ends at {end}. The stream will miss new messages up to sequence {last}. Restore it with"
         f" until: {end} and on_conflict: replace, or delete and create it again."
     )
-    return [Note("origin_went_back", text)]
+    return [
+        Note(
+            "origin_went_back",
+            text,
+            cause="backup_ahead",
+            stream=info.name,
+            origin=mirror["name"],
+            sequences=(end + 1, last),
+        )
+    ]
 
 
 def _ahead(name: str, end: int, copied: int) -> str:

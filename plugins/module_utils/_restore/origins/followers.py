@@ -115,6 +115,9 @@ async def skip_copied(js: JetStream, origin: str, followers: t.Iterable[Follower
                         "duplicates_possible",
                         f"stream {follower.info.name}: it sources from {origin}, but the messages that were read do not"
                         " show how far it had copied. It may copy restored messages a second time.",
+                        cause="source_position_unknown",
+                        stream=follower.info.name,
+                        origin=origin,
                     )
                 )
     return warnings
@@ -134,6 +137,10 @@ async def _start_behind(js: JetStream, origin: str, follower: Follower) -> list[
                 "duplicates_possible",
                 f"stream {info.name}: it sources from {origin}, and {text}. It will copy restored messages a second"
                 " time.",
+                cause="source_update_refused",
+                stream=info.name,
+                origin=origin,
+                sequences=(1, follower.last),
             )
         ]
     text = Note(
@@ -141,6 +148,9 @@ async def _start_behind(js: JetStream, origin: str, follower: Follower) -> list[
         f"stream {info.name}: it sources from the restored stream {origin}. opt_start_seq was set in its configuration"
         f" ({', '.join(changes)}), so that it does not copy messages a second time. Remove it only after the stream has"
         " copied a new message.",
+        cause="source_start",
+        stream=info.name,
+        origin=origin,
     )
     return [text]
 
@@ -163,7 +173,16 @@ async def continue_after_restore(
                     " and its messages do not show how far it had copied. It may miss new messages up to sequence"
                     f" {had}. Delete it, and restore it from the same backup."
                 )
-                warnings.append(Note("origin_went_back", text))
+                warnings.append(
+                    Note(
+                        "origin_went_back",
+                        text,
+                        cause="may_miss",
+                        stream=follower.info.name,
+                        origin=origin.name,
+                        sequences=(last + 1, had),
+                    )
+                )
             continue
         kind = "source" if follower.keys else "origin"
         held = count(before.messages, "message")
@@ -178,6 +197,10 @@ async def continue_after_restore(
                 Note(
                     "origin_went_back",
                     f"{ahead} The stream continues with new messages: opt_start_seq is now {last + 1}.",
+                    cause="continues",
+                    stream=follower.info.name,
+                    origin=origin.name,
+                    sequences=(last + 1, follower.last),
                 )
             )
             continue
@@ -186,6 +209,10 @@ async def continue_after_restore(
                 "origin_went_back",
                 f"{ahead} The stream will miss new messages up to sequence {follower.last}. Restore it from the same"
                 " backup with on_conflict: replace, or delete and create it again, so that it copies everything.",
+                cause="will_miss",
+                stream=follower.info.name,
+                origin=origin.name,
+                sequences=(last + 1, follower.last),
             )
         )
     return warnings

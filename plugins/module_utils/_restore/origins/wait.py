@@ -52,7 +52,14 @@ async def wait_for_names(js: JetStream, names: t.Sequence[str], timeout: float) 
         raise
     except NatsError as exc:
         return {
-            name: [Note("replicas_behind", f"stream {name}: its replicas and origins could not be checked ({exc}).")]
+            name: [
+                Note(
+                    "replicas_behind",
+                    f"stream {name}: its replicas and origins could not be checked ({exc}).",
+                    cause="not_checked",
+                    stream=name,
+                )
+            ]
             for name in names
         }
     return await wait_for_streams(js, [found[name] for name in names if name in found], timeout)
@@ -78,7 +85,9 @@ async def _whole_and_copying(js: JetStream, infos: t.Sequence[StreamInfo], timeo
     async def resume(info: StreamInfo) -> None:
         async with limit:
             if left := await resume_copying(js, info):
-                warnings[info.name] = [Note("origin_unreachable", f"stream {info.name}: {left}")]
+                warnings[info.name] = [
+                    Note("origin_unreachable", f"stream {info.name}: {left}", cause="not_resumed", stream=info.name)
+                ]
 
     await asyncio.gather(*(resume(info) for info in infos if timeout and info.name not in warnings))
     return warnings
@@ -173,6 +182,8 @@ class _Replicas(_Wait):
             f"stream {info.name}: its replicas did not catch up within {self._timeout:g} s:"
             f" {why_not_replicated(info)}. Until they do, the failure of one server can lose the stream. Check them"
             " with nats stream info.",
+            cause="timeout",
+            stream=info.name,
         )
 
 
@@ -231,7 +242,10 @@ class _Origins(_Wait):
                     f"its origin {name}{where} was not reached within {self._timeout:g} s ({said}). The server goes on"
                     " trying. Check that the origin exists."
                 )
-            warnings.append(Note("origin_unreachable", f"stream {info.name}: {text}"))
+            cause = {ABSENT: "origin_missing", SILENT: "no_answer"}.get(state, "timeout")
+            warnings.append(
+                Note("origin_unreachable", f"stream {info.name}: {text}", cause=cause, stream=info.name, origin=name)
+            )
         return warnings
 
 

@@ -148,6 +148,8 @@ def supported_config(
             "configuration_changed",
             f"stream {config['name']}: nats-server {js.line} does not know these fields, so they were left out:"
             f" {names}.",
+            cause="unsupported_fields",
+            stream=config["name"],
         )
     ]
 
@@ -230,6 +232,8 @@ def _over(name: str, kind: str, wanted: int, left: int) -> Note:
         "limit_exceeded",
         f"stream {name}: it needs {wanted} bytes of {kind}, but the account's limit leaves only {left}. Servers restore"
         " the stream, and then refuse new messages. Raise the limit.",
+        cause="account_storage",
+        stream=name,
     )
 
 

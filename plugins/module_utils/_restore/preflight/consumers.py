@@ -13,7 +13,7 @@ import typing as t
 import uuid
 
 from ..._base.notes import Note
-from ..._base.text import count, listing
+from ..._base.text import count
 from ..._nats.account_limits import Allowance, replicas_of
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, NatsError
@@ -127,7 +127,7 @@ class ConsumerCheck:
 
 
 def with_fitting_replicas(backup: Backup, config: Json, tiers: t.Collection[int] = ()) -> tuple[Backup, list[Note]]:
-    """The backup with consumers that a stream with `config` can have, and a warning that names the changed ones.
+    """The backup with consumers that a stream with `config` can have, and a warning for each changed one.
 
     `tiers`: the numbers of replicas that the account allows, if it does not allow all.
     """
@@ -141,13 +141,18 @@ def with_fitting_replicas(backup: Backup, config: Json, tiers: t.Collection[int]
         records.append(record)
     if not changed:
         return backup, []
-    names = listing(changed, 5)
-    note = Note(
-        "consumer_changed",
-        f"stream {config['name']}: {count(len(changed), 'consumer')} will have {count(replicas, 'replica')}, like the"
-        f" stream ({names}). Servers refuse other numbers.",
-    )
-    return dataclasses.replace(backup, fitted=tuple(records)), [note]
+    notes = [
+        Note(
+            "consumer_changed",
+            f"consumer {config['name']} > {name} will have {count(replicas, 'replica')}, like the stream. Servers"
+            " refuse its original number, also when an application declares it.",
+            cause="declaration_fails",
+            stream=config["name"],
+            consumer=name,
+        )
+        for name in changed
+    ]
+    return dataclasses.replace(backup, fitted=tuple(records)), notes
 
 
 def _with(record: ConsumerRecord, replicas: int) -> ConsumerRecord:

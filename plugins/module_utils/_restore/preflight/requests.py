@@ -110,7 +110,7 @@ def notes_on_unproven(plan: Plan) -> list[Note]:
         f"stream {plan.name}: check mode could not see whether {limit} has space for its max_bytes. A cluster says that"
         " only when it places a stream, and a single server only to a user who may create the stream."
     )
-    return [Note("room_unproven", text)]
+    return [Note("room_unproven", text, stream=plan.name)]
 
 
 async def tried_out(js: JetStream, job: RestoreJob, plan: Plan) -> Choice:

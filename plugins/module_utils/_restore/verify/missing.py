@@ -49,19 +49,24 @@ class Sequences:
     """Counts rising sequences, and keeps the first ranges of them for a sentence."""
 
     def __init__(self) -> None:
-        self.count = 0
+        self.count = self.last = 0
         self.more = False
         self._ranges: list[list[int]] = []
 
     def add(self, sequence: int) -> None:
         """Take the next sequence."""
-        self.count += 1
+        self.count, self.last = self.count + 1, sequence
         if self._ranges and self._ranges[-1][1] + 1 == sequence:
             self._ranges[-1][1] = sequence
         elif len(self._ranges) < _NAMED:
             self._ranges.append([sequence, sequence])
         else:
             self.more = True
+
+    @property
+    def span(self) -> tuple[int, int] | None:
+        """The range that contains all of them."""
+        return (self._ranges[0][0], self.last) if self._ranges else None
 
     def __str__(self) -> str:
         named = ", ".join(f"{first}-{last}" if first < last else f"{first}" for first, last in self._ranges)
@@ -139,7 +144,7 @@ def _unlisted(backup: Backup, info: StreamInfo, restored: bool) -> Compared:
     if backup.exact and now.messages > before.messages + max(0, now.last - before.last):
         return Compared(differences=[f"messages: backup {before.messages}, stream {now.messages}"])
     note = f"stream {info.name}: only its counts were compared with the backup, because {text}."
-    return Compared(notes=[Note("not_compared", note)])
+    return Compared(notes=[Note("not_compared", note, cause="counts_only", stream=info.name)])
 
 
 class _Walk:
@@ -245,7 +250,7 @@ class _Walk:
         before, missing = Figures.of(self._backup.state), self._found.missing
         rest = before.messages - self._read - self._held.between(sequence + 1, before.last).count
         if rest > 0:
-            missing.count, missing.more = missing.count + rest, True
+            missing.count, missing.more, missing.last = missing.count + rest, True, before.last
         return self._found
 
     async def _compare_times(self) -> None:
@@ -262,7 +267,11 @@ class _Walk:
             found.differences.append(f"messages: the stream has {extra} that the backup does not have")
         elif extra > 0:
             text = f"stream {self._info.name}: it has {count(extra, 'message')} that went away during the backup."
-            found.notes.append(Note("deleted_messages_back", text))
+            found.notes.append(
+                Note(
+                    "deleted_messages_back", text, cause="deleted_during_backup", stream=self._info.name, messages=extra
+                )
+            )
         if (self._read < said and backup.exact) or (self._read > said and knows_deleted):
             found.notes.append(note_on_count(backup, self._read, self._info.name))
         if not knows_deleted and found.missing.count <= self._read - said:
@@ -272,9 +281,9 @@ class _Walk:
         found, name = self._found, self._info.name
         if jobs is not None and self._taken.count > jobs.deliveries and not found.missing.count:
             found.missing = self._taken  # the consumers cannot have taken all of them
-        for gone, why in (
-            (self._dropped, "no consumer waits for them"),
-            (self._outlived, "their header Nats-TTL has run out"),
+        for gone, cause, why in (
+            (self._dropped, "no_interest", "no consumer waits for them"),
+            (self._outlived, "ttl_expired", "their header Nats-TTL has run out"),
         ):
             if gone.count:
                 found.notes.append(
@@ -282,6 +291,10 @@ class _Walk:
                         "messages_gone",
                         f"stream {name}: it lacks {count(gone.count, 'message')} of the backup ({gone}). Servers do"
                         f" not restore messages if {why}.",
+                        cause=cause,
+                        stream=name,
+                        sequences=gone.span,
+                        messages=gone.count,
                     )
                 )
         return found
@@ -302,7 +315,15 @@ async def compare_time(js: JetStream, stream: str, sequence: int, time_ns: int, 
     try:
         message = await js.message(stream, sequence, payload=False)
     except TooLargeError as exc:
-        found.notes.append(Note("not_compared", f"stream {stream}: message {sequence} was not compared: {exc}"))
+        found.notes.append(
+            Note(
+                "not_compared",
+                f"stream {stream}: message {sequence} was not compared: {exc}",
+                cause="message_too_large",
+                stream=stream,
+                sequences=(sequence, sequence),
+            )
+        )
         return
     if message is not None and parse_ns(message.time) != time_ns and not found.differences:
         found.differences.append(f"message {sequence}: backup {format_ns(time_ns)}, stream {message.time}")
@@ -359,11 +380,20 @@ def note_on_count(backup: Backup, count: int, stream: str) -> Note:
     said = Figures.of(backup.state).messages
     if count > said:
         text = f"the server counted {said} messages, and the backup has {count}. Some may have been deleted before it."
-        return Note("deleted_messages_back", f"stream {stream}: {text}")
+        return Note(
+            "deleted_messages_back",
+            f"stream {stream}: {text}",
+            cause="deleted_before_backup",
+            stream=stream,
+            messages=count - said,
+        )
     if backup.manifest is not None and backup.manifest.kept_all:
         return Suspicion("missing", said - count, said).sentence(stream)
     return Note(
         "backup_suspect",
         f"stream {stream}: the backup has only {count} of {said} messages. The others expired or were deleted during"
         f" the backup, or the server could not read them. The {count} messages were restored.",
+        cause="fewer_messages",
+        stream=stream,
+        messages=said - count,
     )

@@ -75,7 +75,20 @@ async def verify_restored(
         differences = found.everything
         if found.missing.count and not found.differences and _crowded_since(backup, arrived, info):
             text = f"stream {name}: it had all messages of the backup. New ones came at once, and now {found.gone}."
-            differences, found.notes = [], [*found.notes, Note("messages_gone", text)]
+            differences, found.notes = (
+                [],
+                [
+                    *found.notes,
+                    Note(
+                        "messages_gone",
+                        text,
+                        cause="limits",
+                        stream=name,
+                        sequences=found.missing.span,
+                        messages=found.missing.count,
+                    ),
+                ],
+            )
         if not differences:
             return info, [*found.notes, *notes_on_arrivals(backup, info, "while it was restored")]
         if not await deadline.pause(0.25):
@@ -131,7 +144,15 @@ def notes_on_arrivals(backup: Backup, info: StreamInfo, when: str) -> list[Note]
     origin = f" (from publishers or {', '.join(own)})" if own else ""
     behind = f"{count(new, 'message')} arrived after the backup's last sequence {Figures.of(backup.state).last}"
     kept = "It is kept" if new == 1 else "They are kept"
-    return [Note("new_messages", f"stream {info.name}: {behind} {when}{origin}. {kept}.")]
+    return [
+        Note(
+            "new_messages",
+            f"stream {info.name}: {behind} {when}{origin}. {kept}.",
+            stream=info.name,
+            sequences=(Figures.of(backup.state).last + 1, info.last_seq),
+            messages=new,
+        )
+    ]
 
 
 # ------------------------------------------------------------
@@ -181,6 +202,10 @@ async def compare_live_stream(
                 f"stream {info.name}: {found.gone}. Consumers acknowledged them, or somebody purged or deleted them."
                 " To get them back, set on_conflict to replace, or to merge, which keeps newer messages. Then finished"
                 " work comes again.",
+                cause="acknowledged_or_deleted",
+                stream=info.name,
+                sequences=found.missing.span,
+                messages=found.missing.count,
             )
         )
     came = new_messages(backup.state, info.state, backup.up_to)
@@ -191,7 +216,14 @@ async def compare_live_stream(
             differences, unseen = await origin_differences(js, info, backup.up_to, gone_back)
             notes += unseen if replace and not differences else []
     except TooLargeError as exc:
-        notes.append(Note("not_compared", f"stream {info.name}: its new messages were not looked at: {exc}"))
+        notes.append(
+            Note(
+                "not_compared",
+                f"stream {info.name}: its new messages were not looked at: {exc}",
+                cause="message_too_large",
+                stream=info.name,
+            )
+        )
     if not differences and not begun:
         notes += notes_on_arrivals(backup, info, "since")
     return info, differences, notes
