@@ -119,8 +119,8 @@ findings:
     id:
       description:
         - A stable word. Most are C(mirror_) and the state.
-        - V(mirror_takes_jobs), V(mirror_may_take_jobs), V(mirror_limited) and V(mirror_holds_origin) are about work
-          queues and interest streams.
+        - V(mirror_takes_jobs), V(mirror_may_take_jobs), V(mirror_replay_original), V(mirror_limited) and
+          V(mirror_holds_origin) are about work queues and interest streams.
         - V(stream_not_mirrored) and V(stream_left_out) name streams without a mirror.
       type: str
       sample: mirror_silent

@@ -45,16 +45,16 @@ async def site_info(context: Context) -> Outcome:
     others = [one for one in seen if one.lag.state != "silent"]
     findings = [finding_of(one.member.name, one.lag, promoted=one.member.promoted) for one in others]
     # The finding about the jobs of a queue says more than that about its state.
-    of_jobs = {(one.id, one.objects): one for each in seen for one in each.findings}
-    findings = [*(one for one in findings if one and (one.id, one.objects) not in of_jobs), *of_jobs.values()]
+    of_jobs = [one for each in seen for one in each.findings]
+    covered = {(one.id, one.objects) for one in of_jobs}
+    findings = [*(one for one in findings if one and (one.id, one.objects) not in covered), *of_jobs]
     findings += [silence(silent, " ".join(ways))] if silent else []
     findings += unmirrored_findings(bare)
     denied = [one for one in seen if one.denied]
     if denied:
         names = listing(one.member.name for one in denied)
-        unseen.append(
-            f"It is not known whether the mirrors of {names} take jobs that no worker gets. {denied[0].denied}"
-        )
+        text = f"It is not known whether the mirrors of {names} take jobs that no worker gets. {denied[0].denied}"
+        unseen.append(Note("not_compared", text, cause="consumers"))
     found = sorted(filter(None, findings), key=lambda one: (SEVERITIES.index(one.severity), one.id, one.objects))
     return Outcome(
         False,
@@ -65,7 +65,7 @@ async def site_info(context: Context) -> Outcome:
             "origin_silence": " ".join(ways),
             "findings": [_finding_json(one) for one in found],
         },
-        warnings=(*selector.warnings("mirror"), *(Note("not_compared", text) for text in unseen)),
+        warnings=(*selector.warnings("mirror"), *unseen),
         sentence=_looked(seen, found, whole=not unseen),
     )
 
@@ -76,7 +76,7 @@ async def _unmirrored(
     reaches: t.Mapping[str, Reach],
     bucket: SiteBucket,
     members: t.Sequence[Member],
-) -> tuple[dict[str, bool], list[str]]:
+) -> tuple[dict[str, bool], list[Note]]:
     """The streams of the other sites without a mirror, and warnings about sites that do not list their streams."""
     found: dict[str, bool] = {}
     unseen = []
@@ -90,7 +90,8 @@ async def _unmirrored(
             if reach.js is not None:
                 found.update(await unmirrored(reach.js, bucket, api or "$JS.API", members, wanted))
         except NatsError as exc:
-            unseen.append(f"It is not known whether all streams of the other site have a mirror. {exc.message}")
+            text = f"It is not known whether all streams of the other site have a mirror. {exc.message}"
+            unseen.append(Note("not_compared", text, cause="streams"))
     return found, unseen
 
 

@@ -116,7 +116,15 @@ def _with_record(one: Mirrored, carried: t.Iterable[Carried]) -> Mirrored:
 def _outcome(context: Context, results: t.Sequence[Mirrored], selector: Selector) -> Outcome:
     refused = [one for one in results if one.action == "refused"]
     notes = [*selector.warnings(), *(warning for one in results for warning in one.warnings)]
-    notes += [Note("stream_skipped", f"stream {one.stream} is not mirrored: {one.reason}.") for one in refused]
+    notes += [
+        Note(
+            "stream_skipped",
+            f"stream {one.stream} is not mirrored: {one.reason}.",
+            cause="mirror_refused",
+            stream=one.stream,
+        )
+        for one in refused
+    ]
     changed = [one for one in results if one.changed]
     return Outcome(
         bool(changed),

@@ -11,6 +11,7 @@ import typing as t
 from .._base.text import count, duration, listing
 from .._nats.errors import OptionsError
 from .._sites.errors import PromotionError
+from .._sites.notes import about
 from .._sites.promotion.rejoin import Rejoin, Rejoined, check_target
 from .argspec import ArgumentSpec
 from .module import Context, Outcome
@@ -47,20 +48,21 @@ async def rejoin(context: Context) -> Outcome:
         any(one.changed for one in results),
         values,
         diff,
-        (*both.warnings, *_warnings(results), *(text for one in results for text in one.warnings)),
+        (
+            *both.warnings,
+            *(_own_messages(one) for one in results if one.diverged_messages),
+            *(text for one in results for text in one.warnings),
+        ),
         _failure(results),
         _sentence(results, diverged, check=context.check_mode, took=context.took),
     )
 
 
-def _warnings(results: t.Iterable[Rejoined]) -> tuple[str, ...]:
+def _own_messages(one: Rejoined) -> str:
     """Split brain is never passed over in silence."""
-    return tuple(
-        f"stream {one.stream}: the site that returned has {count(one.diverged_messages, 'message')} of its own"
-        f" behind sequence {one.common_seq}. They are {'listed in diverged' if one.diverged else f'in {one.saved}'}."
-        for one in results
-        if one.diverged_messages
-    )
+    number, where = one.diverged_messages, "" if one.diverged else f" They are in {one.saved}."
+    text = f"the site that returned has {count(number, 'message')} of its own behind sequence {one.common_seq}.{where}"
+    return about(one.stream, "sites_diverged", "own_messages", text, messages=number)
 
 
 def _failure(results: t.Sequence[Rejoined]) -> Exception | None:

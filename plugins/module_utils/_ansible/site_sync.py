@@ -9,12 +9,12 @@ from __future__ import annotations
 import asyncio
 import typing as t
 
-from .._base.notes import Note
 from .._base.text import count
 from .._nats.session import Session
 from .._sites.errors import SiteError
 from .._sites.members import Member, SiteBucket, find_members
 from .._sites.mirrors.sync import Carried, carry
+from .._sites.notes import about
 from .argspec import PROGRESS, ArgumentSpec
 from .module import Context, Outcome
 from .shared.reach import open_reaches
@@ -44,7 +44,6 @@ async def sync(context: Context) -> Outcome:
             results = list(await asyncio.gather(*map(one, members)))
     written = [one for one in results if one.action == "written"]
     failed = [one for one in results if one.action == "failed"]
-    skipped = [one for one in results if one.action == "skipped"]
     failure = None
     if failed:
         text = f"{count(len(failed), 'stream')} of {len(results)} could not be written down. {failed[0].reason}"
@@ -56,7 +55,7 @@ async def sync(context: Context) -> Outcome:
         {"streams": [_carried_json(one) for one in results], "consumers": consumers, "behind": behind},
         warnings=(
             *selector.warnings("mirror"),
-            *(Note("stream_skipped", f"stream {one.stream}: {one.reason}.") for one in skipped),
+            *(about(one.stream, "stream_skipped", one.cause.value, f"{one.reason}.") for one in results if one.cause),
             *(text for one in results for text in one.warnings),
         ),
         failure=failure,

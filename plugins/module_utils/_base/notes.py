@@ -14,6 +14,7 @@ from .text import and_more
 #: Every word. docs/errors.md says what each one means, and what to do.
 Kind = t.Literal[
     "backup_suspect",
+    "clients_must_move",
     "configuration_changed",
     "consumer_changed",
     "consumer_missing",
@@ -25,6 +26,7 @@ Kind = t.Literal[
     "deleted_messages_back",
     "duplicates_possible",
     "increment_denied",
+    "jobs_at_risk",
     "key_changed",
     "key_unmatched",
     "lifetime_renewed",
@@ -48,6 +50,8 @@ Kind = t.Literal[
     "resumed",
     "room_unproven",
     "safety_backup_behind",
+    "seed_unused",
+    "sites_diverged",
     "stream_deleted",
     "stream_skipped",
     "stream_went_back",

@@ -33,10 +33,11 @@ from ..._restore.stream import restore_stream
 from ..content import Comparison, content_of
 from ..liveness import silence_of
 from ..members import SiteBucket, streams_of
+from ..notes import about
 from ..records import Promotion
 from . import config as rules
 from .config import Choices, Link, mirror_name
-from .queue_rules import as_warning, holds_origin
+from .queue_rules import as_warning, holds_origin, replay_notes
 from .queues import guard, own_consumer, why_harmful
 from .unmirrored import Choice, newest_of
 
@@ -208,7 +209,8 @@ class Mirroring:
         if own or (result.action == "created" and js.line.durable_mirrors and self._there.line.durable_mirrors):
             found.append(holds_origin(result.mirror, origin.config, own.name if own else ""))
         takes = next((as_warning(one) for one in found if one.id == "mirror_takes_jobs"), "")
-        return dataclasses.replace(result, takes_jobs=takes, warnings=(*result.warnings, *map(as_warning, found)))
+        warnings = (*result.warnings, *map(as_warning, found), *replay_notes(result.mirror, listing.items))
+        return dataclasses.replace(result, takes_jobs=takes, warnings=warnings)
 
     async def _create(self, origin: StreamInfo, config: Json, later: tuple[str, ...], check: bool) -> Mirrored:
         name, warnings, seeded = str(config["name"]), tuple[str, ...](), 0
@@ -216,7 +218,10 @@ class Mirroring:
             self._predict(origin, config)
         if self._seeds is not None:
             found = await self._seeds.plant(self._session, self._there, origin, config, check=check)
-            warnings, seeded = ((found.why,) if found.why else ()), found.messages
+            note = about(
+                origin.name, "seed_unused", "", f"the mirror copies everything over the link, since {found.why}."
+            )
+            warnings, seeded = ((note,) if found.why else ()), found.messages
         if not check and not seeded:
             try:
                 await self._session.js.create_stream(config)
@@ -324,7 +329,7 @@ class Seeds:
         """
         backup, why = await self._usable(there, origin, self._directory(origin.name))
         if backup is None:
-            return Seeded(why=f"stream {origin.name}: the mirror copies everything over the link, since {why}.")
+            return Seeded(why=why)
         count = backup.state.messages
         if check:
             return Seeded(count)
@@ -353,8 +358,7 @@ class Seeds:
             await session.js.update_stream(config)
         else:
             await session.js.delete_stream(name)
-            why = f"message {differs} of the backup is not the origin's"
-            return Seeded(why=f"stream {origin.name}: the mirror copies everything over the link, since {why}.")
+            return Seeded(why=f"message {differs} of the backup is not the origin's")
         return Seeded(count)
 
     async def _usable(self, there: JetStream, origin: StreamInfo, path: str) -> tuple[Backup | None, str]:

@@ -22,7 +22,7 @@ from ..liveness import silence_of
 from ..members import Member
 from ..records import QueueRecord
 from .lag import Lag, Look, judge
-from .queue_rules import holds_origin, limited
+from .queue_rules import holds_origin, limited, replaying
 from .queues import guard, kept_jobs, own_consumer, sort_jobs
 from .reach import Reach
 
@@ -79,6 +79,7 @@ async def _with_jobs(seen: Seen, origin: Content, mirror: Content, patience: flo
     else:
         queue = await sort_jobs(origin, mirror, listing, record)
         found = await guard(origin.js, origin.info, mirror.info.config, listing)
+        found += replaying(name, listing.items).values()
         own = own_consumer(listing.items, mirror.js, name)
         found += [holds_origin(name, config, own.name, away=seen.lag.state == "stalled")] if own else []
     stranded, purged = (Ranges(one).common(mirror.present).count for one in (queue.stranded, queue.purged))

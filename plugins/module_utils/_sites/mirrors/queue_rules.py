@@ -24,6 +24,8 @@ from ..._repository.manifest import ConsumerRecord
 from ..._snapshot.ranges import Ranges
 from ..._snapshot.states import time_ns
 from ..content import expires, full
+from ..notes import about
+from ..records import CarriedConsumer
 from ..settings import PER_SUBJECT, SIZES
 
 _FUNCTION = re.compile(r"\{\{\s*(\w+)\s*\(\s*(\d*).*\)\s*\}\}|\$(\d+)")
@@ -163,9 +165,31 @@ def purged(mirror: str, jobs: Ranges, needed: Ranges) -> Finding:
     return Finding("mirror_purged", WARNING, (mirror,), detail, remedy)
 
 
-def as_warning(finding: Finding) -> str:
+def as_warning(finding: Finding, jobs: Ranges | None = None, **data: str) -> str:
     """A finding as setup and sync say it."""
-    return f"stream {finding.objects[0]}: {finding.detail} {finding.remedy}"
+    return about(finding.objects[0], "jobs_at_risk", finding.id, f"{finding.detail} {finding.remedy}", jobs, **data)
+
+
+def replaying(mirror: str, consumers: t.Iterable[ConsumerInfo | CarriedConsumer]) -> dict[str, Finding]:
+    """The findings about the consumers of a queue that replay at the original pace, by their names.
+
+    While the server delays a job, it counts as neither undelivered nor pending. Any acknowledgement then deletes it.
+    """
+    detail = (
+        "The consumer {} has replay_policy original. While the server delays one of its jobs, the mirror's"
+        " acknowledgement can delete that job from the queue. If its first delivery then fails, it is lost."
+    )
+    remedy = "Create the consumer again with replay_policy instant, or do not mirror this stream."
+    return {
+        one.name: Finding("mirror_replay_original", WARNING, (mirror,), detail.format(one.name), remedy)
+        for one in consumers
+        if one.config.get("replay_policy") == "original" and one.config.get("ack_policy") != "none"
+    }
+
+
+def replay_notes(mirror: str, consumers: t.Iterable[ConsumerInfo | CarriedConsumer]) -> list[str]:
+    """`replaying` as warnings."""
+    return [as_warning(finding, consumer=name) for name, finding in replaying(mirror, consumers).items()]
 
 
 # ------------------------------------------------------------

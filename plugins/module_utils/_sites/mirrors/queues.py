@@ -81,13 +81,13 @@ async def guard(there: JetStream, origin: StreamInfo, mirror: Json, listing: Lis
     return [one for one in found if one is not None]
 
 
-def kept_jobs(mirror: Content, queue: QueueRecord) -> list[Finding]:
-    """The findings about jobs that only the mirror has."""
+def kept_jobs(mirror: Content, queue: QueueRecord) -> dict[Finding, Ranges]:
+    """The findings about jobs that only the mirror has, each with its jobs."""
     name = mirror.info.name
     stranded, purged = (Ranges(one).common(mirror.present) for one in (queue.stranded, queue.purged))
     needed = mirror.present.without(queue.finished(mirror.present))
-    found = [says.stranded(name, stranded, needed.without(stranded))] if stranded else []
-    return [*found, says.purged(name, purged, needed.without(purged))] if purged else found
+    kinds = ((says.stranded, stranded), (says.purged, purged))
+    return {finding(name, jobs, needed.without(jobs)): jobs for finding, jobs in kinds if jobs}
 
 
 def _remembered(record: StreamRecord | None) -> QueueRecord:

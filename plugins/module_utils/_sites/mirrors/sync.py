@@ -21,8 +21,9 @@ from ..._snapshot.ranges import Ranges
 from ..content import Content, content_of, deleted_at, difference_of, furthest, last_copies, positions_of, surplus
 from ..liveness import silence_of
 from ..members import Member, SiteBucket, look_at_origin
+from ..notes import about
 from ..records import MOST_DELETED, StreamRecord
-from .queue_rules import as_warning
+from .queue_rules import as_warning, replay_notes
 from .queues import delete_jobs, guard, kept_jobs, sort_jobs
 
 _ATTEMPTS = 3
@@ -144,13 +145,15 @@ async def _with_jobs(
     mirror, listing = await content_of(here, record.stream), await there.consumers(record.origin.name)
     gaps = (await difference_of(origin, mirror)).gaps
     queue = dataclasses.replace(await sort_jobs(origin, mirror, listing, known), lacking=gaps.count)
-    found = [*await guard(there, origin.info, mirror.info.config, listing), *kept_jobs(mirror, queue)]
-    warnings = list(map(as_warning, found))
+    warnings = list(map(as_warning, await guard(there, origin.info, mirror.info.config, listing)))
+    warnings += [as_warning(*one) for one in kept_jobs(mirror, queue).items()]
+    warnings += replay_notes(record.stream, record.consumers)
     if gaps:
-        warnings.append(
-            f"stream {record.stream}: the mirror lacks {count(gaps.count, 'job')} of its origin for good, from sequence"
-            f" {gaps.first} on. Delete the mirror, and run jetstream_site_mirror again."
+        text = (
+            f"the mirror lacks {count(gaps.count, 'job')} of its origin for good, from sequence {gaps.first} on. Delete"
+            " the mirror, and run jetstream_site_mirror again."
         )
+        warnings.append(about(record.stream, "jobs_at_risk", "mirror_diverged", text, gaps))
     return dataclasses.replace(record, queue=queue), mirror, warnings
 
 
@@ -158,11 +161,11 @@ async def _without_finished(result: Carried, mirror: Content, finished: Ranges, 
     """Delete the finished jobs. Without this, the mirror would grow for ever."""
     why = "" if check else await delete_jobs(mirror, finished)
     if why:
-        finished = finished.without((await content_of(mirror.js, result.mirror)).present)
-        text = (
-            f"stream {result.mirror}: finished jobs stay in the mirror, and a promotion may deliver them again. {why}"
-        )
-        result = dataclasses.replace(result, warnings=(*result.warnings, text))
+        left = finished.common((await content_of(mirror.js, result.mirror)).present)
+        finished = finished.without(left)
+        text = f"finished jobs stay in the mirror, and a promotion may deliver them again. {why}"
+        note = about(result.mirror, "messages_redelivered", "not_deleted", text, left)
+        result = dataclasses.replace(result, warnings=(*result.warnings, note))
     return dataclasses.replace(result, consumed=finished.last, changed=True) if finished else result
 
 

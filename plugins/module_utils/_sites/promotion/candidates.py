@@ -10,6 +10,7 @@ import dataclasses
 import re
 import typing as t
 
+from ..._base.notes import Kind
 from ..._nats.api import JetStream
 from ..._nats.errors import PermissionDeniedError, TooLargeError
 from ..._nats.fence import unfenced_config
@@ -20,6 +21,7 @@ from ..content import Content, content_of, parted_at
 from ..errors import SiteError
 from ..members import Member, look_at_origin
 from ..mirrors.config import needs_file
+from ..notes import about
 from ..records import Fence, StreamRecord
 from .consumers import Positioned, start_of
 from .plan import Lost, lost_at_least, lost_exactly, why_kept
@@ -128,11 +130,12 @@ async def parted(origin: Content, mirror: Content, until: int) -> int | None:
 def silent_notes(ready: Ready) -> list[str]:
     """Warnings about the consumers of the origin that do not answer."""
     known = {one.name for one in ready.record.consumers}
-    return [
-        f"consumer {ready.member.name} > {name}: no server answers for it. "
-        + ("It begins at its position of the last site_sync." if name in known else "Create it again on this site.")
-        for name in ready.silent
-    ]
+    notes: list[str] = []
+    for name in ready.silent:
+        now = "It begins at its position of the last site_sync." if name in known else "Create it again on this site."
+        kind: Kind = "position_unproven" if name in known else "consumer_missing"
+        notes.append(about(ready.member.name, kind, "no_response", f"no server answers for it. {now}", consumer=name))
+    return notes
 
 
 def split(found: t.Iterable[Ready | Promoted]) -> tuple[list[Ready], list[Promoted]]:

@@ -23,6 +23,7 @@ from ..._repository.checks.compare import keeps_position
 from ..._restore.live.fence import wait_until_quiet
 from ..content import has_all, reported
 from ..errors import SiteError
+from ..notes import about
 
 _ATTEMPTS = 3
 _PAUSE = 0.5
@@ -192,11 +193,11 @@ async def _pause(js: JetStream, info: StreamInfo) -> tuple[bool, str]:
             left.remove(one.name)
         except (ApiError, PermissionDeniedError, RequestTimeoutError) as exc:
             why = exc.message
-    warning = (
-        f"stream {info.name}: its consumers {listing(left)} still deliver on the other site: {why} Stop the workers"
+    text = (
+        f"its consumers {listing(left)} still deliver on the other site: {why} Stop the workers"
         " there. They repeat work, and their acknowledgements can finish other messages on this site."
     )
-    return len(left) < len(consumers), warning if left else ""
+    return len(left) < len(consumers), about(info.name, "clients_must_move", "not_paused", text) if left else ""
 
 
 async def _pause_until(js: JetStream, stream: str, name: str, end: str | None) -> None:

@@ -26,6 +26,7 @@ from ..._snapshot.ranges import Ranges
 from ..content import Content, content_of
 from ..mirrors.queue_rules import arriving, own_limits, some_jobs, uncovered
 from ..mirrors.queues import delete_jobs, last_sorted, own_consumer, sort_jobs
+from ..notes import about
 from ..records import CarriedConsumer, QueueRecord
 from ..settings import PER_SUBJECT, SIZES
 from .candidates import Ready
@@ -63,13 +64,15 @@ async def settle(js: JetStream, ready: Ready, parted: int, copies: t.Sequence[st
     purged = Ranges(queue.purged).common(mirror.present).between(1, queue.last)
     purged = purged.without(Ranges(queue.open)).without(stranded)
     done = queue.finished(mirror.present).joined(purged)
-    warnings = _about_jobs(stranded, purged) + ([] if answered else _about_gaps(queue, mirror.info.config, origin))
+    warnings = _about_jobs(name, stranded, purged)
+    warnings += [] if answered else _about_gaps(queue, mirror.info.config, origin)
     warnings += _about_unwanted(js.line, ready)
     had, left = mirror.present, mirror.present.without(done)
     why = "" if check else await delete_jobs(mirror, done)
     if why:
         left = (await content_of(js, name)).present
-        warnings.append(f"jobs that its origin no longer had could not be deleted, and can come again. {why}")
+        text = f"jobs that its origin no longer had could not be deleted, and can come again. {why}"
+        warnings.append(about(name, "messages_redelivered", "not_deleted", text, done.common(left)))
     workqueue = origin.get("retention") == "workqueue"
     certain = unfinished(queue, workqueue=workqueue)
     floor = max((start_of(one, mirror.last_seq) - 1 for one in ready.record.consumers), default=0)
@@ -86,8 +89,7 @@ async def settle(js: JetStream, ready: Ready, parted: int, copies: t.Sequence[st
         record=dataclasses.replace(ready.record, consumers=consumers),
         undelivered={key: min(number, undelivered.get(key, number)) for key, number in ready.undelivered.items()},
     )
-    notes = [*(f"stream {name}: {text}" for text in warnings), *notes]
-    return Settled(ready, left, had.without(left).count, tuple(notes))
+    return Settled(ready, left, had.without(left).count, (*warnings, *notes))
 
 
 async def _newest(
@@ -153,15 +155,17 @@ async def _wait_for_mirror(js: JetStream, name: str, origin: Content) -> None:
     await until(lambda: origin.js.consumers(origin.info.name), acknowledged, _PATIENCE, pause=0.1)
 
 
-def _about_jobs(stranded: Ranges, purged: Ranges) -> list[str]:
-    found = []
+def _about_jobs(name: str, stranded: Ranges, purged: Ranges) -> list[str]:
+    found: list[str] = []
     if stranded:
-        found.append(
+        text = (
             f"it keeps {some_jobs(stranded)} for its consumers. They had left its origin while the consumers there"
             " were missing or changed, so perhaps no worker got them."
         )
+        found.append(about(name, "deleted_messages_back", "stranded_jobs", text, stranded))
     if purged:
-        found.append(f"its origin had deleted up to {some_jobs(purged)} that no worker got. They do not come back.")
+        text = f"its origin had deleted up to {some_jobs(purged)} that no worker got. They do not come back."
+        found.append(about(name, "messages_gone", "purged_jobs", text, purged))
     return found
 
 
@@ -175,15 +179,17 @@ def _about_unwanted(line: Line, ready: Ready) -> list[str]:
         f"while a mirror or a source reads it, it keeps new messages of {listing(left, 3)} that no consumer takes,"
         " until its server restarts. No message is lost, but the stream can fill up."
     )
-    return [text] if left else []
+    return [about(ready.member.name, "restart_needed", "unconsumed_subjects", text)] if left else []
 
 
 def _about_gaps(queue: QueueRecord, mirror: Json, origin: Json) -> list[str]:
     """What may be missing although the mirror had copied it. A living origin shows that exactly."""
     if queue.lacking:
-        return [f"at the last site_sync it lacked {count(queue.lacking, 'open job')} of its origin."]
+        text = f"at the last site_sync it lacked {count(queue.lacking, 'open job')} of its origin."
+        return [about(mirror["name"], "jobs_at_risk", "mirror_diverged", text, messages=queue.lacking)]
     names = own_limits(mirror, origin)
-    return [f"as a mirror it had {' and '.join(names)}, so it may have dropped open jobs."] if names else []
+    text = f"as a mirror it had {' and '.join(names)}, so it may have dropped open jobs."
+    return [about(mirror["name"], "jobs_at_risk", "mirror_limited", text)] if names else []
 
 
 async def _going_back(
@@ -198,13 +204,17 @@ async def _going_back(
             break
         jobs.append(job)
     returns = rewinds(queue, jobs, certain)
-    consumers, notes = [], []
+    consumers, notes = [], list[str]()
     for consumer in ready.record.consumers:
         back = returns.get(consumer.name, Rewind(unread))
         if back.given_up:
+            text = (
+                f"it may have given up {count(back.given_up, 'job')}, and begins again at sequence {back.start}."
+                " Otherwise the server would delete them."
+            )
+            again = left.between(back.start, consumer.delivered)
             notes.append(
-                f"consumer {ready.member.name} > {consumer.name}: it may have given up {count(back.given_up, 'job')},"
-                f" and begins again at sequence {back.start}. Otherwise the server would delete them."
+                about(mirror.info.name, "messages_redelivered", "given_up", text, again, consumer=consumer.name)
             )
         goes = 0 < back.start < start_of(consumer, mirror.last_seq)
         floor = back.start - 1
@@ -222,7 +232,8 @@ async def _without_acknowledged(mirror: Content, consumers: t.Iterable[CarriedCo
                 request: Json = {"seq": start, **({} if subject == ">" else {"filter": subject})}
                 await mirror.js.call(f"STREAM.PURGE.{name}", request, what=f"acknowledged messages of {name}")
     except (ApiError, PermissionDeniedError) as exc:
-        return [f"its acknowledged jobs could not be purged, and are delivered again. {exc.message}"]
+        text = f"its acknowledged jobs could not be purged, and are delivered again. {exc.message}"
+        return [about(name, "messages_redelivered", "not_deleted", text)]
     return []
 
 
@@ -239,7 +250,8 @@ async def _limit(mirror: Content, origin: Json, *, surplus: bool) -> list[str]:
     try:
         await js.update_stream({**info.config, **changes})
     except ApiError as exc:
-        return [f"the server refused its {' and '.join(changes)} ({exc.description})."]
+        text = f"the server refused its {' and '.join(changes)} ({exc.description})."
+        return [about(info.name, "configuration_changed", "refused", text)]
     return []
 
 

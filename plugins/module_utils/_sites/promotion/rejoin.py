@@ -31,6 +31,7 @@ from ..._snapshot.sources import parse_source
 from ..content import as_mirrored, content_of
 from ..errors import SiteError
 from ..members import Member
+from ..notes import about
 from .demote import Demoted, Demotion, compare_old_stream
 from .fencing import fence_all, taking_messages
 from .plan import MOST_RANGES
@@ -76,7 +77,7 @@ class Rejoined:
 
     def to_json(self) -> Json:
         """The result for playbooks."""
-        plain = dataclasses.replace(self, failure=None)  # asdict makes copies, and errors cannot be copied
+        plain = dataclasses.replace(self, failure=None, warnings=())  # asdict makes copies, and these cannot be copied
         apart = ("failure", "reason", "warnings")
         values = {key: value for key, value in dataclasses.asdict(plain).items() if key not in apart}
         if self.reason:
@@ -155,11 +156,11 @@ class Rejoin:
 
 def _deletion_notes(name: str, back: Ranges) -> list[str]:
     text = (
-        f"stream {name}: the site that returned had deleted or replaced {count(back.count, 'message')} that this site"
+        f"the site that returned had deleted or replaced {count(back.count, 'message')} that this site"
         " still has. Both sites have them from now on. They are listed in not_deleted. To delete one, run nats stream"
         " rmm on this site."
     )
-    return [text] if back else []
+    return [about(name, "deleted_messages_back", "not_deleted", text, back)] if back else []
 
 
 def _require_handed_back(members: t.Iterable[Member]) -> None:
@@ -294,12 +295,18 @@ async def republish(here: JetStream, demoted: Demoted, target: str) -> Republish
 def republish_notes(name: str, done: Republished) -> list[str]:
     """Warnings about the messages that were not stored again."""
     parts = (
-        (done.duplicates, "This site knew their Nats-Msg-Id, and dropped them as duplicates"),
-        (done.copies, "They are copies of other streams, and come again through their sources"),
+        (done.duplicates, "duplicate_ids", "This site knew their Nats-Msg-Id, and dropped them as duplicates"),
+        (done.copies, "sourced_messages", "They are copies of other streams, and come again through their sources"),
     )
     return [
-        f"stream {name}: of its own messages, {number} did not get published again. {why}."
-        for number, why in parts
+        about(
+            name,
+            "sites_diverged",
+            cause,
+            f"of its own messages, {number} did not get published again. {why}.",
+            messages=number,
+        )
+        for number, cause, why in parts
         if number
     ]
 
@@ -308,7 +315,7 @@ async def work_notes(here: JetStream, there: JetStream, demoted: Demoted, *, aga
     """Warnings about work that is done twice or never, because both sites took messages. `again`: republished."""
     if demoted.old is None or demoted.old.last_seq <= demoted.common_seq:
         return []
-    name, notes = demoted.member.origin_name, []
+    name, notes = demoted.member.origin_name, list[str]()
     consumers = (await there.consumers(name)).items if demoted.old.info.state.consumer_count else ()
     ahead = [
         one.name
@@ -320,25 +327,28 @@ async def work_notes(here: JetStream, there: JetStream, demoted: Demoted, *, aga
     successor = await content_of(here, demoted.member.name)
     since = Ranges([(1, successor.last_seq)]).between(demoted.promotion.last_seq + 1, successor.last_seq)
     if ahead and since and here.domain != there.domain:
-        notes.append(
-            f"stream {name}: the consumers {listing(ahead)} of the site that returned have delivered messages behind"
+        text = (
+            f"the consumers {listing(ahead)} of the site that returned have delivered messages behind"
             f" sequence {demoted.common_seq}. If the link was up then, their acknowledgements have finished other"
             " messages with the same sequences on this site."
         )
+        notes.append(about(name, "sites_diverged", "foreign_acks", text, since))
     if not (again and demoted.diverged):
         return notes
     if ahead:
-        notes.append(
-            f"stream {name}: workers of {listing(ahead)} on the other site may already have finished some of the"
+        text = (
+            f"workers of {listing(ahead)} on the other site may already have finished some of the"
             " messages that are published again."
         )
+        notes.append(about(name, "messages_redelivered", "republished", text, demoted.diverged))
     unseen = since.without(successor.present).count
     if unseen or since.count > _MOST_COMPARED:
         gone = "finished" if is_queue(successor.info.config) else "deleted"
-        notes.append(
-            f"stream {name}: this site may already have stored and {gone} some of the messages that are published"
+        text = (
+            f"this site may already have stored and {gone} some of the messages that are published"
             f" again. {count(unseen or since.count, 'message')} of this site could not be compared with them."
         )
+        notes.append(about(name, "duplicates_possible", "republished", text, demoted.diverged))
     return notes
 
 

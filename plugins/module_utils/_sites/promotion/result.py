@@ -9,8 +9,10 @@ from __future__ import annotations
 import dataclasses
 import typing as t
 
+from ..._base.notes import Note
 from ..._base.text import listing
 from ..._nats.model import BUCKETS, Json
+from ..notes import about
 from .consumers import Positioned
 from .plan import MOST_RANGES, Lost
 
@@ -86,18 +88,27 @@ def all_warnings(results: t.Sequence[Promoted], domain: str) -> tuple[str, ...]:
     """The warnings of all streams, and those for their applications. `domain`: of this site, if it has one."""
     moved = [one for one in results if one.action == "promoted"]
     consumers = (f"{one.stream} > {each.name}" for one in moved for each in one.consumers)
-    own = [text for one in results for text in (*one.warnings, *_uncompared_notes(one))]
+    own = [text for one in results for text in (*one.warnings, *_uncompared_notes(one), *_kept_notes(one))]
     return (*own, *moved_notes((one.stream for one in moved), consumers, domain))
+
+
+def _kept_notes(result: Promoted) -> list[str]:
+    text = (
+        f"it stays a mirror of the other site, because {result.reason}. Its consumers do not move, and an application's"
+        " declaration of it fails here. If you need it on this site, delete it here, and declare it again."
+    )
+    return [about(result.stream, "stream_skipped", "declaration_fails", text)] if result.action == "kept" else []
 
 
 def _uncompared_notes(result: Promoted) -> list[str]:
     text = (
-        f"stream {result.stream}: its messages could not be compared with those of its origin. If the origin was"
+        "its messages could not be compared with those of its origin. If the origin was"
         " created again or restored, this site lacks its messages. Allow the user to publish on"
         f" $JS.API.STREAM.MSG.GET.{result.origin} on the other site, and on $JS.API.STREAM.MSG.GET.{result.stream} on"
         " this one. Then run again."
     )
-    return [text] if result.lost is not None and result.lost.uncompared else []
+    note = about(result.stream, "not_compared", "messages", text)
+    return [note] if result.lost is not None and result.lost.uncompared else []
 
 
 # ------------------------------------------------------------
@@ -113,12 +124,14 @@ def moved_notes(streams: t.Iterable[str], consumers: t.Iterable[str], domain: st
         return []
     remedy = f"Connect them to this site, or give them the JetStream domain {domain}."
     buckets, workers = [name for name in streams if name.startswith(BUCKETS)], list(consumers)
-    notes = []
+    notes: list[str] = []
     if buckets:
-        notes.append(f"Clients of the other site cannot write to the buckets {listing(buckets)} any more. {remedy}")
+        text = f"Clients of the other site cannot write to the buckets {listing(buckets)} any more. {remedy}"
+        notes.append(Note("clients_must_move", text, cause="buckets"))
     if workers:
-        notes.append(
+        text = (
             f"Workers on the other site do not reach the consumers {listing(workers)}. One that creates its consumer"
             f" gets it on the mirror there, and repeats the work of this site. {remedy}"
         )
+        notes.append(Note("clients_must_move", text, cause="workers"))
     return notes

@@ -34,6 +34,7 @@ from ..content import Content, content_of, delete, deleted_at, expired, surplus
 from ..errors import SiteError
 from ..liveness import silence_of
 from ..members import Member, SiteBucket
+from ..notes import about
 from ..records import MOST_DELETED, Origin, Promotion, State
 from .candidates import Ready, parted, planned_promotion, silent_notes
 from .consumers import place_consumers
@@ -251,10 +252,11 @@ def _before_parting(ready: Ready, other: int) -> Ready:
 
 def _parting_notes(ready: Ready, other: int) -> list[str]:
     text = (
-        f"stream {ready.member.name}: from sequence {other} on, it has other messages than its origin. The origin was"
+        f"from sequence {other} on, it has other messages than its origin. The origin was"
         " created again, or restored. Its messages from there on count as lost; site_failback saves them."
     )
-    return [text] if other else []
+    sequences = other, ready.record.origin.last_seq
+    return [about(ready.member.name, "sites_diverged", "origin_recreated", text, sequences=sequences)] if other else []
 
 
 def _before(seconds: float) -> str:
@@ -286,10 +288,11 @@ async def find_deletions(ready: Ready, here: Content, parted: int) -> Deletions:
     noted = record.deleted if record else ()
     if ready.there is None:
         gone = Ranges(noted).common(here.present)
-        more = (
-            f"stream {name}: messages that its origin had deleted behind sequence {noted[-1][1] if noted else 0} stay."
-        )
-        return Deletions(gone, warnings=(more,) if len(noted) >= MOST_DELETED else ())
+        if len(noted) < MOST_DELETED:
+            return Deletions(gone)
+        text = f"messages that its origin had deleted behind sequence {noted[-1][1]} stay."
+        more = about(name, "deleted_messages_back", "too_many_ranges", text, here.present.after(noted[-1][1]))
+        return Deletions(gone, warnings=(more,))
     found = await deleted_at(ready.there, here, parted - 1 if parted else here.last_seq)
     if not found.doubt:
         return Deletions(found.messages)
@@ -308,8 +311,9 @@ async def carry_over(session: Session, ready: Ready, here: Content, deletions: D
     by_limits = surplus(here.info.state, origin.first_seq, origin.config)
     if gone.between(by_limits + 1, here.last_seq).count >= max(_MANY, here.present.count / 2):
         path = (await back_up(session, name, root)).path
-        text = f"stream {name}: its origin had deleted most of its messages. Before they went, it was saved in {path}."
-        deletions = dataclasses.replace(deletions, warnings=(*deletions.warnings, text))
+        text = f"its origin had deleted most of its messages. Before they went, it was saved in {path}."
+        note = about(name, "messages_gone", "origin_purged", text, gone)
+        deletions = dataclasses.replace(deletions, warnings=(*deletions.warnings, note))
     await delete(here, gone)
     return deletions
 
@@ -329,10 +333,10 @@ async def carry_over_or_warn(
 
 def _staying(name: str, kept: Ranges, why: str) -> tuple[str, ...]:
     text = (
-        f"stream {name}: it keeps {count(kept.count, 'message')} that its origin does not have: {why} They are"
+        f"it keeps {count(kept.count, 'message')} that its origin does not have: {why} They are"
         " listed in not_deleted. To delete one, run nats stream rmm."
     )
-    return (text,) if kept else ()
+    return (about(name, "deleted_messages_back", "not_deleted", text, kept),) if kept else ()
 
 
 # ------------------------------------------------------------
@@ -369,7 +373,8 @@ class StandIns:
         try:
             await self._js.create_consumer(info.name, config)
         except ApiError as exc:
-            return [f"stream {info.name}: streams that source from it can miss its first new messages. {exc.message}"]
+            text = f"streams that source from it can miss its first new messages. {exc.message}"
+            return [about(info.name, "consumer_missing", "stand_in", text)]
         self._made.add(info.name)
         return []
 
