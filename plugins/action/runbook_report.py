@@ -24,6 +24,7 @@ from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.command
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report import (
     Json,
     Report,
+    add_warnings,
     now,
     plain,
     sentence_of,
@@ -50,7 +51,7 @@ class ActionModule(RunbookAction):
         plan = args["plan"] if "decision" in args["plan"] else self._without_plan(task_vars)
         own = self.own(task_vars, plan["paths"])
         report, stats, files = self._conclude(plan, own, task_vars)
-        report["warnings"] = [*plain(plan["unknown"]), *report["warnings"]]
+        add_warnings(report, plain(plan["unknown"]), first=True)
         report = complete(report, call_of(verb, task_vars, plain(plan["paths"])))
 
         stem, warnings = "", list[str]()
@@ -128,7 +129,7 @@ class ActionModule(RunbookAction):
         if not done.get("failed"):
             return stem
         text = f"The report could not be written to {stem.rpartition('/')[0]}"
-        report["warnings"] = [f"{text}: {sentence_of(done)}", *report["warnings"]]
+        add_warnings(report, [f"{text}: {sentence_of(done)}"], first=True)
         failures.fail(report, [sentence_of(done)] if is_fatal(done) else [])
         report["sentence"] += f" {text}."
         return ""
@@ -148,7 +149,7 @@ class ActionModule(RunbookAction):
         options = self._task.args.get("notify")
         if not options:
             return {}
-        content = {**report, "streams": [], "details": {}}
+        content = {**report, "streams": [], "details": {}, "warning_details": []}
         done = self._module("jetstream_notify", {**options, "about": f"{stem}.json" if stem else content}, task_vars)
         judged = _judged(done, "The report was not sent")
         undelivered = done.get("warnings") and not done.get("sent") and self._connection.transport != "local"

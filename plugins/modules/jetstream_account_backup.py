@@ -252,6 +252,11 @@ streams:
       description: Kinds of these warnings.
       type: list
       elements: str
+    warning_details:
+      description: The data of C(warnings), in the same order. As in RV(warning_details), but without C(msg).
+      type: list
+      elements: dict
+      version_added: 1.2.0
 summary:
   description: How many streams were C(transferred), C(unchanged), C(skipped) and C(failed).
   type: dict
@@ -321,6 +326,14 @@ err_code:
   description: JetStream's error code.
   type: int
   returned: failure, if JetStream gave one
+warning_details:
+  description:
+    - Each warning with C(code), C(cause), C(account), C(stream), C(consumer), C(origin), C(first_seq), C(last_seq),
+      C(messages) and C(msg). The page docs/errors.md explains them.
+  type: list
+  elements: dict
+  returned: unless Ansible rejects the options
+  version_added: 1.2.0
 """
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible import python  # noqa: F401 - first  # pylint: disable=unused-import

@@ -260,6 +260,11 @@ streams:
       description: What a restore of this backup cannot keep.
       type: list
       elements: str
+    warning_details:
+      description: The data of C(notes), in the same order. As in RV(warning_details), but without C(msg).
+      type: list
+      elements: dict
+      version_added: 1.2.0
     reason:
       description: Why it failed.
       type: str
@@ -277,6 +282,14 @@ error:
   description: Stable word for what went wrong, see docs/errors.md.
   type: str
   returned: failure
+warning_details:
+  description:
+    - Each warning with C(code), C(cause), C(account), C(stream), C(consumer), C(origin), C(first_seq), C(last_seq),
+      C(messages) and C(msg). The page docs/errors.md explains them.
+  type: list
+  elements: dict
+  returned: unless Ansible rejects the options
+  version_added: 1.2.0
 """
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible import python  # noqa: F401 - first  # pylint: disable=unused-import

@@ -120,6 +120,14 @@ error:
   description: Stable word for what went wrong, see docs/errors.md.
   type: str
   returned: failure
+warning_details:
+  description:
+    - Each warning with C(code), C(cause), C(account), C(stream), C(consumer), C(origin), C(first_seq), C(last_seq),
+      C(messages) and C(msg). The page docs/errors.md explains them.
+  type: list
+  elements: dict
+  returned: unless Ansible rejects the options
+  version_added: 1.2.0
 """
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible import python  # noqa: F401 - first  # pylint: disable=unused-import

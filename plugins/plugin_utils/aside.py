@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""What a runbook keeps aside for its report: the long lists of a task that fails, and the warnings of a loop."""
+"""What a runbook keeps aside for its report: the long lists of a task that fails."""
 
 from __future__ import annotations
 
@@ -13,17 +13,12 @@ import typing as t
 
 from ansible import constants
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.files import ANY, read_bytes, write_new
-from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report import Json, texts
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report import Json
 
-_KEY, _WARNINGS = "kept_for_report", "warnings_for_report"
+_KEY = "kept_for_report"
 #: Bytes of JSON of a value that is printed.
 _PRINTED = 4096
 _OF_ANSIBLE = ("deprecations", "diff", "invocation", "warnings")
-
-
-def keep_warnings(result: Json) -> Json:
-    """The result with a copy of its warnings. Ansible takes them out of each item of a loop."""
-    return {**result, _WARNINGS: texts(result["warnings"])} if result.get("warnings") else result
 
 
 def set_aside(result: Json) -> Json:
@@ -56,8 +51,6 @@ def _whole(result: t.Any) -> t.Any:
     if _KEY in result:
         large = json.loads(read_bytes(_path(str(result[_KEY])), ANY))
         result = {**{key: value for key, value in result.items() if key != _KEY}, **large}
-    if _WARNINGS in result:
-        result = {**result, "warnings": result[_WARNINGS]}
     return {**result, "results": _whole(result["results"])} if "results" in result else result
 
 

@@ -13,7 +13,7 @@ from ansible import constants
 from ansible.utils.display import Display
 from ansible.utils.vars import merge_hash
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.times import ASYNC
-from ansible_collections.natsops.jetstream.plugins.plugin_utils.aside import keep_warnings, set_aside
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.aside import set_aside
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.checked_action import CheckedAction
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.evidence import is_fatal
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.play_hosts import misplaced_hosts
@@ -63,7 +63,7 @@ class SentenceAction(CheckedAction):
         quiet = self._task.no_log or runbook
         if own:
             # Tasks that tolerate a failure read `fatal`.
-            done = {**keep_warnings(done), "fatal": is_fatal(done)}
+            done = {**done, "fatal": is_fatal(done)}
             if done.get("failed") and self._task.failed_when != [False]:
                 done = set_aside(done)
         # Ansible itself prints the msg of a failure.

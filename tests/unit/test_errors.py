@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._base.notes import KINDS
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.notes import KINDS, NOTICES
 from ansible_collections.natsops.jetstream.plugins.module_utils._render.overview import TRENDS
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.backup import MEANINGS
 
@@ -61,8 +61,10 @@ def rows(text: str) -> list[list[str]]:
     return [[row[0].strip("`"), *row[1:]] for row in found if row[0] not in ("`error`", "`id`", "`kind`")]
 
 
-_PARTS = re.split("## Retired words|## Warnings|## Problems of a backup|## Problems of a repository", DOCUMENT)
-ERRORS, RETIRED, WARNINGS, PROBLEMS, OF_REPOSITORY = (rows(part) for part in _PARTS)
+_PARTS = re.split(
+    "## Retired words|## Warnings|## Notices|## Problems of a backup|## Problems of a repository", DOCUMENT
+)
+ERRORS, RETIRED, WARNINGS, OF_NOTICES, PROBLEMS, OF_REPOSITORY = (rows(part) for part in _PARTS)
 
 
 @pytest.mark.parametrize(
@@ -95,8 +97,9 @@ def test_no_retired_word_comes_back_with_another_meaning() -> None:
 def test_every_kind_of_warning_is_documented_and_used() -> None:
     code = "".join(path.read_text(encoding="utf-8") for path in MODULE_UTILS.rglob("*.py"))
     assert [row[0] for row in WARNINGS] == sorted(KINDS)
+    assert [row[0] for row in OF_NOTICES] == sorted(NOTICES)
     assert [row[0] for row in WARNINGS if len(row) != 3 or not all(cell.endswith(".") for cell in row[1:])] == []
-    assert [kind for kind in KINDS if not re.search(rf'Note\(\s*"{kind}"', code)] == []
+    assert [kind for kind in KINDS if not re.search(rf'(Note\(|about\([^,]+,)\s*"{kind}"', code)] == []
 
 
 def test_every_problem_is_documented_with_its_meaning() -> None:

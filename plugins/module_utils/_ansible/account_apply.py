@@ -10,7 +10,7 @@ import hashlib
 import json
 import typing as t
 
-from .._base.fold import fold
+from .._base.notes import Note
 from .._base.text import and_more, count, listing
 from .._declared.apply.account import AccountPlan, Done, carry_out, plan_account
 from .._declared.apply.model import ApplyError, ConsumerPlan, StreamPlan, lost_json
@@ -137,16 +137,18 @@ def _need_possible(plan: AccountPlan) -> None:
         return
     words = {one.error for one in plan.refusals}
     texts = [str(one) for one in plan.refusals]
-    kinds = fold(texts)
+    # One of each code comes first, so that many refusals with one code do not hide the others.
+    examples = {one.error: str(one) for one in reversed(plan.refusals)}
+    ordered = sorted(dict.fromkeys(texts), key=lambda text: text not in examples.values())
     raise ApplyError(
-        f"Nothing was changed. {' '.join(kinds[:_MOST])}{and_more(len(kinds) - _MOST)}",
+        f"Nothing was changed. {' '.join(ordered[:_MOST])}{and_more(len(ordered) - _MOST)}",
         error=words.pop() if len(words) == 1 else "update_impossible",
         values={"refusals": texts},
     )
 
 
 def _need_confirmation(
-    plan: AccountPlan, given: str | None, accounts: t.Collection[str], values: Json, unread: t.Sequence[str]
+    plan: AccountPlan, given: str | None, accounts: t.Collection[str], values: Json, unread: t.Sequence[Note]
 ) -> None:
     """Refuse deletions that the user did not confirm. Raises ApplyError with `values`, which have the plan.
 
@@ -165,6 +167,7 @@ def _need_confirmation(
         f" {listing(names, 5)}.{hint} To allow that, set prune_confirm to {values['confirm']!r}.",
         error="prune_not_confirmed",
         values=values,
+        warnings=(*unread, *(note for unit in plan.units for note in unit.warnings)),
     )
 
 

@@ -133,7 +133,9 @@ async def _back_up(context: Context, path: str, make: t.Callable[[Session], Acco
 
 def _skipped(results: t.Sequence[StreamResult]) -> tuple[Note, ...]:
     return tuple(
-        Note("stream_skipped", f"skipped: {result.reason}") for result in results if result.status == "skipped"
+        Note("stream_skipped", f"skipped: {result.reason}", cause="not_backed_up", stream=result.stream)
+        for result in results
+        if result.status == "skipped"
     )
 
 

@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 import typing as t
 
+from .._base.notes import Note
 from .._base.text import count, listing
 from .._declared.account import DeclaredAccount, parse_account
 from .._declared.drift import Difference, differences
@@ -67,7 +68,13 @@ async def account_diff(context: Context) -> Outcome:
         unknown = {name: reason for name, reason in backup.absent.items() if name in declared.streams}
         declared = declared.only(lambda name: name not in unknown)
         warnings += tuple(
-            f"stream {name} was not compared: the backup does not have it ({why})." for name, why in unknown.items()
+            Note(
+                "not_compared",
+                f"stream {name} was not compared: the backup does not have it ({why}).",
+                cause="not_in_backup",
+                stream=name,
+            )
+            for name, why in unknown.items()
         )
         result = differences(declared, found, line)
     else:

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import dataclasses
 
+from .._base.notes import Note
 from .._nats.model import Json
 from .._nats.session import Session
 from .._repository.local.directory import normal_path
@@ -33,11 +34,7 @@ async def account_hold(context: Context) -> Outcome:
         placement = placement_of(context.params)
         results = await session.run(lambda js: hold(js, path, known, record, placement, check=context.check_mode))
         account = session.account
-    warnings = tuple(
-        f"stream {one.stream}: {one.reason}." if one.status != "failed" else _not_held(one)
-        for one in results
-        if one.deleted or one.status == "failed"
-    )
+    warnings = tuple(_warning(one) for one in results if one.deleted or one.status == "failed")
     streams = [_held(one) for one in results]
     return Outcome(
         any(one.changed for one in results),
@@ -47,8 +44,11 @@ async def account_hold(context: Context) -> Outcome:
     )
 
 
-def _not_held(one: Held) -> str:
-    return f"stream {one.stream} could not be held: {one.reason}"
+def _warning(one: Held) -> Note:
+    if one.status == "failed":
+        text = f"stream {one.stream} could not be held: {one.reason}"
+        return Note("stream_skipped", text, cause="not_held", stream=one.stream)
+    return Note("data_lost", f"stream {one.stream}: {one.reason}.", cause="recreated_empty", stream=one.stream)
 
 
 def _held(one: Held) -> Json:

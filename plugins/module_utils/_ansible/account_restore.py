@@ -122,6 +122,7 @@ async def _restore_account(context: Context, options: AccountRestoreOptions, dir
         },
         diff=restore_diff(results),
         warnings=(*skipped, *idle, *(warning for result in results for warning in result.warnings), *lost, *notes),
+        raised=tuple(note for result in results for note in getattr(result.failure, "warnings", ())),
         failure=_failure(results) or nothing_done(results, options.stream.selection),
         sentence=restore_sentence(results, context.took),
     )
@@ -132,9 +133,10 @@ async def _refuse_critical_warnings(session: Session, path: str, options: Accoun
     looking = dataclasses.replace(options, stream=dataclasses.replace(options.stream, verify="quick"))
     results = await AccountRestore(session, path, looking, check=True).run()
     failures = [result.failure for result in results if isinstance(result.failure, CriticalWarningError)]
-    reason = options.stream.critical.reason(warning for result in results for warning in result.warnings)
-    if failures or reason:
-        raise failures[0] if failures else CriticalWarningError(f"{reason} Nothing was changed.")
+    warnings = options.stream.critical.among(warning for result in results for warning in result.warnings)
+    if failures or warnings:
+        text = failures[0].message if failures else f"{options.stream.critical.reason(warnings)} Nothing was changed."
+        raise CriticalWarningError(text, warnings=[*(note for one in failures for note in one.warnings), *warnings])
 
 
 def chosen_set(path: str, params: t.Mapping[str, t.Any]) -> tuple[str, BackupSet | None, AsOf | None]:

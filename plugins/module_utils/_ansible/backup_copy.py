@@ -13,7 +13,6 @@ import typing as t
 
 from .._base.files import UnreadableError
 from .._base.lookup import is_dir
-from .._base.notes import Note
 from .._base.paths import account_directory_name, account_of
 from .._nats.errors import OptionsError
 from .._nats.model import Json
@@ -161,12 +160,13 @@ def _copy(context: Context) -> Outcome:
         "locked_until": locks and f"{locks.until:%Y-%m-%dT%H:%M:%SZ}",
     }
     sentence = copy_sentence(values, context.took, check=context.check_mode)
+    by_account = {account_of(os.path.basename(path)): heir for path, heir in heirs.items()}
     warnings = [
-        Note(note.kind, f"{account_of(os.path.basename(path))} in {store.place}: {note}")
-        for path, heir in heirs.items()
+        note.reworded(f"{account} in {store.place}: {note}", account=account)
+        for account, heir in by_account.items()
         for note in loss_notes(heir.vanished)
     ]
-    warnings += [note for heir in heirs.values() for note in heir.notes]
+    warnings += [note.reworded(note, account=account) for account, heir in by_account.items() for note in heir.notes]
     return Outcome(bool(copied), values, warnings=(*warnings, *store.place.doubts), sentence=sentence, failure=failure)
 
 

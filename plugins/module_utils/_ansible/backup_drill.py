@@ -14,6 +14,7 @@ import time
 import typing as t
 
 from .._base.lookup import is_empty
+from .._base.notes import Note, stream_details
 from .._base.times import format_ns, now, parse_ns, with_both_names
 from .._nats.errors import OptionsError
 from .._nats.model import Json
@@ -93,7 +94,7 @@ async def drill(context: Context) -> Outcome:
     return Outcome(False, evidence, warnings=(*idle, *filter(None, notes)), sentence=sentences.drill_sentence(evidence))
 
 
-def _find(params: t.Mapping[str, t.Any]) -> tuple[str, list[Backup], tuple[str, ...]]:
+def _find(params: t.Mapping[str, t.Any]) -> tuple[str, list[Backup], tuple[Note, ...]]:
     """The backups to choose from, and warnings. Of a repository, they are those that a restore would take."""
     path = real_directory(params["path"])
     accounts = [] if looks_like_backup(path) else account_directories(path)
@@ -172,6 +173,7 @@ def describe(result: Drill, moment: str) -> Json:
         "restore_seconds": round(result.restore_seconds, 3),
         "rate": _rate(result.reading.size, result.restore_seconds),
         "notes": list(result.notes),
+        "warning_details": stream_details(result.notes),
     }
     if result.moment is not None:
         answer["moment"] = format_ns(result.moment)
@@ -213,7 +215,7 @@ def summarize(results: t.Sequence[Drill], moment: str, took: float) -> Json:
     }
 
 
-def note(result: Drill, version: str) -> str:
+def note(result: Drill, version: str) -> Note | None:
     """Write the result of the drill beside the backup. Returns a warning if that fails."""
     drilled = DrillRecord(
         identity(result.backup),

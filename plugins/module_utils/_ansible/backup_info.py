@@ -13,6 +13,7 @@ import threading
 import typing as t
 
 from .._base.lookup import is_dir
+from .._base.notes import Note
 from .._base.paths import is_address
 from .._nats.errors import OptionsError
 from .._nats.model import Json
@@ -51,7 +52,7 @@ class _Row(t.NamedTuple):
 
     entry: Json
     passed: Json
-    warning: str
+    warning: Note | None
 
 
 async def backup_info(context: Context) -> Outcome:
@@ -93,7 +94,7 @@ async def backup_info(context: Context) -> Outcome:
         listed, warnings = await loop.run_in_executor(None, _listed, looked, known)
     finally:
         stop.set()
-    lost: list[str] = []
+    lost: list[Note] = []
     sets: list[Json] = []
     for account in accounts:
         own = listed_sets(account) if selects else sets_of(account)
@@ -111,7 +112,7 @@ async def backup_info(context: Context) -> Outcome:
     }
     if level == "full":
         values["checked"] = sum(one["level"] == level for one in listed)
-    empty = () if listed else (f"There is no backup in {path}.",)
+    empty = () if listed else (Note("no_backup", f"There is no backup in {path}.", cause="empty"),)
     return Outcome(
         False,
         values,
@@ -120,7 +121,7 @@ async def backup_info(context: Context) -> Outcome:
     )
 
 
-def _listed(looked: t.Iterable[CheckResult], known: dict[str, BackupSet | None]) -> tuple[list[Json], list[str]]:
+def _listed(looked: t.Iterable[CheckResult], known: dict[str, BackupSet | None]) -> tuple[list[Json], list[Note]]:
     """An entry for each backup, and the warnings. Nothing else is kept: 10,000 manifests take 100 MiB."""
     rows = []
     for one in looked:

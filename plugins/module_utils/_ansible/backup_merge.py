@@ -14,6 +14,7 @@ from .._base.directories import lacking_room, sync_directories
 from .._base.files import bytes_in, make_directory
 from .._base.locks import hold
 from .._base.lookup import is_dir
+from .._base.notes import Note
 from .._base.progress import meter
 from .._base.threads import in_thread
 from .._nats.errors import OptionsError
@@ -97,7 +98,7 @@ def _merge_all(context: Context, stop: t.Callable[[], bool]) -> Outcome:
     return Outcome(True, values, warnings=idle, sentence=merge_sentence(values, context.took, check=False))
 
 
-def _wanted(path: str, params: t.Mapping[str, t.Any]) -> tuple[bool, list[Work], tuple[str, ...]]:
+def _wanted(path: str, params: t.Mapping[str, t.Any]) -> tuple[bool, list[Work], tuple[Note, ...]]:
     """Whether `path` is the backup of only one stream, the backups to read, and warnings."""
     before = params["before"] or ""
     moment = parse_moment(before) if before else None

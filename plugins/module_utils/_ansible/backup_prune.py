@@ -105,7 +105,7 @@ def _prune(context: Context) -> Outcome:
     if done.postponed:
         sentence += " A copy or a fetch is at work there, or was killed just now, so a later run removes the data."
     lost = f"{path} has lost data of {listing(done.damaged, 5)}. Whole sets are kept instead. Copy with sets: all."
-    warnings = (Note("repository_damaged", lost),) if done.damaged else ()
+    warnings = (Note("repository_damaged", lost, cause="data_missing"),) if done.damaged else ()
     changed = bool(plan.removed or done.size)
     return Outcome(changed, values, diff={"prepared": _table(plan)}, warnings=warnings, sentence=sentence)
 

@@ -14,6 +14,7 @@ from collections import Counter, defaultdict
 
 from ansible.module_utils.parsing.convert_bool import boolean
 
+from .._base.notes import Note
 from .._base.text import count, listing
 from .._cluster.findings import copies, sourcing, strays
 from .._cluster.findings.finding import CRITICAL, WARNING, Finding
@@ -160,7 +161,7 @@ def _notes(held: Held) -> list[str]:
 
 def _lost(
     context: Context, picture: Picture, held: Held, known: Known, place: RemoteSets | None
-) -> tuple[list[Finding], list[str]]:
+) -> tuple[list[Finding], list[Note]]:
     """Findings about streams that lost messages since the backups and the picture in the options."""
     elsewhere = {(one.account, one.stream) for one, _servers in by_item(held) if not one.consumer}
     silent = {one.peer for one in picture.servers if one.unlisted}
@@ -330,7 +331,7 @@ def losses(
     known_elsewhere: t.Container[Key] = (),
     unlisted: str = "",
     only: str = "",
-) -> tuple[list[Finding], list[str]]:
+) -> tuple[list[Finding], list[Note]]:
     """Findings about streams that lost messages, and warnings about backups that cannot be used.
 
     `accounts` maps ids to names; `from_backups`: the result of `newest_known`.

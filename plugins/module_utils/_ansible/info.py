@@ -8,7 +8,8 @@ from __future__ import annotations
 
 import dataclasses
 
-from .._base.text import count, listing, size
+from .._base.notes import Note
+from .._base.text import count, size
 from .._declared.export import stream_options
 from .._nats.api import JetStream
 from .._nats.connect import connect
@@ -58,10 +59,10 @@ async def info(context: Context) -> Outcome:
     stored = f"{count(usage['streams'], 'stream')}, {count(usage['consumers'], 'consumer')}, {size(usage['storage'])}"
     server = f"{values['server']['name']} (nats-server {values['server']['version']})"
     sentence = f"Account {values['account']} on {server}: {stored} on disk."
-    return Outcome(False, values, warnings=(*idle, *_warnings(unanswered)), sentence=sentence)
+    return Outcome(False, values, warnings=(*idle, *map(_warning, unanswered)), sentence=sentence)
 
 
-async def _streams(api: JetStream, params: Json) -> tuple[list[Json], list[Json], tuple[str, ...]]:
+async def _streams(api: JetStream, params: Json) -> tuple[list[Json], list[Json], tuple[Note, ...]]:
     """The chosen streams, those streams and consumers that exist but did not answer, and warnings about the choice."""
     globs = params["streams"]
     if not globs:
@@ -93,8 +94,8 @@ def _stream(stream: StreamInfo, consumers: Listing[ConsumerInfo], api: JetStream
     return found
 
 
-def _warnings(unanswered: list[Json]) -> tuple[str, ...]:
-    if not unanswered:
-        return ()
-    names = [" > ".join(filter(None, (one["stream"], one["consumer"]))) for one in unanswered]
-    return (f"No server that has it answers for {listing(names)}. The result lacks what only these servers know.",)
+def _warning(silent: Json) -> Note:
+    stream, consumer = silent["stream"], silent["consumer"] or ""
+    name = f"{stream} > {consumer}" if consumer else stream
+    text = f"No server that has it answers for {name}. The result lacks what only these servers know."
+    return Note("not_compared", text, cause="no_answer", stream=stream, consumer=consumer)

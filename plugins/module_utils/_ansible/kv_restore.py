@@ -15,7 +15,7 @@ from .._base.directories import temporary_directory
 from .._base.notes import Note
 from .._base.text import and_more, count, duration
 from .._nats.errors import NatsError, OptionsError
-from .._nats.kv import check_bucket_name, prefix_of
+from .._nats.kv import check_bucket_name, prefix_of, stream_of
 from .._nats.model import Json
 from .._nats.session import Session
 from .._repository.errors import RestoreError
@@ -121,7 +121,9 @@ async def _read_later(context: Context, options: KeyOptions, restore: KeyRestore
     except NatsError as exc:
         if exc.error not in ("stream_not_found", "nothing_selected", "nothing_restored"):
             text = f"bucket {options.bucket}: the set {name} may have writes from before the moment, but: {exc}"
-            restore.notes.append(Note("older_backup", text))
+            restore.notes.append(
+                Note("older_backup", text, cause="later_set_unusable", stream=stream_of(options.bucket))
+            )
 
 
 def _failure(bucket: str, report: Report, *, check: bool) -> RestoreError | None:

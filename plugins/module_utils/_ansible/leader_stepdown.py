@@ -9,6 +9,7 @@ from __future__ import annotations
 import typing as t
 
 from .._base import waiting
+from .._base.notes import Note
 from .._base.progress import meter
 from .._cluster import release_lines
 from .._cluster.changes.plan import shared_name
@@ -49,17 +50,24 @@ def _placement(preferred: str | None, line: Line) -> dict[str, t.Any] | None:
     return {"placement": {"preferred": preferred}} if preferred else None
 
 
+def _warning(context: Context, cause: str, text: str) -> Note:
+    stream, consumer = context.params["stream"] or "", context.params["consumer"] or ""
+    return Note("leader_differs", text, cause=cause, stream=stream, consumer=consumer)
+
+
 def _outcome(context: Context, what: str, before: str, after: str) -> Outcome:
     preferred = context.params["preferred"]
     values = {"previous_leader": before, "leader": after}
     diff = {"before": {"leader": before}, "after": {"leader": after}}
     warnings = []
     if preferred and after not in (preferred, ""):
-        warnings.append(f"{after} leads {what} now, not {preferred}. Run this again.")
+        warnings.append(
+            _warning(context, "not_preferred", f"{after} leads {what} now, not {preferred}. Run this again.")
+        )
     return Outcome(before != after, values, diff, tuple(warnings))
 
 
-def _unchanged(leader: str, warning: str = "") -> Outcome:
+def _unchanged(leader: str, warning: Note | None = None) -> Outcome:
     values = {"previous_leader": leader, "leader": leader}
     diff = {"before": {"leader": leader}, "after": {"leader": leader}}
     return Outcome(False, values, diff, (warning,) if warning else ())
@@ -105,7 +113,9 @@ async def _meta_with_leader(context: Context, watch: Watch, picture: Picture, be
             text = f"preferred {preferred!r} is not a live member of the meta group. Live members: {', '.join(live)}."
             raise ClusterError(text, error="unknown_server")
     elif meta and len(meta.voters) < 2:
-        return _unchanged(before, f"{before} is the only live member, so no other server can lead.")
+        return _unchanged(
+            before, _warning(context, "no_candidate", f"{before} is the only live member, so no other server can lead.")
+        )
     if context.check_mode:
         return _outcome(context, "the meta group", before, preferred or "another server")
     try:
@@ -169,7 +179,9 @@ async def _with_api(context: Context, api: JetStream) -> Outcome:
     request = _placement(preferred, api.line)
     others = [peer["name"] for peer in cluster.get("replicas") or ()]
     if not others:
-        return _unchanged(before, f"{what} has one replica, so no other server can lead.")
+        return _unchanged(
+            before, _warning(context, "no_candidate", f"{what} has one replica, so no other server can lead.")
+        )
     if preferred and preferred == before:
         return _unchanged(before)
     if preferred and preferred not in others:

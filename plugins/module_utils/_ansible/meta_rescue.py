@@ -9,6 +9,7 @@ from __future__ import annotations
 import dataclasses
 import typing as t
 
+from .._base.notes import Note
 from .._base.progress import meter
 from .._cluster import release_lines
 from .._cluster.changes import requests
@@ -99,7 +100,7 @@ async def rescue(context: Context) -> Outcome:
         values = _values(picture, plan)
         if not plan.plan.needed:
             text = f"The meta group has a leader ({values['leader']}), so it needs no rescue."
-            return Outcome(False, values, warnings=(text,))
+            return Outcome(False, values, warnings=(Note("membership", text, cause="rescue_not_needed"),))
         plan.plan.check()
         diff = {"before": {"quorum_needed": _needed(picture)}, "after": {"quorum_needed": plan.quorum}}
         if context.check_mode:
@@ -154,12 +155,14 @@ def _outcome(
     accepted = [answer for answer in answers if answer.accepted]
     refused = {answer.server: answer.error for answer in answers if not answer.accepted and not answer.empty}
     values = {**values, "answers": [dataclasses.asdict(answer) for answer in answers]}
-    warnings = [*plan.plan.warnings, *(f"{name}: {error}." for name, error in refused.items())]
+    warnings = [
+        *plan.plan.warnings,
+        *(Note("membership", f"{name}: {error}.", cause="rescue_refused") for name, error in refused.items()),
+    ]
     if after.meta and after.meta.leader:
         values["leader"] = after.server(after.meta.leader).label
-        warnings.append(
-            "The rescue lasts 5 minutes. Remove the dead servers now: run jetstream_peer_remove for each of them."
-        )
+        text = "The rescue lasts 5 minutes. Remove the dead servers now: run jetstream_peer_remove for each of them."
+        warnings.append(Note("membership", text, cause="rescue_expires"))
         return Outcome(bool(accepted), values, diff, tuple(warnings))
     if not accepted:
         said = "; ".join(f"{answer.server}: {answer.error}" for answer in answers) or "nobody answered"

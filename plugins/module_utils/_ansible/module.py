@@ -24,7 +24,7 @@ from ansible.module_utils.basic import AnsibleModule
 from .._base.arguments import Arguments, read_options
 from .._base.files import FileError, why
 from .._base.fold import fold
-from .._base.notes import details, kinds
+from .._base.notes import Note, details, kinds
 from .._base.paths import is_address
 from .._base.progress import meter
 from .._base.text import each_text, shown, without_secrets
@@ -80,6 +80,8 @@ class Outcome:
     warnings: tuple[str, ...] = ()
     failure: Exception | None = None
     sentence: str = ""
+    #: The warnings that came with errors. They are not in `warning_kinds`, because their work was not finished.
+    raised: tuple[Note, ...] = ()
 
 
 Work = t.Callable[[Context], t.Awaitable[Outcome]]
@@ -166,7 +168,9 @@ def run_module(spec: ArgumentSpec, work: Work, *, connects: bool = True, says: S
         if "critical_warnings" in module.params:
             outcome = judged(outcome, module.params)
     except Exception as exc:  # the boundary: whatever happened becomes one fail_json
-        outcome = Outcome(getattr(exc, "changed", False), getattr(exc, "values", {}), failure=exc)
+        outcome = Outcome(
+            getattr(exc, "changed", False), getattr(exc, "values", {}), failure=exc, raised=getattr(exc, "warnings", ())
+        )
     finally:
         meter.close()
     # The copy takes the place of the original: Ansible makes more copies, and a result can have 50 MiB.
@@ -201,8 +205,7 @@ def _import_error() -> str | None:
 
 def judged(outcome: Outcome, params: t.Mapping[str, t.Any]) -> Outcome:
     """The outcome with the kinds of its warnings. It fails if one of them counts as an error."""
-    warned = {"warning_kinds": kinds(outcome.warnings), "warning_details": details(outcome.warnings)}
-    outcome = dataclasses.replace(outcome, values={**outcome.values, **warned})
+    outcome = dataclasses.replace(outcome, values={**outcome.values, "warning_kinds": kinds(outcome.warnings)})
     reason = critical(params).reason(outcome.warnings)
     if outcome.failure is not None or not reason:
         return outcome
@@ -235,15 +238,19 @@ async def _interruptible(work: t.Awaitable[Outcome]) -> Outcome:
 def finish(module: _Module, outcome: Outcome, duration: float) -> t.NoReturn:
     """Turn an outcome into exit_json, or into fail_json where it failed. Its values have passed `output.values`."""
     values = dict(outcome.values, changed=outcome.changed, duration=round(duration, 3))
-    file, large = module.params.get("result_file"), ""
+    warnings = safe_values(details((*outcome.warnings, *outcome.raised, slow_checksum_warning(duration))))
+    values["warning_details"] = warnings
+    file = module.params.get("result_file")
     # With no_log, the result is a secret: it goes into no file that the user did not name.
     if outcome.values and "result_file" in module.params and (file or not module.no_log):
-        values, large = bounded(values, file, module.secrets)
+        values, unsaved = bounded(values, file, module.secrets)
+        # If there is such a warning, `values` is whole and still has this list.
+        warnings += safe_values(details([unsaved]))
     if _ansible_has_times(module):
         values = {name: value for name, value in values.items() if name not in ANSIBLES}
     if outcome.diff is not None and module._diff:  # noqa: SLF001 - the public way to ask for diff mode
         values["diff"] = safe_values(outcome.diff)
-    for warning in filter(None, (*fold(outcome.warnings), slow_checksum_warning(duration), large)):
+    for warning in fold(warnings):
         module.warn(module.secrets.masked(safe_line(warning)))
     failure = outcome.failure
     if failure is not None:
@@ -346,7 +353,8 @@ def slow_checksum_warning(seconds: float) -> str:
     checksums = sys.modules.get(f"{__package__.rpartition('.')[0]}._snapshot.codec.crc32c")
     if seconds < _LONG or getattr(checksums, "ENGINE", _FASTER) == _FASTER:
         return ""
-    return f"Checksums took longer than necessary: {_FASTER} is missing in {sys.executable}. {_install(_FASTER)}"
+    text = f"Checksums took longer than necessary: {_FASTER} is missing in {sys.executable}. {_install(_FASTER)}"
+    return Note("slow_checksums", text)
 
 
 # ------------------------------------------------------------

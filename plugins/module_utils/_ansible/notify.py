@@ -21,6 +21,7 @@ import urllib.parse
 from ansible.module_utils import urls
 
 from .._base.files import REPORT, FileError, read_text, unreadable
+from .._base.notes import Note
 from .._base.pem import pem_path
 from .._base.shapes import parse_json, too_new
 from .._base.times import with_both_names
@@ -79,7 +80,7 @@ async def notify(context: Context) -> Outcome:
         if report["outcome"] not in params["outcomes"]:
             sentence = f"Nothing was sent: outcomes does not have {report['outcome']}."
             return Outcome(False, {"sent": [], "title": message.title}, sentence=sentence)
-    ways: dict[str, t.Callable[[], list[str]]] = {}
+    ways: dict[str, t.Callable[[], list[Note]]] = {}
     if params["webhook"]:
         ways[f"the webhook at {url.hostname}"] = lambda: _post(params, message)
     if params["mail_to"]:
@@ -90,7 +91,8 @@ async def notify(context: Context) -> Outcome:
             try:
                 warnings += await asyncio.get_running_loop().run_in_executor(None, send)
             except (OSError, smtplib.SMTPException, http.client.HTTPException, urls.ConnectionError, ValueError) as exc:
-                warnings.append(f"The message did not reach {name}: {_why(exc, params['ca_cert'])}.")
+                text = f"The message did not reach {name}: {_why(exc, params['ca_cert'])}."
+                warnings.append(Note("not_delivered", text, cause="send_failed"))
                 continue
         sent.append(name)
     verb = "Would send" if context.check_mode else "Sent"
@@ -115,7 +117,7 @@ def read_report(path: str, option: str) -> dict[str, t.Any]:
     return with_both_names(report)
 
 
-def _post(params: t.Mapping[str, t.Any], message: Message) -> list[str]:
+def _post(params: t.Mapping[str, t.Any], message: Message) -> list[Note]:
     content = message.chat() if params["webhook_format"] == "chat" else message.webhook()
     headers = {"Content-Type": "application/json"}
     if params["webhook_token"]:
@@ -130,7 +132,7 @@ def _post(params: t.Mapping[str, t.Any], message: Message) -> list[str]:
     return []
 
 
-def _mail(params: t.Mapping[str, t.Any], message: Message) -> list[str]:
+def _mail(params: t.Mapping[str, t.Any], message: Message) -> list[Note]:
     """Returns a warning for each recipient that the server has refused."""
     mail = email.message.EmailMessage()
     mail["Subject"], mail["From"], mail["To"] = message.title, params["mail_from"], ", ".join(params["mail_to"])
@@ -150,7 +152,11 @@ def _mail(params: t.Mapping[str, t.Any], message: Message) -> list[str]:
             client.login(params["mail_user"], params["mail_password"])
         refused = client.send_message(mail)
     return [
-        f"The message did not reach {name}: the mail server {place[0]} answered {code}. Correct mail_to."
+        Note(
+            "not_delivered",
+            f"The message did not reach {name}: the mail server {place[0]} answered {code}. Correct mail_to.",
+            cause="recipient_refused",
+        )
         for name, (code, _text) in refused.items()
     ]
 

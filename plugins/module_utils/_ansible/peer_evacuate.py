@@ -9,6 +9,7 @@ from __future__ import annotations
 import contextlib
 import typing as t
 
+from .._base.notes import Note
 from .._base.text import streams_or_consumers
 from .._cluster.changes import requests
 from .._cluster.changes.evacuation import (
@@ -113,7 +114,7 @@ def _names(context: Context) -> list[str]:
     return names
 
 
-def _resolve(picture: Picture, names: list[str]) -> tuple[list[Server], list[Server], tuple[str, ...]]:
+def _resolve(picture: Picture, names: list[str]) -> tuple[list[Server], list[Server], tuple[Note, ...]]:
     """The servers with these names, each once; the members among them; and a warning for each other name."""
     found = {name: server_named(picture, name) or Server(peer_id(name), name) for name in names}
     members = picture.meta.members if picture.meta else frozenset()

@@ -10,6 +10,7 @@ import dataclasses
 import functools
 import typing as t
 
+from .._base.notes import Note
 from .._base.progress import meter
 from .._base.text import count
 from .._cluster import release_lines
@@ -102,7 +103,7 @@ class _MetaGroup:
         """The results that describe the group. `without`: the id of a server to leave out."""
         return {"members": member_names(picture, without)}
 
-    def not_in_it(self, picture: Picture) -> str:
+    def not_in_it(self, picture: Picture) -> Note:
         return not_a_member(self._params["peer"], picture)
 
     async def check_again(self, picture: Picture, target: Server, _inventory: Inventory) -> None:
@@ -173,10 +174,11 @@ class _StreamGroup(_MetaGroup):
         label = f"{picture.accounts.get(self._owner, self._owner)} > {self._params['stream']}"
         return {"stream": label, "members": sorted(one.name or one.peer for one in replicas)}
 
-    def not_in_it(self, picture: Picture) -> str:
+    def not_in_it(self, picture: Picture) -> Note:
         found = self.values(picture)
         servers = ", ".join(found["members"])
-        return f"{self._params['peer']!r} has no replica of {found['stream']}. Servers with a replica: {servers}."
+        text = f"{self._params['peer']!r} has no replica of {found['stream']}. Servers with a replica: {servers}."
+        return Note("membership", text, cause="no_replica", account=self._owner, stream=self._params["stream"])
 
     async def check_again(self, picture: Picture, target: Server, inventory: Inventory) -> None:
         """The quorum of the stream counts too, so this plans again."""
@@ -229,7 +231,7 @@ async def remove(context: Context) -> Outcome:
         values = {**plan.values(), "unknown": list(inventory.unknown), **before}
         wait = functools.partial(_wait_whole, context, watch, group, plan)
 
-        def outcome(changed: bool, warnings: tuple[str, ...], failure: NatsError | None = None) -> Outcome:
+        def outcome(changed: bool, warnings: tuple[Note, ...], failure: NatsError | None = None) -> Outcome:
             diff = {"before": {group.diff_key: before["members"]}, "after": {group.diff_key: values["members"]}}
             return Outcome(changed, values, diff, warnings, failure)
 
@@ -247,7 +249,11 @@ async def remove(context: Context) -> Outcome:
         sent = await group.send(picture, target)
         warnings = plan.warnings
         if not sent.changed:
-            warnings += (f"Another run removed it at the same time: {sent.answer}.",)
+            warnings += (
+                Note(
+                    "membership", f"Another run removed it at the same time: {sent.answer}.", cause="removed_meanwhile"
+                ),
+            )
         try:
             values.update(await wait(changed=sent.changed) if group.waits() else {})
         except NotWholeError:

@@ -13,6 +13,7 @@ import typing as t
 
 from .._base.cache import keep_result
 from .._base.files import replace_file
+from .._base.notes import Note
 from .._nats.errors import OptionsError
 from .._nats.model import Json
 from .argspec import ArgumentSpec
@@ -25,7 +26,7 @@ _NO_FILE = "none"
 _FIELD, _SMALL, _LARGE = 2048, 64 * 1024, 1_000_000
 _MOST_FAILED = 20
 #: The fields that say how an entry ended, and the words in them that mean trouble.
-_VERDICTS = ("status", "action", "state", "severity", "effect")
+_VERDICTS = ("status", "action", "state", "severity", "effect", "code")
 _BAD = frozenset(
     "critical different diverged error failed invalid loses_data loses_quorum lost missing refused silent split stalled"
     " unreachable".split()
@@ -55,7 +56,8 @@ def bounded(values: Json, path: str | None, secrets: Secrets) -> tuple[Json, str
             replace_file(path, content)
         file = path or keep_result(content)
     except OSError as exc:
-        return values, f"The result was not written into a file, so the task returns all of it. {exc}"
+        text = f"The result was not written into a file, so the task returns all of it. {exc}"
+        return values, Note("result_not_saved", text)
     omitted = {key: _instead(key, value) for key, value in sorted(values.items()) if _size(value) > _SMALL}
     # Without a path, the file and omitted are deprecated: they are for playbooks that were written for 1.0.0.
     kept = {key: value for key, value in values.items() if not (path and key in omitted)}

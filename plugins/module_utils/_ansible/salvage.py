@@ -91,7 +91,14 @@ async def salvage_store(context: Context) -> Outcome:
         "left_out": [_left_out(one, options) for one in stored if not options.takes(one)],
     }
     changed = any(one["status"] in ("would_salvage", "transferred") for one in streams)
-    warnings = (*selector.warnings(), *(f"{one.account}: {text}" for one in results for text in one.result.warnings))
+    warnings = (
+        *selector.warnings(),
+        *(
+            note.reworded(f"{one.account}: {note}", account=one.account)
+            for one in results
+            for note in one.result.warnings
+        ),
+    )
     sentence = backup_sentence(streams, context.took, verbs=("Saved", "save"))
     return Outcome(changed, values, warnings=warnings, failure=_failure(results), sentence=sentence)
 

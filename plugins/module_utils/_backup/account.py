@@ -99,7 +99,7 @@ class AccountBackup:
         #: After the run: whether the backups are proven to be consistent, by this run or by the one that took them.
         self.consistent = False
 
-    async def run(self) -> tuple[list[StreamResult], list[str]]:
+    async def run(self) -> tuple[list[StreamResult], list[Note]]:
         """Back up every selected stream. Returns their results, sorted by name, and warnings about the account.
 
         Raises errors of the whole run. The failure of a stream is in its result.
@@ -149,7 +149,7 @@ class AccountBackup:
                 error="path_other_account",
             )
 
-    async def _look(self) -> tuple[Listing[StreamInfo], tuple[str, ...]]:
+    async def _look(self) -> tuple[Listing[StreamInfo], tuple[Note, ...]]:
         """The streams of the account, and warnings about this server version. Raises OptionsError."""
         check_sizes(self._session.js, self._options.stream)
         listing = await self._session.js.streams()

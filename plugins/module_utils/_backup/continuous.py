@@ -17,7 +17,7 @@ import zlib
 from .._base.directories import remove_path
 from .._base.locks import is_held
 from .._base.lookup import exists
-from .._base.notes import Note, kinds
+from .._base.notes import Note
 from .._base.progress import meter
 from .._base.text import and_more, count, duration, listing
 from .._base.threads import Worker
@@ -83,9 +83,9 @@ class Followed:
     failure: Exception | None = None
     lags: list[float] = dataclasses.field(default_factory=list)
     results: list[StreamResult] = dataclasses.field(default_factory=list)
-    notes: dict[str, str] = dataclasses.field(default_factory=dict)
+    notes: dict[str, Note] = dataclasses.field(default_factory=dict)
     consistent: bool = False
-    doubts: list[str] = dataclasses.field(default_factory=list)
+    doubts: list[Note] = dataclasses.field(default_factory=list)
 
 
 class Follow:
@@ -171,7 +171,7 @@ class Follow:
         done.failure = None
         done.results = results
         # The next interval makes up for what this one lacks.
-        done.consistent, done.doubts = one.consistent, [note for note in notes if "not_consistent" in kinds([note])]
+        done.consistent, done.doubts = one.consistent, [note for note in notes if note.kind == "not_consistent"]
         for note in (*notes, *(note for result in results for note in result.warnings)):
             if len(done.notes) < _LISTED and note not in done.doubts:
                 done.notes.setdefault(str(note), note)
@@ -263,7 +263,7 @@ class Interval(SetBackup):
         if not self._same:
             known.forget()
 
-    async def run(self) -> tuple[list[StreamResult], list[str]]:
+    async def run(self) -> tuple[list[StreamResult], list[Note]]:
         """Back up what has changed. Returns the results of all streams, and warnings."""
         results, notes = await super().run()
         known = self._known
@@ -293,14 +293,14 @@ class Interval(SetBackup):
         if result.stream not in self._postponed:
             track.current, track.behind = self.listed, 0
 
-    async def _look(self) -> tuple[Listing[StreamInfo], tuple[str, ...]]:
+    async def _look(self) -> tuple[Listing[StreamInfo], tuple[Note, ...]]:
         self.listed, self._moment = time.monotonic(), now()
         listing, notes = await super()._look()
         if self._known.newest is None:
             found = newest(listed_sets(self._path))
             self._known.newest = found
         # The result of an archive warns only of what has happened, and this is always so.
-        return self._without_kept(listing), tuple(note for note in notes if "origin_elsewhere" not in kinds([note]))
+        return self._without_kept(listing), tuple(note for note in notes if note.kind != "origin_elsewhere")
 
     async def _list_again(self, staging: Staging) -> Listing[StreamInfo]:
         return self._without_kept(await super()._list_again(staging))

@@ -133,7 +133,7 @@ def release_line_notes(js: JetStream, infos: Iterable[StreamInfo], critical: Cri
     )
     reason = critical.reason([note])
     if reason:
-        raise CriticalWarningError(f"{reason} Nothing was backed up.")
+        raise CriticalWarningError(f"{reason} Nothing was backed up.", warnings=[note])
     return (note,)
 
 

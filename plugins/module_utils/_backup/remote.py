@@ -91,7 +91,7 @@ class PlaceBackup(SetBackup):
         """Also what only sets from before a closed one have."""
         return {**self._heir.vanished, **super().vanished}
 
-    async def run(self) -> tuple[list[StreamResult], list[str]]:
+    async def run(self) -> tuple[list[StreamResult], list[Note]]:
         """As `SetBackup.run`. Raises StoreError too."""
         with contextlib.ExitStack() as marks:
             await in_thread(lambda stop: self._begin(marks, stop))
@@ -181,7 +181,7 @@ class PlaceBackup(SetBackup):
             self._glanced = {name: self._manifests[name] for name in self._files if not self._manifests[name].suspect}
         return found
 
-    async def _look(self) -> tuple[Listing[StreamInfo], tuple[str, ...]]:
+    async def _look(self) -> tuple[Listing[StreamInfo], tuple[Note, ...]]:
         listing, notes = await super()._look()
         self._require_same_streams(listing)
         some = [(info.name, info.created) for info in listing.items[:5]]

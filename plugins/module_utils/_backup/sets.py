@@ -85,7 +85,7 @@ class SetBackup(AccountBackup):
         """After the run: streams that are gone or went back since an earlier set, and that nobody has given up."""
         return {name: one for name, one in self._vanished.items() if not one.given_up}
 
-    async def run(self) -> tuple[list[StreamResult], list[str]]:
+    async def run(self) -> tuple[list[StreamResult], list[Note]]:
         """Back up every selected stream; see `AccountBackup.run`."""
         check_repository(self._path)
         self._moment = now()

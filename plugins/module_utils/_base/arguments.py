@@ -17,6 +17,7 @@ import typing as t
 
 from . import spellings, values
 from .choices import InputError
+from .notes import Note
 from .times import SECOND
 
 Spec = t.Mapping[str, t.Any]
@@ -47,7 +48,7 @@ class Arguments:
 
     read: dict[str, t.Any] = dataclasses.field(default_factory=dict)
     errors: list[str] = dataclasses.field(default_factory=list)
-    warnings: list[str] = dataclasses.field(default_factory=list)
+    warnings: list[Note] = dataclasses.field(default_factory=list)
 
 
 def read_options(spec: Spec, given: t.Mapping[str, t.Any], prefix: str = "") -> Arguments:
@@ -127,11 +128,10 @@ class _Reader:
         if name in _MOMENTS and value != "":
             values.moment(value, label)
         if name in _BOUNDS and values.looks_like_time(str(value).strip()):
-            self.found.warnings.append(
-                f"{label}: {value} is read as a sequence. For a time, write one such as 2026-11-22T10:15:00Z."
-            )
+            text = f"{label}: {value} is read as a sequence. For a time, write one such as 2026-11-22T10:15:00Z."
+            self.found.warnings.append(Note("option_ambiguous", text, cause="sequence"))
         if name == "keep_within" and (warning := values.period(value, label).warning):
-            self.found.warnings.append(warning)
+            self.found.warnings.append(Note("option_ambiguous", warning, cause="months"))
         return str(value) if is_number(value) else value
 
     def _free_texts(self, name: str, value: t.Any, label: str) -> t.Any:
@@ -149,7 +149,13 @@ class _Reader:
         if not isinstance(value, (bool, float)):
             return value
         text = str(value).lower()
-        self.found.warnings.append(f"{unquoted(value, label)} It is stored as {text}. Put it in quotes.")
+        self.found.warnings.append(
+            Note(
+                "option_ambiguous",
+                f"{unquoted(value, label)} It is stored as {text}. Put it in quotes.",
+                cause="unquoted",
+            )
+        )
         return text
 
 

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Warnings of the modules that back up and restore: a sentence for people, and a stable word for playbooks."""
+"""Warnings: a message for people, and a stable code with data for programs."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ import typing as t
 
 from .text import and_more
 
-#: Every word. docs/errors.md says what each one means, and what to do.
+#: The codes for `warning_kinds` and `critical_warnings`. docs/errors.md says what each one means, and what to do.
 Kind = t.Literal[
     "backup_suspect",
     "clients_must_move",
@@ -58,6 +58,42 @@ Kind = t.Literal[
     "unknown_directory",
 ]
 KINDS: tuple[str, ...] = t.get_args(Kind)
+#: The codes that never count as errors, not even with `critical_warnings: all`.
+Notice = t.Literal[
+    "check_not_saved",
+    "consumer_idle",
+    "data_lost",
+    "declaration_ignored",
+    "finding",
+    "keys_hidden",
+    "leader_differs",
+    "membership",
+    "no_backup",
+    "not_delivered",
+    "option_ambiguous",
+    "option_unmatched",
+    "other",
+    "replicas_missing",
+    "result_not_saved",
+    "slow_checksums",
+    "source_may_skip",
+]
+NOTICES: tuple[str, ...] = t.get_args(Notice)
+
+
+class Detail(t.TypedDict):
+    """An entry of `warning_details`. What does not apply is null."""
+
+    code: Kind | Notice
+    cause: str | None
+    account: str | None
+    stream: str | None
+    consumer: str | None
+    origin: str | None
+    first_seq: int | None
+    last_seq: int | None
+    messages: int | None
+    msg: str
 
 
 class Note(str):
@@ -65,11 +101,12 @@ class Note(str):
 
     `cause` distinguishes the warnings of one kind. `origin`: the stream that `stream` mirrors or sources. `sequences`:
     the first and the last affected one, in `origin` if that is set; the last is `None` if it is not known.
-    `messages`: at most so many are affected.
+    `messages`: at most so many are affected. `account`: only where a run spans several.
     """
 
-    kind: Kind
+    kind: Kind | Notice
     cause: str
+    account: str
     stream: str
     consumer: str
     origin: str
@@ -78,10 +115,11 @@ class Note(str):
 
     def __new__(
         cls,
-        kind: Kind,
+        kind: Kind | Notice,
         text: str,
         *,
         cause: str = "",
+        account: str = "",
         stream: str = "",
         consumer: str = "",
         origin: str = "",
@@ -90,27 +128,71 @@ class Note(str):
     ) -> Note:
         """A warning of this kind."""
         made = super().__new__(cls, text)
-        made.kind, made.cause, made.stream, made.consumer, made.origin = kind, cause, stream, consumer, origin
+        made.kind, made.cause = kind, cause
+        made.account, made.stream, made.consumer, made.origin = account, stream, consumer, origin
         empty = sequences is not None and sequences[1] is not None and sequences[1] < sequences[0]
         made.sequences, made.messages = (None, 0) if empty else (sequences, messages)
         return made
 
-    def to_result(self) -> dict[str, t.Any]:
-        """An entry of `warning_details`. What does not apply is null."""
+    def __getnewargs__(self) -> tuple[str, str]:  # type: ignore[override]
+        """For `copy`, which `dataclasses.asdict` uses."""
+        return self.kind, str(self)
+
+    def reworded(self, text: str, *, account: str = "") -> Note:
+        """The same data with another message, and with the account if one is given."""
+        made = Note(self.kind, text)
+        vars(made).update(vars(self), account=account or self.account)
+        return made
+
+    def to_result(self) -> Detail:
+        """Its entry of `warning_details`."""
         first, last = self.sequences or (None, None)
-        names = {name: getattr(self, name) or None for name in ("cause", "stream", "consumer", "origin")}
-        figures = {"first_seq": first, "last_seq": last, "messages": self.messages}
-        return {"code": self.kind, **names, **figures, "msg": str(self)}
+        return {
+            "code": self.kind,
+            "cause": self.cause or None,
+            "account": self.account or None,
+            "stream": self.stream or None,
+            "consumer": self.consumer or None,
+            "origin": self.origin or None,
+            "first_seq": first,
+            "last_seq": last,
+            "messages": self.messages,
+            "msg": str(self),
+        }
 
 
-def details(notes: t.Iterable[str]) -> list[dict[str, t.Any]]:
-    """The result `warning_details`: each of these warnings once."""
-    return [note.to_result() for note in dict.fromkeys(notes) if isinstance(note, Note)]
+class Location(t.TypedDict, total=False):
+    account: str
+    stream: str
+    consumer: str
+
+
+def located(label: str) -> Location:
+    """The names in `ACCOUNT > STREAM` or `ACCOUNT > STREAM > CONSUMER`, as arguments of a Note."""
+    names = label.split(" > ")
+    return t.cast("Location", dict(zip(("account", "stream", "consumer"), names))) if len(names) > 1 else {}
+
+
+def details(warnings: t.Iterable[str | Detail]) -> list[Detail]:
+    """The result `warning_details`: each of these warnings once. A plain string gets the code `other`."""
+    found = (_detail(one) for one in warnings if one)
+    return list({tuple(sorted(one.items())): one for one in found}.values())
+
+
+def _detail(warning: str | Detail) -> Detail:
+    if isinstance(warning, str):
+        return (warning if isinstance(warning, Note) else Note("other", warning.strip())).to_result()
+    return warning
+
+
+def stream_details(notes: t.Iterable[Note]) -> list[dict[str, object]]:
+    """`warning_details` of one stream's result. That has the messages already, in the same order."""
+    return [{key: value for key, value in note.to_result().items() if key != "msg"} for note in notes]
 
 
 def kinds(notes: t.Iterable[str]) -> list[str]:
-    """The words of these warnings, each once, in alphabetical order."""
-    return sorted({note.kind for note in notes if isinstance(note, Note)})
+    """The result `warning_kinds`: each code once, in alphabetical order, without the notices."""
+    return sorted({note.kind for note in notes if isinstance(note, Note) and note.kind in KINDS})
 
 
 @dataclasses.dataclass(frozen=True)
@@ -119,9 +201,13 @@ class Critical:
 
     kinds: frozenset[str] = frozenset()
 
+    def among(self, notes: t.Iterable[str]) -> list[Note]:
+        """Those of these warnings that count as errors."""
+        return [note for note in notes if isinstance(note, Note) and note.kind in self.kinds]
+
     def reason(self, notes: t.Iterable[str]) -> str:
         """The first of these warnings that count as errors, with what to do; empty if there is none."""
-        found = [note for note in notes if isinstance(note, Note) and note.kind in self.kinds]
+        found = self.among(notes)
         if not found:
             return ""
         words, text = ", ".join(kinds(found)), f"{found[0]}{and_more(len(found) - 1)}"

@@ -8,14 +8,18 @@ from __future__ import annotations
 
 import typing as t
 
-from .._base.text import listing
+from .._base.notes import Note, located
 
 
-def warn_of_sources(streams: t.Sequence[str]) -> list[str]:
-    """A warning about streams that an evacuation moves, and that can skip messages of their sources then."""
-    text = (
-        "Before nats-server 2.15, a stream with one replica can skip messages that its sources get while it moves. The"
-        f" run cannot see that. Stop the publishers of the sources of {listing(streams)} during the evacuation, or"
-        " compare the streams afterwards."
-    )
-    return [text] if streams else []
+def warn_of_sources(streams: t.Sequence[str]) -> list[Note]:
+    """A warning for each stream that an evacuation moves, and that can skip messages of its sources then."""
+    return [
+        Note(
+            "source_may_skip",
+            "Before nats-server 2.15, a stream with one replica can skip messages that its sources get while it moves."
+            f" The run cannot see that. Stop the publishers of the sources of {label} during the evacuation, or"
+            " compare the streams afterwards.",
+            **located(label),
+        )
+        for label in streams
+    ]

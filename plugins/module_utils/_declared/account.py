@@ -31,6 +31,7 @@ import typing as t
 from .._base import spellings
 from .._base.arguments import unquoted
 from .._base.choices import InputError
+from .._base.notes import Note
 from .._base.shapes import VERSION, too_new
 from .._base.text import and_more
 from .._base.values import entries, whole_number
@@ -100,7 +101,7 @@ class DeclaredAccount:
     """All declared streams by name, in the order of the declaration. `warnings`: about files that were not read."""
 
     streams: t.Mapping[str, DeclaredStream]
-    warnings: tuple[str, ...] = ()
+    warnings: tuple[Note, ...] = ()
 
     def only(self, wanted: t.Callable[[str], bool]) -> DeclaredAccount:
         """The streams whose names are `wanted`."""

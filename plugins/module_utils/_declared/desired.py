@@ -13,6 +13,7 @@ from __future__ import annotations
 import dataclasses
 import typing as t
 
+from .._base.notes import Note
 from .._nats.fields import CONSUMER_FIELDS, STREAM_FIELDS, Field
 from .._nats.metadata import NOTES
 from .._nats.model import Json
@@ -48,14 +49,14 @@ NO_LIMITS = Limits()
 class Comparison:
     """`wanted`: the normal form with its name. `changes` is empty for a new object.
 
-    `left`: fields that the server fills in. `replaced`: a sentence for each declared value that it does not keep.
+    `left`: fields that the server fills in. `replaced`: a warning for each declared value that it does not keep.
     """
 
     wanted: Json
     changes: tuple[Change, ...]
     doubts: frozenset[Doubt] = frozenset()
     left: frozenset[str] = frozenset()
-    replaced: tuple[str, ...] = ()
+    replaced: tuple[Note, ...] = ()
 
 
 def compare_stream(
@@ -71,7 +72,7 @@ def compare_stream(
     made = wanted
     if now and now["mirror"] and not now["mirror"].get("external") and wanted["mirror"]:
         made = {**wanted, "mirror_direct": now["mirror_direct"]}  # the server takes it from the origin
-    replaced = () if bucket else _replaced(f"stream {name}", declared, made, STREAM_FIELDS)
+    replaced = () if bucket else _replaced(name, "", declared, made, STREAM_FIELDS)
     differing = changes(now, wanted, STREAM_FIELDS) if now is not None else ()
     return Comparison(wanted, tuple(differing), frozenset(doubts), replaced=replaced)
 
@@ -93,19 +94,22 @@ def compare_consumer(
         if doubt.value > 0 and (not wanted[field] or doubt.value < wanted[field]):
             doubts.add(doubt)
             wanted[field] = doubt.value if doubt in limits.reached else wanted[field]
-    replaced = _replaced(f"consumer {stream['name']} > {name}", declared, wanted, CONSUMER_FIELDS)
+    replaced = _replaced(stream["name"], name, declared, wanted, CONSUMER_FIELDS)
     differing = changes(now, wanted, CONSUMER_FIELDS) if now is not None else ()
     return Comparison(wanted, tuple(differing), frozenset(doubts), frozenset(left), replaced)
 
 
-def _replaced(what: str, declared: Json, made: Json, fields: t.Sequence[Field]) -> tuple[str, ...]:
+def _replaced(stream: str, consumer: str, declared: Json, made: Json, fields: t.Sequence[Field]) -> tuple[Note, ...]:
     """The warnings about declared values that the server replaces without a word."""
+    what = f"consumer {stream} > {consumer}" if consumer else f"stream {stream}"
     known, found = {field.name: field for field in fields}, []
     for name, value in as_declared(declared, fields).items():
         if value != made[name] and name not in _REWRITTEN and (value or name not in _FILLED):
             given, kept = known[name].shown(value), known[name].shown(made[name])
             text = f"{what}: the server makes {name} {kept!r}, not {given!r}, because of other fields or limits."
-            found.append(f"{text} Leave {name} out, or declare that value.")
+            text += f" Leave {name} out, or declare that value."
+            found.append(Note("declaration_ignored", text, cause="value_replaced", stream=stream, consumer=consumer))
     for label in sorted(one for one in declared.get("metadata") or () if one.startswith(NOTES)):
-        found.append(f"{what}: metadata {label} is not set, because its name is reserved. Choose another name.")
+        text = f"{what}: metadata {label} is not set, because its name is reserved. Choose another name."
+        found.append(Note("declaration_ignored", text, cause="metadata_reserved", stream=stream, consumer=consumer))
     return tuple(found)

@@ -12,6 +12,7 @@ import typing as t
 
 from .._base.files import Kind, read_text, unreadable
 from .._base.lookup import is_dir
+from .._base.notes import Note
 from .._base.text import listing
 from .._nats.errors import OptionsError
 from .account import DeclaredAccount, declares, parse_account
@@ -41,7 +42,8 @@ def read_account(path: str) -> DeclaredAccount:
     if not found:
         has = f" It has {listing(left_out)}." if left_out else ""
         raise OptionsError(f"path {path} has no declaration.{has} {rule} Give a file, or another directory.")
-    warnings = (f"Not read in {path}: {listing(left_out, 20)}. {rule}",) if left_out else ()
+    text = f"Not read in {path}: {listing(left_out, 20)}. {rule}"
+    warnings = (Note("declaration_ignored", text, cause="file_not_read"),) if left_out else ()
     return dataclasses.replace(parse_account(found), warnings=warnings)
 
 

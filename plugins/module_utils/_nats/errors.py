@@ -11,6 +11,8 @@ from __future__ import annotations
 
 import typing as t
 
+from .._base.notes import Note
+
 
 class NatsError(Exception):
     """Base of all errors in this file. `str(error)` is a sentence for people."""
@@ -29,6 +31,7 @@ class WorkError(NatsError):
     """Base of the errors of work with several steps.
 
     `changed`: whether something was changed. `values`: results up to then, which modules return with the message.
+    `warnings`: they return these too.
     """
 
     def __init__(
@@ -39,10 +42,12 @@ class WorkError(NatsError):
         err_code: int | None = None,
         changed: bool = False,
         values: dict[str, t.Any] | None = None,
+        warnings: t.Iterable[Note] = (),
     ) -> None:
         super().__init__(message, err_code=err_code, error=error)
         self.changed = changed
         self.values = values or {}
+        self.warnings = tuple(warnings)
 
 
 class OptionsError(NatsError):

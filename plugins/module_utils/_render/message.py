@@ -16,7 +16,7 @@ Json = dict[str, t.Any]
 # A chat refuses what is longer.
 _LONGEST = 3000
 #: Fields that grow with the number of streams. The report's file has them.
-_LARGE = ("streams", "details", "evidence")
+_LARGE = ("streams", "details", "evidence", "warning_details")
 
 
 @dataclasses.dataclass(frozen=True)

@@ -10,7 +10,7 @@ import dataclasses
 import enum
 import typing as t
 
-from .._base.notes import Note, kinds
+from .._base.notes import Note, kinds, stream_details
 from .._base.text import and_more
 from .._base.times import with_both_names
 from .._nats.model import Json, StreamState
@@ -126,7 +126,11 @@ def result_json(result: StreamResult) -> Json:
     if result.reason:
         answer["reason"] = result.reason
     if result.warnings:
-        answer.update(warnings=list(result.warnings), warning_kinds=kinds(result.warnings))
+        answer.update(
+            warnings=list(result.warnings),
+            warning_kinds=kinds(result.warnings),
+            warning_details=stream_details(result.warnings),
+        )
     answer.update(failure_json(result.failure))
     if result.manifest is not None:
         answer.update(manifest_json(result.manifest))
@@ -182,7 +186,11 @@ def restore_json(result: RestoreResult) -> Json:
     if result.selected is not None:
         answer["selected"] = result.selected
     if result.warnings:
-        answer.update(warnings=list(result.warnings), warning_kinds=kinds(result.warnings))
+        answer.update(
+            warnings=list(result.warnings),
+            warning_kinds=kinds(result.warnings),
+            warning_details=stream_details(result.warnings),
+        )
     values = getattr(result.failure, "values", {}) or {}
     kept = ("differences", "now", "lost", "safety_backup", "put_back_warnings", "merge")
     answer.update({key: values[key] for key in kept if values.get(key)})

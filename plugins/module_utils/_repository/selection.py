@@ -13,6 +13,7 @@ import hashlib
 import re
 import typing as t
 
+from .._base.notes import Note
 from .._nats.errors import OptionsError
 
 # Not inside the brackets of a glob.
@@ -77,10 +78,10 @@ class Selector:
                 error="stream_not_found",
             )
 
-    def warnings(self, what: str = "stream") -> tuple[str, ...]:
+    def warnings(self, what: str = "stream") -> tuple[Note, ...]:
         """One for each option with entries that match nothing.
 
-        They have no kind, so critical_warnings does not make errors of them: a pattern may wait for its streams.
+        They are notices, so critical_warnings does not make errors of them: a pattern may wait for its streams.
         """
         found = []
         for option, typed in self._typed.items():
@@ -90,7 +91,8 @@ class Selector:
                 if one != "*" and one not in self.names and not any(_matches(name, one) for name in self.names)
             ]
             if idle:
-                found.append(f"{option}: no {what} matches {', '.join(map(repr, idle))}. Check the spelling.")
+                text = f"{option}: no {what} matches {', '.join(map(repr, idle))}. Check the spelling."
+                found.append(Note("option_unmatched", text, cause=option))
         return tuple(found)
 
 

@@ -163,6 +163,7 @@ class AccountRestore:
             "older_backup",
             f"stream {result.stream}: its backup is from {member.current_at or 'an earlier set'}, older than the set,"
             f" because later backups failed: {member.reason}",
+            cause="later_backups_failed",
             stream=result.stream,
         )
         return dataclasses.replace(result, warnings=(*result.warnings, note))

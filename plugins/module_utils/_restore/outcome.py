@@ -62,7 +62,7 @@ def check_warnings(result: RestoreResult, options: RestoreOptions) -> None:
     """Refuse a restore with a warning that the user counts as an error. Raises CriticalWarningError."""
     reason = options.critical.reason(result.warnings)
     if reason:
-        raise CriticalWarningError(f"{reason} Nothing was changed.")
+        raise CriticalWarningError(f"{reason} Nothing was changed.", warnings=options.critical.among(result.warnings))
 
 
 def _resumed(plan: Plan, replaced: ReplacedStream, *, forget: bool) -> Plan:

@@ -169,6 +169,7 @@ class _FailedReplacement:
             error="interrupted" if cancelled else getattr(failure, "error", "unexpected"),
             err_code=failure.err_code if isinstance(failure, (ApiError, BackupError)) else None,
             values=values,
+            warnings=(*replaced.notes, *(self._restored.warnings if self._restored else ())),
         )
         error.changed = now != OLD
         return error

@@ -17,6 +17,7 @@ import typing as t
 
 from .._base.directories import temporary_directory
 from .._base.files import UnreadableError, bytes_in, make_directory
+from .._base.notes import Note
 from .._base.progress import meter
 from .._base.threads import in_thread
 from .._nats.errors import NatsError
@@ -309,7 +310,7 @@ class Drill:
     consumers: int = 0
     reason: str = ""
     failure: Exception | None = None
-    notes: tuple[str, ...] = ()
+    notes: tuple[Note, ...] = ()
     seconds: t.Mapping[str, float] = dataclasses.field(default_factory=dict)
     moment: int | None = None
 

@@ -132,7 +132,11 @@ async def plan_salvage(root: str, path: str, streams: t.Sequence[Stored], option
                 Salvaged(
                     name,
                     StreamResult(
-                        one.stream, "would_transfer", warnings=(Note("not_compared", f"stream {one.stream}: {note}"),)
+                        one.stream,
+                        "would_transfer",
+                        warnings=(
+                            Note("not_compared", f"stream {one.stream}: {note}", cause="no_space", stream=one.stream),
+                        ),
                     ),
                 )
                 for one in own
@@ -248,6 +252,8 @@ def without_index(result: StreamResult, one: Stored) -> StreamResult:
         "deleted_messages_back",
         f"stream {one.stream}: its index was not on the disk, and {why}. The server rebuilt the index from"
         " the messages, so deleted or expired messages may be back. Compare them with what the applications expect.",
+        cause="index_rebuilt",
+        stream=one.stream,
     )
     return dataclasses.replace(result, warnings=(*result.warnings, text))
 

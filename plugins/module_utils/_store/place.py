@@ -14,6 +14,7 @@ import typing as t
 import urllib.parse
 
 from .._base.files import unreadable
+from .._base.notes import Note
 from .._base.paths import path_of_url
 from .._base.pem import pem_path, pem_text
 
@@ -38,13 +39,14 @@ class Place:
         return f"{self.scheme}://{self.bucket}{'/' if self.bucket and self.prefix else ''}{self.written or self.prefix}"
 
     @property
-    def doubts(self) -> tuple[str, ...]:
+    def doubts(self) -> tuple[Note, ...]:
         """A warning if the address can mean two directories that both exist."""
         path = pathlib.PurePath(self.prefix if self.written else "/")
         for one in (path, *path.parents):
             other = one.parent / urllib.parse.unquote(one.name)
             if other != one and os.path.isdir(other):
-                return (f"{self} is in the directory {one}, which exists. If you mean {other}, write it without %.",)
+                text = f"{self} is in the directory {one}, which exists. If you mean {other}, write it without %."
+                return (Note("option_ambiguous", text, cause="percent_encoding"),)
         return ()
 
 

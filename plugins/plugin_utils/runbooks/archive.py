@@ -13,7 +13,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices im
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import account_directory_name
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 
-from .report import Draft, Step, result_entry, sentence_of, texts
+from .report import Draft, Step, module_warnings, result_entry, sentence_of
 from .shared.facts import BaseDecision, BaseFacts, Output
 from .shared.modules import Ask, has_failed, ran
 from .shared.repository import account_names, full_backups
@@ -83,7 +83,7 @@ def conclude(facts: Facts) -> Draft:
     """The report."""
     decision, done = facts.get("decision", {}), ran(facts.get("followed"))
     report: Draft = {"verb": "archive", "plan": decision.get("plan") or [], "changed": bool(done.get("changed"))}
-    report["warnings"] = texts(done.get("warnings"))
+    report["warnings"] = module_warnings(done, decision.get("account", ""))
     if done:
         status = "failed" if has_failed(done) else "done" if done.get("changed") else "unchanged"
         report["results"] = [result_entry("follow", decision["account"], status, sentence_of(done), done)]

@@ -20,7 +20,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._render.overview
 from ansible_collections.natsops.jetstream.plugins.module_utils._render.report import NO_OBJECT
 
 from . import site_status
-from .report import Draft, Json, ResultEntry, result_entry, sentence_of, texts
+from .report import Draft, Json, ResultEntry, module_warnings, result_entry, sentence_of
 from .shared import cluster, comparison, given_up, loss, pods, routes, strays, verdict
 from .shared.facts import BaseDecision, ClusterFacts
 from .shared.modules import BACKUP_INFO, BACKUP_REPORT, CLUSTER_INFO, Ask, checked, has_failed, ran
@@ -380,7 +380,7 @@ def conclude(facts: Facts) -> Draft:
     found = decision["findings"]
     report["results"] = [_result(one) for one in found if one["severity"] != "info"]
     troubles = [one["detail"] for one in facts.get("unchecked") or ()]
-    report["warnings"] = [*texts(cluster.get("warnings")), *troubles, routes.warning(cluster)]
+    report["warnings"] = [*module_warnings(cluster), *troubles, routes.warning(cluster)]
     if decision["why_not_kept"] and facts.get("reports"):
         earlier = (
             f" {facts['reports']}/latest-picture.json keeps the last healthy one." if facts.get("pictured") else ""

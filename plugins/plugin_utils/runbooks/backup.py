@@ -23,7 +23,16 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.times impo
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.selection import Selector
 
-from .report import Draft, Json, ResultEntry, Step, result_entry, sentence_of, texts
+from .report import (
+    Draft,
+    Json,
+    ResultEntry,
+    Step,
+    Warnings,
+    module_warnings,
+    result_entry,
+    sentence_of,
+)
 from .shared import comparison, loss, strays, verdict
 from .shared.facts import BaseDecision, BaseFacts
 from .shared.modules import BACKUP_INFO, CLUSTER_INFO, Ask, has_failed, loop_item, ran
@@ -65,6 +74,7 @@ class CopyRun(t.TypedDict, total=False):
 class PruneRun(t.TypedDict, total=False):
     place: str
     dest: str
+    account: str
     result: Prune
 
 
@@ -302,7 +312,12 @@ def take_results(facts: Facts, done: Registered) -> None:
         results = [one for one in done["backed"] if loop_item(one, "__backup_into")[0] == place]
         facts["copies"].append({"place": place, "result": _as_copy(results)})
     facts["old_copies"] = [
-        {"place": "/".join(loop_item(one, "__backup_old")), "dest": loop_item(one, "__backup_old")[0], "result": one}
+        {
+            "place": "/".join(loop_item(one, "__backup_old")),
+            "dest": loop_item(one, "__backup_old")[0],
+            "account": loop_item(one, "__backup_old")[1],
+            "result": one,
+        }
         for one in done["thinned"]
         if not one.get("skipped")
     ]
@@ -324,7 +339,15 @@ def _as_copy(results: t.Sequence[AccountBackup]) -> Copy:
         "changed": any(one.get("changed") for one in results),
         "copied": [{"bytes": one.get("bytes") or 0} for one in results if one.get("changed")],
         "duration": sum(float(one.get("duration") or 0) for one in results),
-        "warnings": [f"{one.get('path')}: {text}" for one in results for text in texts(one.get("warnings"))],
+        "warning_details": [
+            {
+                **warning,
+                "account": loop_item(one, "__backup_into")[1],
+                "msg": f"{one.get('path')}: {warning['msg']}",
+            }
+            for one in results
+            for warning in one.get("warning_details") or ()
+        ],
         **({"failed": True, "msg": sentence_of(failure)} if failure else {}),
     }
 
@@ -373,7 +396,7 @@ def _draft(facts: Facts) -> Draft:
     report: Draft = {"verb": "backup", "plan": facts.get("decision", {}).get("plan") or []}
     results: list[ResultEntry] = []
     streams: list[Json] = []
-    warnings: list[str] = []
+    warnings: Warnings = []
     evidence: list[str] = []
     bad: list[str] = []
     gone: dict[str, str] = {}
@@ -396,8 +419,8 @@ def _draft(facts: Facts) -> Draft:
         evidence += full_backups(name, done.get("streams") or ())
         # Who has chosen increments needs no warning every night.
         (evidence if facts.get("mode") in ("auto", "incremental") else warnings).extend(merge_needed(name, done))
-        warnings += [f"{name}: {text}" for text in texts(done.get("warnings"))]
-        warnings += [*_kept_for(name, pruned), *texts(pruned.get("warnings"))]
+        warnings += module_warnings(done, name)
+        warnings += [*_kept_for(name, pruned), *module_warnings(pruned, name)]
         if has_failed(done):
             bad.append(f"{name}: {sentence_of(done)}")
         if has_failed(pruned):
@@ -411,7 +434,8 @@ def _draft(facts: Facts) -> Draft:
     sent = facts.get("copies") or ()
     old = facts.get("old_copies") or ()
     at_places: list[CopyRun | PruneRun] = [*sent, *old]
-    warnings += [text for one in at_places for text in texts(one["result"].get("warnings"))]
+    warnings += [warning for one in sent for warning in module_warnings(one["result"])]
+    warnings += [warning for one in old for warning in module_warnings(one["result"], one["account"])]
     for label, path, how in _inherited(sent):
         back.update({label: how} if how and label not in gone else {})
         gone.setdefault(label, path)

@@ -13,12 +13,13 @@ import typing as t
 from ansible_collections.natsops.jetstream.plugins.module_utils._base import text
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.files import decoded, why
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.notes import Note, details, located
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import account_of, is_transient
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.shapes import not_json, too_new
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.selection import Selector
 
-from .report import Draft, Json, Loss, sentence_of
+from .report import Draft, Json, Loss, Warnings, sentence_of
 from .shared import cluster, comparison, files, restoring
 from .shared.facts import RestoreRun, Source
 from .shared.modules import CLUSTER_INFO, Ask, has_failed, ran
@@ -75,7 +76,7 @@ def decide(facts: Facts) -> RestoreDecision:
     sources = restoring.chosen_sources(facts, backups)
     options = facts.get("options") or {}
     check_target(picture, backups, options)
-    warnings = [
+    warnings: Warnings = [
         f"There are backups of {one}, but cluster_loss_accounts does not name it. It stays empty."
         for one in _left_out(facts)
     ]
@@ -97,7 +98,10 @@ def decide(facts: Facts) -> RestoreDecision:
     for run in previews:
         if has_failed(run["result"]) and not restoring.streams_of(run):
             raise InputError(f"Nothing was touched. {run['source']['into']}: {sentence_of(run['result'])}")
-    warnings += [f"{one} cannot be restored: {reason}" for one, reason in failures]
+    warnings += details(
+        Note("stream_skipped", f"{one} cannot be restored: {reason}", cause="not_restorable", **located(one))
+        for one, reason in failures
+    )
     confirmed = cluster.check_confirmation("cluster_loss_confirm", facts.get("confirm"), name)
     return {**decision, "plan": plan, "confirmed": confirmed}
 

@@ -16,7 +16,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.times impo
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.selection import Selector
 
-from .report import Draft, Json, Step
+from .report import Draft, Json, Step, Warnings, in_account, module_warnings
 from .shared import verdict
 from .shared.facts import BaseDecision, BaseFacts, Output
 from .shared.modules import BACKUP_INFO, Ask, checked, ran
@@ -193,7 +193,7 @@ def conclude(facts: Facts) -> Draft:
         f"Recovery time {text.duration(summary['rto'])} on this machine, recovery point {_age(summary['rpo'])}.",
         *([f"The page about the repository: {facts['page']}"] if facts.get("page") else []),
     ]
-    report["warnings"] = [_note(label(one, repository), text) for one in rows for text in one["notes"]]
+    report["warnings"] = [*module_warnings(done), *(warning for one in rows for warning in _warnings(one, repository))]
     report["details"] = {"drill": with_both_names({key: done[key] for key in _KEPT})}
     others = decision["backups"] - len({one["path"] for one in rows}) if facts.get("sample") else 0
     unchecked = [f"{text.count(others, 'backup')} outside of the sample"] if others > 0 else []
@@ -213,11 +213,10 @@ def conclude(facts: Facts) -> Draft:
     return verdict.close(report, broken=broken, unchecked=unchecked)
 
 
-def _note(name: str, text: str) -> str:
-    """A note with the account before it. It names the stream once, so that equal notes become one."""
-    account, _arrow, stream = name.rpartition(" > ")
-    about = text if text.startswith(("stream ", "consumer ")) else f"stream {stream}: {text}"
-    return f"{account}: {about}" if account else about
+def _warnings(one: DrilledStream, repository: str) -> Warnings:
+    """The warnings of the restore of one backup."""
+    account = label(one, repository).rpartition(" > ")[0]
+    return [in_account({**data, "msg": note}, account) for data, note in zip(one["warning_details"], one["notes"])]
 
 
 def _detail(one: DrilledStream) -> str:

@@ -28,7 +28,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.text impor
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.commands import PLAYBOOK, run
 
 from . import directories, failures, wording
-from .report import Json, Report, make_report, plain
+from .report import Json, Report, add_warnings, make_report, plain
 from .shared.facts import BaseDecision, BaseFacts
 from .shared.modules import Ask
 from .shared.repository import check_repository, fetch, remove_copy
@@ -169,7 +169,7 @@ def finish(verb: str, own: BaseVariables, ask: Ask, known: Run) -> tuple[Report,
     parts = wording.in_runbook(verb, runbook.conclude(facts))
     parts = wording.on_kubernetes(parts) if own.get("kubernetes") else parts
     report = make_report({"started_at": known["started_at"], "check_mode": known["check_mode"], **parts})
-    report["warnings"] += tolerated
+    add_warnings(report, tolerated)
     if facts.get("copy"):
         with contextlib.suppress(InputError):  # it is among the problems
             remove_copy(ask, facts["copy"], report)

@@ -11,6 +11,7 @@ import typing as t
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._base import text
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.notes import details
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.values import entries
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.sources_at_risk import warn_of_sources
@@ -166,7 +167,7 @@ def decide(facts: Facts) -> Decision:
         reason = f"it has a copy on {' or '.join(servers)}"
         decision["plan"] += [{"step": "move", "object": one, "reason": reason} for one in preview.get("streams") or ()]
     moving = ran(facts.get("alone")) if decision.get("keeps") else preview
-    decision["warnings"] += warn_of_sources(moving.get("sources_at_risk") or ())
+    decision["warnings"] += details(warn_of_sources(moving.get("sources_at_risk") or ()))
     if not confirmed and any(one["step"] == "move" for one in decision["plan"]):
         decision["warnings"] += [_disk_warning(picture, name) for name in servers] + _attracting(picture, servers)
     if decision["action"] != "none" and decision["leads_meta"]:

@@ -13,6 +13,7 @@ import re
 import typing as t
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError, one_of
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.notes import details
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import (
     count,
     listing,
@@ -268,7 +269,7 @@ def _plan_removal(decision: Decision, facts: Facts, picture: Picture, removal: R
     remove: Step = {"step": "remove", "object": server, "reason": "its replicas move to other servers"}
     _plan_without_disk(decision, facts, [fence] if facts.get("fence") else [], [remove])
     decision["warnings"] += _without_spare(removal.get("degraded") or [], facts, picture)
-    decision["warnings"] += cluster.stopped_streams(picture)
+    decision["warnings"] += details(cluster.stopped_streams(picture))
     return {**decision, "action": "remove"}
 
 
@@ -645,9 +646,8 @@ def conclude(facts: Facts) -> Draft:
         )
     else:
         report.update({"outcome": "done", **_done(facts, server, action, report)})
-        # These were about the time of the plan.
-        outdated = cluster.stopped_streams(ran(facts.get("cluster")))
-        report["warnings"] = [one for one in report["warnings"] if one not in outdated]
+        # The streams were stopped at the time of the plan.
+        report["warnings"] = [one for one in details(report["warnings"]) if one["cause"] != "no_quorum"]
     told = [] if action == "none" else ["stream_missing_replicas"]
     return comparison.add_to_report(facts, report, again, about=[server], told=told)
 

@@ -144,7 +144,7 @@ def decide(facts: Facts, todo: t.Sequence[str]) -> Decision:
         "replaced": facts["note"]["replaced"],
         "confirmed": maintenance.confirmed("replace_disks", facts),
         "evidence": [cluster.arithmetic(picture), *(pods.describe(seen or {}, one) for one in held)],
-        "warnings": warn_of_sources(at_risk),
+        "warnings": [one.to_result() for one in warn_of_sources(at_risk)],
         "plan": plan,
     }
 

@@ -11,6 +11,7 @@ import re
 import typing as t
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.fold import fold
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.notes import Detail, details
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import and_more, shown
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.times import with_both_names
 from ansible_collections.natsops.jetstream.plugins.module_utils._render.report import OUTCOMES, SCHEMA
@@ -22,7 +23,9 @@ Json = dict[str, t.Any]
 _TIME = "%Y-%m-%dT%H:%M:%SZ"
 _UNDEFINED = re.compile(r"'\w+' is undefined|'\w+ object' has no attribute '\w+'")
 _UNPARSED = re.compile("An unhandled exception occurred while templating|template error while templating")
-_SENTENCES = ("evidence", "warnings", "next")
+_SENTENCES = ("evidence", "next")
+#: Warnings on their way into a report. They pass through Ansible as JSON, which would strip a Note of its data.
+Warnings = list[t.Union[str, Detail]]
 
 
 # The fields of the entries of each list; the first ones an entry must have, the others are filled with their default.
@@ -68,7 +71,6 @@ class _Parts(t.TypedDict, total=False):
     results: list[ResultEntry]
     lost: list[Loss]
     evidence: list[str]
-    warnings: list[str]
     next: list[str]
     #: These two differ between runbooks. No runbook reads them again.
     streams: t.Sequence[t.Mapping[str, object]]
@@ -78,6 +80,7 @@ class _Parts(t.TypedDict, total=False):
 class Draft(_Parts, total=False):
     """What a runbook says about its run. With a `failure`, it has failed if it `acted`, and else refused."""
 
+    warnings: Warnings
     failure: str
     acted: bool
     #: The phrases that `verdict.close` has put into the message.
@@ -89,6 +92,8 @@ class Report(_Parts, total=False):
     """A whole report."""
 
     schema: str
+    warnings: list[str]
+    warning_details: list[Detail]
     started_at: str
     finished_at: str
     duration: float
@@ -149,8 +154,8 @@ def make_report(parts: t.Mapping[str, t.Any], finished_at: str = "") -> Report:
         report[name] = [_entry(name, entry) for entry in report[name]]
     for name in _SENTENCES:
         report[name] = list(dict.fromkeys(str(sentence).strip() for sentence in report[name] if sentence))
-    # The same warning about ten streams is one warning.
-    report["warnings"] = fold(report["warnings"])
+    report["warning_details"] = details(report["warnings"])
+    report["warnings"] = fold(report["warning_details"])
     if failure:
         report["outcome"] = "failed" if acted else "refused"
         report["sentence"] = failure
@@ -161,6 +166,23 @@ def make_report(parts: t.Mapping[str, t.Any], finished_at: str = "") -> Report:
         raise ReportError(f"outcome is {report['outcome']!r}; it must be one of {', '.join(OUTCOMES)}.")
     report["sentence"] = report["sentence"] or report["outcome"].replace("_", " ")
     return t.cast("Report", with_both_names(report))
+
+
+def add_warnings(report: Report, warnings: t.Sequence[str], *, first: bool = False) -> None:
+    """Add warnings to a finished report, after the others or `first`."""
+    old, new = report["warning_details"], details(warnings)
+    report["warning_details"] = new + old if first else old + new
+    report["warnings"] = fold(report["warning_details"])
+
+
+def module_warnings(result: Result, account: str = "") -> Warnings:
+    """The warnings of a module. `account`: the one that it ran for; each message then begins with it."""
+    return [in_account(one, account) for one in result.get("warning_details") or ()]
+
+
+def in_account(warning: Detail, account: str) -> Detail:
+    """The warning with this account in its data and before its message."""
+    return {**warning, "account": account, "msg": f"{account}: {warning['msg']}"} if account else warning
 
 
 def _entry(name: str, entry: t.Any) -> Json:

@@ -9,6 +9,7 @@ from __future__ import annotations
 import typing as t
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError, one_of
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.notes import Note, details
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import account_directory_name
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import (
     count,
@@ -170,7 +171,16 @@ def decide(facts: Facts) -> Decision:
     remove = remove if decision["action"] == "remove" else []
     decision["plan"] = [*fence, *save, *remove, *back]
     gone = [one for one in decision["held"] if not one.get("consumer") and (one["account"], one["stream"]) not in names]
-    decision["warnings"] += [f"{one['name']} is not on the disk: it is lost, or in a backup." for one in gone]
+    decision["warnings"] += details(
+        Note(
+            "data_lost",
+            f"{one['name']} is not on the disk: it is lost, or in a backup.",
+            cause="not_on_disk",
+            account=one["account"],
+            stream=one["stream"],
+        )
+        for one in gone
+    )
     decision["warnings"] += loss.warn_of_unknown(removal.get("unknown") or (), server)
     return decision
 

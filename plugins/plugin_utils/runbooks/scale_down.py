@@ -14,9 +14,10 @@ import typing as t
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._base import text
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError, one_of
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.notes import details
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.sources_at_risk import warn_of_sources
 
-from .report import Draft, sentence_of
+from .report import Draft, Warnings, sentence_of
 from .shared import cluster, maintenance, pods
 from .shared.facts import PodSet
 from .shared.maintenance import MaintenanceDecision, MaintenanceFacts, MaintenanceVariables
@@ -116,8 +117,10 @@ def decide(facts: Facts, leaving: t.Sequence[str]) -> Decision:
             plan.append({"step": "remove", "object": server, "reason": "it is stopped and holds nothing alone"})
         else:
             plan.append({"step": "stop", "object": server, "reason": "it is not a member any more"})
-    warnings = [] if len(stay) != 2 or not leaving else ["Two servers are left. They survive the loss of none."]
-    warnings += warn_of_sources(preview.get("sources_at_risk") or ())
+    warnings: Warnings = (
+        [] if len(stay) != 2 or not leaving else ["Two servers are left. They survive the loss of none."]
+    )
+    warnings += details(warn_of_sources(preview.get("sources_at_risk") or ()))
     replicas = len([one for one in seen["servers"] if one not in leaving]) if seen else None
     if seen and leaving:
         plan.append(

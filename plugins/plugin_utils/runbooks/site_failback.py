@@ -13,7 +13,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices im
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import count, is_or_are, moment, size
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 
-from .report import Draft, Json, ResultEntry, result_entry, sentence_of, texts
+from .report import Draft, Json, ResultEntry, module_warnings, result_entry, sentence_of
 from .shared import cluster, sites
 from .shared.facts import BaseDecision
 from .shared.modules import SITE_REJOIN, Ask, has_failed, ran
@@ -128,9 +128,7 @@ def conclude(facts: Facts) -> Draft:
         report["results"] += [result_entry("save", *one) for one in _saved(facts, rejoined)]
     report["changed"] = bool(rejoined.get("changed"))
     report["details"] = {"rejoin": (rejoined or preview).get("streams") or []}
-    # The module names its own results. Here the messages are listed.
-    warnings = texts((rejoined or preview).get("warnings"))
-    report["warnings"] = [one.replace(" They are listed in diverged.", "") for one in warnings]
+    report["warnings"] = module_warnings(rejoined or preview)
     if switched:
         back: Facts = {**facts, "here": facts["there"], "there": facts["here"]}
         first, changed, details = report["results"], report["changed"], report["details"]

@@ -10,7 +10,7 @@ import typing as t
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 
-from .report import Draft, texts
+from .report import Draft, module_warnings
 from .shared import cluster, sites
 from .shared.modules import SITE_FAILOVER, Ask, ran
 from .shared.runbook import Runbook
@@ -90,12 +90,12 @@ def conclude(facts: Facts) -> Draft:
         report.update({"failure": facts["failure"], "acted": bool(done)})
     if done or facts.get("failure"):
         return sites.close(report, facts, done)
-    report["warnings"] = [*(decision.get("warnings") or ()), *texts(preview.get("warnings"))]
+    report["warnings"] = [*(decision.get("warnings") or ()), *module_warnings(preview)]
     if not decision["plan"]:
         report.update({"outcome": "nothing_to_do", "sentence": str(preview["msg"])})
     elif not decision["confirmed"]:
         off = "" if decision["answers"] else f" Make sure that all servers of {there} are off and stay off."
-        text = f"{preview['msg'].partition(' The other site does not answer')[0]} Nothing was done yet.{off}"
+        text = f"{preview['msg']} Nothing was done yet.{off}"
         report.update({"outcome": "planned", "sentence": f"{text} Then run the command under next." if off else text})
         report["next"] = [commands.run("site_failover", again)]
     else:

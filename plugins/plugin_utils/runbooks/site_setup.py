@@ -10,7 +10,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base import tex
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 
-from .report import Draft, ResultEntry, Step, result_entry, sentence_of, texts
+from .report import Draft, ResultEntry, Step, module_warnings, result_entry, sentence_of
 from .shared import sites, verdict
 from .shared.facts import BaseDecision
 from .shared.modules import SITE_MIRROR, Ask, has_failed, ran
@@ -66,7 +66,7 @@ def conclude(facts: Facts) -> Draft:
     seen = done or preview
     report: Draft = {"verb": "site_setup", "plan": decision.get("plan") or [], "changed": bool(done.get("changed"))}
     report["results"] = [_result(facts, one) for one in done.get("mirrors") or ()]
-    report["warnings"] = texts(seen.get("warnings"))
+    report["warnings"] = module_warnings(seen)
     report["evidence"] = [f"Not copied: {one}" for one in seen.get("not_copied") or ()]
     report["details"] = {key: seen[key] for key in ("mirrors", "refused") if key in seen}
     if facts.get("failure") or has_failed(done):

@@ -12,7 +12,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.text impor
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.commands import run
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.selection import Selector
 
-from .report import Draft, result_entry, texts
+from .report import Draft, module_warnings, result_entry
 from .shared import sites, verdict
 from .shared.facts import BaseDecision, BaseFacts
 from .shared.modules import SITE_INFO, Ask, checked, ran
@@ -196,11 +196,9 @@ def conclude(facts: Facts) -> Draft:
         if one["state"] in _MIRRORS
     ]
     other = ran(lag.get("back"))
-    report["warnings"] = [*texts(lag["forth"].get("warnings")), *texts(other.get("warnings"))]
+    report["warnings"] = [*module_warnings(lag["forth"]), *module_warnings(other)]
     report["warnings"] += [
-        f"{one['objects'][0]}: {one['detail']} {one['remedy']}"
-        for one in found
-        if (one["id"], one["severity"]) == ("mirror_holds_origin", "info")
+        verdict.as_warning(one) for one in found if (one["id"], one["severity"]) == ("mirror_holds_origin", "info")
     ]
     if unseen := sites.why_unseen(other):
         report["warnings"].append(f"The mirrors on the other site could not be examined: {unseen}")

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 
-from .report import Draft, texts
+from .report import Draft, module_warnings
 from .shared import cluster, sites, verdict
 from .shared.modules import SITE_INFO, SITE_SWITCH, Ask, ran
 from .shared.results import SiteInfo, Takeover
@@ -73,7 +73,7 @@ def conclude(facts: Facts) -> Draft:
         report.update({"failure": facts["failure"], "acted": bool(done)})
     if done or facts.get("failure"):
         return _close(report, facts, done)
-    report["warnings"] = texts(preview.get("warnings"))
+    report["warnings"] = module_warnings(preview)
     if not decision["plan"]:
         report.update({"outcome": "nothing_to_do", "sentence": f"{here} has the streams already. {preview['msg']}"})
     elif not decision["confirmed"]:

@@ -11,7 +11,7 @@ import typing as t
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import count, listing
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 
-from .report import Draft, Step, result_entry, sentence_of, texts
+from .report import Draft, Step, Warnings, result_entry, sentence_of
 from .shared import sites, verdict
 from .shared.facts import BaseDecision
 from .shared.modules import SITE_SYNC, Ask, checked, has_failed, ran
@@ -135,10 +135,9 @@ def _without(facts: Facts, left: t.Sequence[str]) -> str:
     return f"{here} took over {names}, and no site mirrors them. To make {there} the standby site, run {command}"
 
 
-def _warnings(run: SiteSync) -> list[str]:
+def _warnings(run: SiteSync) -> Warnings:
     """The warnings of the module, except those about promoted streams."""
-    promoted = {one["reason"] for one in run.get("streams") or () if one.get("cause") == "not_a_mirror"}
-    return [text for text in texts(run.get("warnings")) if not any(reason in text for reason in promoted)]
+    return [one for one in run.get("warning_details") or () if one["cause"] != "not_a_mirror"]
 
 
 def _status(one: SyncedStream) -> str:

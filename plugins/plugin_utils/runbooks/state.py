@@ -14,7 +14,15 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.text impor
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 from ansible_collections.natsops.jetstream.plugins.module_utils._declared.files import SUFFIXES
 
-from .report import Draft, Json, ResultEntry, Step, result_entry, sentence_of, texts
+from .report import (
+    Draft,
+    Json,
+    ResultEntry,
+    Step,
+    module_warnings,
+    result_entry,
+    sentence_of,
+)
 from .shared import files, verdict
 from .shared.facts import BaseDecision, BaseFacts
 from .shared.modules import ACCOUNT_APPLY, ACCOUNT_DIFF, STAT, Ask, checked, has_failed
@@ -159,7 +167,7 @@ def _compare(ask: Ask, own: Variables, account: str, path: str) -> Compared:
     planned: Apply = {} if found["as_declared"] else ask(ACCOUNT_APPLY, options, login, check=True)
     if planned.get("error") == "prune_not_confirmed":
         # The plan is there, and this run decides what is confirmed.
-        kept = ("steps", "confirm", "plan_ids", "warnings")
+        kept = ("steps", "confirm", "plan_ids", "warning_details")
         planned = t.cast("Apply", {key: value for key, value in planned.items() if key in kept})
     return {"account": account, "found": found, "planned": planned, "options": options}
 
@@ -226,15 +234,19 @@ def conclude(facts: Facts) -> Draft:
     ]
     counts = {kind: sum(one["kind"] == kind for one in found) for kind in _KINDS}
     heard = [
-        facts.get("unread"),
-        *(result.get("warnings") for one in seen for result in (one["found"], one["planned"])),
+        *(module_warnings(result, one["account"]) for one in seen for result in (one["found"], one["planned"])),
+        *(module_warnings(run["result"], run["account"]) for run in runs),
     ]
     report: Draft = {
         "verb": "state",
         "plan": decision.get("plan") or [],
         "details": {"differences": found, "summary": counts},
         "evidence": [f"{one['account']}: {sentence_of(one['found'])}" for one in seen],
-        "warnings": [*(decision.get("impossible") or ()), *(text for warnings in heard for text in texts(warnings))],
+        "warnings": [
+            *(decision.get("impossible") or ()),
+            *(facts.get("unread") or ()),
+            *(one for some in heard for one in some),
+        ],
         "results": [_result(run, step) for run in runs for step in run["result"].get("steps") or ()],
         "changed": any(run["result"].get("changed") for run in runs) or (check and bool(decision.get("confirmed"))),
     }

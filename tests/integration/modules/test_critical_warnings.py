@@ -43,6 +43,7 @@ def test_a_warning_that_counts_as_an_error(make_server: MakeServer, tmp_path: Pa
     refused = rounds.restore_account(server, path, critical_warnings=["stream_skipped"], ok=False)
     assert (refused["error"], refused["changed"]) == ("critical_warning", False)
     assert "stream GONE" in refused["msg"]
+    assert [(one["code"], one["stream"]) for one in refused["warning_details"]] == [("stream_skipped", "GONE")]
     assert live(server) == []
     rounds.restore_account(server, path, critical_warnings=["all"], accept_warnings=["stream_skipped"])
     assert live(server) == ["NEW", "ORDERS"]

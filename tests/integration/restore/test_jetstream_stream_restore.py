@@ -216,9 +216,9 @@ def test_consumers_in_a_cluster_deliver_what_was_not_acknowledged(make_cluster: 
         found = [seq for _round in range(2) for seq, _n in rounds.take(cluster, "S", name, 30)]
         assert sorted(found) == list(range(start, 31)), name
     if cluster.line >= (2, 15):
-        told = [line for line in rounds.warnings(result) if "waiting for acknowledgement" in line]
-        assert len(told) == 1
-        assert told[0].startswith("2 consumers (S > one, S > three): 4 messages")
+        told = [one for one in result["warning_details"] if one["cause"] == "pending_unknown"]
+        assert [one["consumer"] for one in told] == ["one", "three"]
+        assert all("4 messages" in one["msg"] and one["msg"] in rounds.warnings(result) for one in told)
     assert not rounds.restore_stream(cluster, tmp_path / "S")["changed"]
 
 

@@ -680,7 +680,7 @@ def test_neither_an_election_nor_a_cluster_without_voters_is_rescued() -> None:
 def test_a_rescue_without_a_stream_says_to_restore_it() -> None:
     lost = make.picture(THREE, frozenset({"n1"}), leader="")
     plan = plan_rescue(lost, ["n2", "n3"], None, {"APP": {"S": 5}}, accept_stale=True).plan
-    assert plan.warnings == ("No survivor has a copy of APP > S (was at 5). Restore them after the rescue.",)
+    assert plan.warnings == ("No survivor has a copy of APP > S (was at 5). Restore it after the rescue.",)
 
 
 def test_a_server_whose_jetstream_is_off_is_alive() -> None:

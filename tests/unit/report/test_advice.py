@@ -123,7 +123,7 @@ def test_a_removal_does_not_wait_for_a_spare() -> None:
     assert decision["action"] == "remove"
     spare, stopped = decision["warnings"]
     assert spare.startswith("No other server takes the copies of APP > A")
-    assert stopped.startswith(
+    assert stopped["msg"].startswith(
         "APP > A is stopped now: 1 of 3 copies answer, 2 are needed. It goes on when n2 and n3 are"
     )
 

@@ -156,7 +156,7 @@ def test_one_stream_that_cannot_come_back_does_not_keep_the_others() -> None:
     runs = [preview(would("would_create"), would("failed", "B", reason="It is damaged."), failed=True, error="x")]
     facts = looked(stored(), stored("B"), previews=runs, confirm="C1")
     decision = cluster_loss.decide(facts)
-    assert decision["warnings"] == ["APP > B cannot be restored: It is damaged."]
+    assert [one["msg"] for one in decision["warnings"]] == ["APP > B cannot be restored: It is damaged."]
     assert [step["object"] for step in decision["plan"]] == ["APP > ORDERS"]
     after = [preview(would("created"), would("failed", "B", reason="It is damaged."), failed=True, error="x")]
     report = make_report(

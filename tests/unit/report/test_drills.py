@@ -66,6 +66,7 @@ def stream(name: str, status: str = "identical", **changes: Any) -> dict[str, An
         "difference_count": 7 if status == "different" else 0,
         "problems": [{"id": "digest_differs", "place": "x", "message": "it was exchanged"}],
         "notes": [],
+        "warning_details": [],
         **changes,
     }
 

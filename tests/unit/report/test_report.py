@@ -56,7 +56,8 @@ def test_every_report_keeps_to_the_schema(parts: dict[str, Any]) -> None:
 
 def test_schema_and_code_agree() -> None:
     required = {name for one in (SCHEMA, *SCHEMA["anyOf"]) for name in one["required"]}
-    assert set(SCHEMA["properties"]) == required == set(make_report(BASE))
+    assert "warning_details" not in required, "reports of earlier releases lack it"
+    assert set(SCHEMA["properties"]) == {*required, "warning_details"} == set(make_report(BASE))
     assert tuple(SCHEMA["properties"]["outcome"]["enum"]) == OUTCOMES
 
 

@@ -56,7 +56,7 @@ def test_a_plan_names_what_is_missing() -> None:
     report = held("planned", LOST, AWAY)
     assert report["outcome"] == "planned"
     told = "No live server has it. Restore it."
-    assert report["warnings"] == [f"APP > S: {told}", f"APP > T: {told}"]
+    assert [one["msg"] for one in report["warnings"]] == [f"APP > S: {told}", f"APP > T: {told}"]
     # What the plan is about is not told twice.
     compared = {"sources": True, "look": {"findings": [AWAY]}}
     own = {"verb": "node_loss", "outcome": "planned", "plan": [{"step": "restore", "object": "APP > T"}]}

@@ -281,7 +281,7 @@ def test_a_damaged_pin_holds_for_ever(account: Path) -> None:
 def test_a_set_is_verified_if_each_backup_is(tmp_path: Path, streams: str, checked: str, proven: bool) -> None:
     place = write_set(tmp_path, DAYS[0], dict.fromkeys(streams, b"x"), skipped=["MEMORY"])
     for name in checked:
-        assert save_check(inspect(str(place / name), "none")) == ""
+        assert save_check(inspect(str(place / name), "none")) is None
     assert verified(sets_of(str(tmp_path))[0]) is proven
 
 
@@ -304,7 +304,7 @@ def test_a_set_is_drilled_if_no_drill_found_damage(tmp_path: Path, drills: dict[
     place = write_set(tmp_path, DAYS[0], {"A": b"a", "B": b"b"})
     for name, status in drills.items():
         backup = inspect(str(place / name), "none")
-        assert save_drill(backup, DrillRecord(identity(backup), "2026-11-20T03:00:00Z", status)) == ""
+        assert save_drill(backup, DrillRecord(identity(backup), "2026-11-20T03:00:00Z", status)) is None
     assert drilled(sets_of(str(tmp_path))[0]) is proven
 
 

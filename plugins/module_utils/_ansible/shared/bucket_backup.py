@@ -98,7 +98,7 @@ def _member(path: str, wanted: AccountRestoreOptions, bucket: str) -> tuple[str,
         f"bucket {bucket}: its backup is from {old.current_at or 'an earlier set'}, older than the set, because later"
         f" backups failed: {old.reason}"
     )
-    return found.members[0].path, (Note("older_backup", text),)
+    return found.members[0].path, (Note("older_backup", text, cause="later_backups_failed", stream=stream_of(bucket)),)
 
 
 async def _read(path: str, options: KeyOptions, read: Read, *, by_set: bool) -> None:

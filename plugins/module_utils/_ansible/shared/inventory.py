@@ -16,6 +16,7 @@ import typing as t
 from ..._base.connection_options import INHERITED
 from ..._base.files import PICTURE, read_text, unreadable
 from ..._base.lookup import is_dir, subdirectories
+from ..._base.notes import Note
 from ..._base.paths import account_of
 from ..._base.times import parse_ns
 from ..._cluster.errors import LastPictureError
@@ -59,7 +60,7 @@ BACKUPS = ArgumentSpec({"backups": {"type": "list", "elements": "path", "default
 # A repository holds accounts, an account sets, a set streams.
 _DEPTH = 3
 #: What `read_backups` returns.
-Known = tuple[list[KnownBackup], list[str]]
+Known = tuple[list[KnownBackup], list[Note]]
 HOLDINGS = ACCOUNTS.merge(LAST_PICTURE).merge(BACKUPS)
 
 
@@ -182,8 +183,21 @@ async def streams_without_copy(
         picture = await watch.look()
 
 
-def _unlisted(silent: t.Mapping[str, str]) -> list[str]:
-    return [f"accounts, {name}: its streams could not be listed. {why}" for name, why in silent.items()]
+def _unusable(directory: str, why: str) -> list[Note]:
+    text = f"backups: {directory} cannot be used: {why}"
+    return [Note("no_backup", text, cause="unusable", stream=os.path.basename(directory))] if why else []
+
+
+def _unlisted(silent: t.Mapping[str, str]) -> list[Note]:
+    return [
+        Note(
+            "not_compared",
+            f"accounts, {name}: its streams could not be listed. {why}",
+            cause="account_unlisted",
+            account=name,
+        )
+        for name, why in silent.items()
+    ]
 
 
 async def inventory_of(context: Context, picture: Picture, peer: str, known: Known | None = None) -> Inventory:
@@ -210,7 +224,7 @@ async def inventory_of(context: Context, picture: Picture, peer: str, known: Kno
 def read_backups(context: Context) -> Known:
     """The backups in `backups`, and warnings about those that cannot be used. Raises PathError."""
     known: list[KnownBackup] = []
-    warnings: list[str] = []
+    warnings: list[Note] = []
     for given in context.params.get("backups") or ():
         path = os.path.realpath(normal_path(given))
         if not is_dir(path):
@@ -222,7 +236,7 @@ def read_backups(context: Context) -> Known:
         for directory, account in directories:
             one, why = _known(directory, account)
             known.extend([one] if one else [])
-            warnings.extend([f"backups: {directory} cannot be used: {why}"] if why else [])
+            warnings += _unusable(directory, why)
     return known, warnings
 
 
@@ -285,14 +299,14 @@ class Vanished:
 
     backups: tuple[KnownBackup, ...]
     given_up: tuple[Accepted, ...]
-    warnings: tuple[str, ...]
+    warnings: tuple[Note, ...]
 
 
 def vanished(context: Context, accounts: t.Mapping[str, str]) -> Vanished:
     """The vanished streams of the sets in `backups`. `accounts` maps ids to names."""
     known: list[KnownBackup] = []
     given_up: list[Accepted] = []
-    warnings: list[str] = []
+    warnings: list[Note] = []
     for given in context.params.get("backups") or ():
         for name, sets in _accounts(os.path.realpath(normal_path(given)), _DEPTH):
             about = next((one.about for one in reversed(sets) if one.about), None)
@@ -306,7 +320,7 @@ def vanished(context: Context, accounts: t.Mapping[str, str]) -> Vanished:
                 directory = os.path.join(os.path.dirname(sets[0].path), gone.set, stream)
                 one, why = _known(directory, name)
                 known.extend([one] if one else [])
-                warnings.extend([f"backups: {directory} cannot be used: {why}"] if why else [])
+                warnings += _unusable(directory, why)
     return Vanished(tuple(known), tuple(given_up), tuple(warnings))
 
 

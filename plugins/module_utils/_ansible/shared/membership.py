@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import typing as t
 
+from ..._base.notes import Note, located
 from ..._base.progress import meter
 from ..._base.text import is_or_are, streams_or_consumers
 from ..._cluster.changes.plan import Refusal, resolve, some_of
@@ -43,10 +44,12 @@ def member_names(picture: Picture, without: str = "") -> list[str]:
     return sorted(picture.server(peer).label for peer in members if peer != without)
 
 
-def not_a_member(name: str, picture: Picture) -> str:
-    return (
+def not_a_member(name: str, picture: Picture) -> Note:
+    return Note(
+        "membership",
         f"{name!r} is not a member. Either it was removed already, or the name is wrong. Members:"
-        f" {', '.join(member_names(picture))}."
+        f" {', '.join(member_names(picture))}.",
+        cause="not_a_member",
     )
 
 
@@ -61,12 +64,17 @@ def check_leader(picture: Picture) -> None:
         )
 
 
-def left_degraded(values: dict[str, t.Any]) -> tuple[str, ...]:
-    """A warning about items that are not whole, if waiting does not help."""
-    reasons = values.get("reasons") or {}
-    if not reasons:
-        return ()
-    return (f"{not_whole(reasons)}, and waiting does not help: {reasons_of(reasons)}.",)
+def left_degraded(values: dict[str, t.Any]) -> tuple[Note, ...]:
+    """A warning for each item that is not whole, if waiting does not help."""
+    return tuple(
+        Note(
+            "replicas_missing",
+            f"{label} is not whole, and waiting does not help: {why}.",
+            cause="degraded",
+            **located(label),
+        )
+        for label, why in sorted((values.get("reasons") or {}).items())
+    )
 
 
 def not_whole(items: t.Sized) -> str:

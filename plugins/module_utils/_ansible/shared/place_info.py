@@ -9,6 +9,7 @@ from __future__ import annotations
 import datetime
 import typing as t
 
+from ..._base.notes import Note
 from ..._base.paths import account_of
 from ..._base.text import count
 from ..._base.times import with_both_names
@@ -45,7 +46,7 @@ def place_info(context: Context, stop: t.Callable[[], bool]) -> Outcome:
     now = datetime.datetime.now(datetime.timezone.utc)
     sets: list[Json] = []
     backups: list[Json] = []
-    lost: list[str] = []
+    lost: list[Note] = []
     for directory, heads in accounts:
         listed = {one.name: _set_json(f"{store.place}/{directory}", one, heads[-1], now) for one in heads}
         shown = [name for name, one in listed.items() if one["newest"] or not params["newest_only"]]

@@ -9,6 +9,7 @@ from __future__ import annotations
 import dataclasses
 import typing as t
 
+from ..._base.notes import Note
 from ..._base.paths import account_of
 from ..._base.times import parse_ns
 from ..._cluster.findings.losses import Accepted, Earlier
@@ -37,7 +38,7 @@ class RemoteSets:
             (directory, heads[-1].name): _known(directory, opened[directory]) for directory, heads in accounts
         }
         self.newest = [one for backups in self._sets.values() for one in backups.values()]
-        self.warnings: list[str] = []
+        self.warnings: list[Note] = []
 
     def _open(self, directory: str, name: str) -> Documents:
         return documents(Source(self._store, directory, read_set(self._store, directory, name), self._keys))
@@ -48,7 +49,13 @@ class RemoteSets:
                 self._sets[directory, name] = _known(directory, self._open(directory, name))
             except (StoreError, BackupError) as exc:
                 self._sets[directory, name] = {}
-                self.warnings.append(f"place: {self._store.place}/{directory}/{name} cannot be used: {exc}")
+                self.warnings.append(
+                    Note(
+                        "repository_damaged",
+                        f"place: {self._store.place}/{directory}/{name} cannot be used: {exc}",
+                        cause="set_unusable",
+                    )
+                )
         return self._sets[directory, name].get(stream)
 
     def vanished(self, accounts: t.Mapping[str, str]) -> Vanished:

@@ -29,7 +29,7 @@ async def at_place(context: Context, parent: str, work: t.Callable[[Store, str],
 
         def named(text: str) -> str:
             new = text.replace(path, f"{store.place}/{account}")
-            return Note(text.kind, new) if isinstance(text, Note) else new
+            return text.reworded(new) if isinstance(text, Note) else new
 
         def renamed(failure: Exception | None) -> Exception | None:
             if isinstance(failure, NatsError):

@@ -170,13 +170,17 @@ def _check_subject(name: str, subject: str) -> None:
         raise OptionsError(f"{name}: {subject!r} is not a subject; wildcards are * for a token and > at the end.")
 
 
-def unmatched_subjects(results: t.Sequence[RestoreResult], chosen: Selection) -> tuple[str, ...]:
+def unmatched_subjects(results: t.Sequence[RestoreResult], chosen: Selection) -> tuple[Note, ...]:
     """Warnings about subjects that match no message of any stream that was read."""
     read = [result.unmatched for result in results if result.selected is not None]
     idle = frozenset.intersection(*read) if read else frozenset()
     return tuple(
-        f"{option}: no message to restore matches {', '.join(repr(one) for one in given if one in idle)}. Check the"
-        " spelling."
+        Note(
+            "option_unmatched",
+            f"{option}: no message to restore matches {', '.join(repr(one) for one in given if one in idle)}. Check the"
+            " spelling.",
+            cause=option,
+        )
         for option, given in (("subjects", chosen.subjects), ("exclude_subjects", chosen.exclude))
         if idle.intersection(given)
     )

@@ -99,7 +99,16 @@ async def watching_strays(context: Context, session: Session) -> t.AsyncIterator
             seen = _Seen(Watch(await open_one(), reopen=open_one), session)
             await seen.start()
         except (NatsError, UnknownDomainError) as exc:
-            yield None, (Note("not_compared", f"The run did not look for stray copies. The option system: {exc}"),)
+            yield (
+                None,
+                (
+                    Note(
+                        "not_compared",
+                        f"The run did not look for stray copies. The option system: {exc}",
+                        cause="stray_copies",
+                    ),
+                ),
+            )
         else:
             yield seen, ()
     finally:

@@ -9,6 +9,7 @@ from __future__ import annotations
 import dataclasses
 import typing as t
 
+from ..._base.notes import Note, located
 from ..._base.text import count, is_or_are
 from ..._nats.answers import EXCLUDE
 from ..findings.disks import room_refusals, without_room
@@ -147,23 +148,25 @@ def _may_hold_more(picture: Picture, target: Server, inventory: Inventory) -> bo
     return bool(inventory.unseen or (doubtful and target.peer not in picture.usable))
 
 
-def _warnings(picture: Picture, target: Server, inventory: Inventory, streams: list[Stream]) -> list[str]:
-    warnings = list(inventory.notes)
-    warnings.append(
+def _warnings(picture: Picture, target: Server, inventory: Inventory, streams: list[Stream]) -> list[Note]:
+    text = (
         f"{target.label} is still a member. It counts for the quorum, and may get new streams. Remove it soon, or give"
         " it the server tag !jetstream."
     )
+    warnings = [*inventory.notes, Note("membership", text, cause="still_member")]
+    if target.peer in picture.usable:
+        return warnings
     waiting = inventory.unseen
-    silent = target.peer not in picture.usable
-    if silent and (waiting or inventory.unknown):
-        names = some_of(one.label for one in waiting) or "it is not known which ones"
-        warnings.append(f"Streams that only {target.label} has are moved off when it is back ({names}).")
-    blocked = sorted({f"{one.account} > {one.stream}" for one in waiting if one.consumer} & {s.label for s in streams})
-    if blocked and silent:
-        warnings.append(
-            f"{some_of(blocked)} cannot leave {target.label} yet: only {target.label} has some of their consumers."
+    for label in [one.label for one in waiting] or (["it is not known which ones"] if inventory.unknown else []):
+        text = f"Streams that only {target.label} has are moved off when it is back ({label})."
+        warnings.append(Note("membership", text, cause="move_waits", **located(label)))
+    blocked = {f"{one.account} > {one.stream}" for one in waiting if one.consumer} & {s.label for s in streams}
+    for label in sorted(blocked):
+        text = (
+            f"{label} cannot leave {target.label} yet: only {target.label} has some of its consumers."
             f" Start {target.label} again with its disk, or delete these consumers."
         )
+        warnings.append(Note("membership", text, cause="move_blocked", **located(label)))
     return warnings
 
 

@@ -10,6 +10,7 @@ import dataclasses
 import typing as t
 
 from ..._base import text
+from ..._base.notes import Note
 from ..._nats.answers import peer_id
 from ..errors import RefusedError
 from ..picture.holdings import Held
@@ -46,7 +47,7 @@ class Plan:
     target: Server
     needed: bool
     refusals: tuple[Refusal, ...] = ()
-    warnings: tuple[str, ...] = ()
+    warnings: tuple[Note, ...] = ()
     arithmetic: str = ""
     lost: tuple[Held, ...] = ()
     unhealed: tuple[str, ...] = ()

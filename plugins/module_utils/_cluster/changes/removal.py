@@ -9,6 +9,7 @@ from __future__ import annotations
 import dataclasses
 import typing as t
 
+from ..._base.notes import Note
 from ..._base.text import count, is_or_are, streams_or_consumers
 from ..picture.holdings import Held
 from ..picture.inventory import Inventory
@@ -35,16 +36,24 @@ def unhealable(picture: Picture, gone: frozenset[str]) -> list[tuple[Stream, str
     return found
 
 
-def _no_spare(picture: Picture, unhealed: list[tuple[Stream, str]], required: bool) -> tuple[list[Refusal], list[str]]:
+def _no_spare(picture: Picture, unhealed: list[tuple[Stream, str]], required: bool) -> tuple[list[Refusal], list[Note]]:
     """About streams that get no new copy: refusals if a spare server is `required`, else warnings."""
-    if not unhealed:
-        return [], []
+    if not (unhealed and required):
+        return [], [
+            Note(
+                "replicas_missing",
+                f"No server can take the missing copies of {one.label} ({why}). It would keep fewer replicas than"
+                " configured. If you add a server that fits after the removal, it gets a copy within seconds.",
+                cause="no_spare",
+                account=one.account,
+                stream=one.name,
+            )
+            for one, why in unhealed
+        ]
     text = (
         f"No server can take the missing copies of {some_of(f'{one.label} ({why})' for one, why in unhealed)}. These"
         " streams would keep fewer replicas than configured."
     )
-    if not required:
-        return [], [f"{text} If you add a server that fits after the removal, it gets a copy within seconds."]
     stopped = [one for one, _why in unhealed if not one.group.has_quorum]
     if stopped:
         dead = {replica.peer for one in stopped for replica in one.group.voters if not replica.alive}
@@ -97,15 +106,16 @@ def plan_removal(
     refusals.extend(refused)
     warnings = [
         *inventory.notes,
-        *filter(None, [stalled_by_leader(picture)]),
+        *_old_leader(picture),
         *_unseen_cluster(picture, target, fenced),
         *warned,
     ]
     comes_back = return_of_removed(oldest_line(picture))
-    warnings.append(
+    text = (
         f"If {target.label} is started again, it becomes a member again {comes_back} and deletes the streams on its"
         " disk. Disable its service. If you may still need its data, copy its store directory first."
     )
+    warnings.append(Note("membership", text, cause="may_rejoin"))
     return Plan(
         target,
         True,
@@ -137,7 +147,12 @@ def only_accepted(plan: Plan, unknown: t.Iterable[str], accepted: t.Collection[s
     return dataclasses.replace(plan, refusals=tuple(refusals)) if plan.needed else plan
 
 
-def _unseen_cluster(picture: Picture, target: Server, fenced: bool) -> list[str]:
+def _old_leader(picture: Picture) -> list[Note]:
+    text = stalled_by_leader(picture)
+    return [Note("membership", text, cause="old_meta_leader")] if text else []
+
+
+def _unseen_cluster(picture: Picture, target: Server, fenced: bool) -> list[Note]:
     """A warning if the server may be alone in its cluster: without routes, a frozen server looks like a dead one."""
     live = [server for server in picture.servers if server.alive]
     unseen = frozenset[str]().union(*(server.gateways for server in live)) - {server.cluster for server in live}
@@ -145,7 +160,7 @@ def _unseen_cluster(picture: Picture, target: Server, fenced: bool) -> list[str]
         return []
     names = ", ".join(sorted(unseen))
     text = f"No server of cluster {names} answers. If {target.label} was in it, it may be frozen and not dead."
-    return [f"{text} Make sure that it is off."]
+    return [Note("membership", f"{text} Make sure that it is off.", cause="may_be_frozen")]
 
 
 def _broken(picture: Picture, gone: frozenset[str]) -> list[Refusal]:
@@ -206,8 +221,9 @@ def plan_stream_removal(
     unhealed = [] if healed else [(stream, why_not(picture, stream, gone))]
     refused, warned = _no_spare(picture, unhealed, require_spare)
     refusals.extend(refused)
-    warnings = [*filter(None, [stalled_by_leader(picture)]), *warned]
+    warnings = [*_old_leader(picture), *warned]
     if warned:
-        warnings.append("Versions before 2.15 refuse the removal without such a server (10075).")
+        text = "Versions before 2.15 refuse the removal without such a server (10075)."
+        warnings.append(Note("membership", text, cause="spare_required"))
     labels = tuple(one.label for one, _why in unhealed)
     return Plan(target, True, tuple(refusals), tuple(warnings), arithmetic, held, labels)

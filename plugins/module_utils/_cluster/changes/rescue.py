@@ -9,6 +9,7 @@ from __future__ import annotations
 import dataclasses
 import typing as t
 
+from ..._base.notes import Note
 from ..._nats.answers import peer_id
 from ..picture.holdings import LastPicture
 from ..picture.inventory import KnownBackup, newest, states
@@ -60,7 +61,7 @@ def known_states(
     return {account: streams for account, streams in known.items() if streams}
 
 
-def behind(picture: Picture, known: KnownStates) -> tuple[list[str], list[str]]:
+def behind(picture: Picture, known: KnownStates) -> tuple[list[Note], list[Note]]:
     """Streams that all survivors have only in an older state, and streams that no survivor has."""
     best: dict[tuple[str, str], int] = {}
     for stream in picture.streams:
@@ -74,9 +75,15 @@ def behind(picture: Picture, known: KnownStates) -> tuple[list[str], list[str]]:
             if have is None and last == 0:
                 continue  # the user set it to 0: it was deleted
             if have is None:
-                absent.append(f"{account} > {name} (was at {last})")
+                text = f"{account} > {name} (was at {last})"
+                absent.append(
+                    Note("data_lost", text, cause="no_copy", account=account, stream=name, sequences=(1, last))
+                )
             elif have < last:
-                stale.append(f"{account} > {name} (at {have}, was at {last})")
+                text = f"{account} > {name} (at {have}, was at {last})"
+                stale.append(
+                    Note("data_lost", text, cause="old_copy", account=account, stream=name, sequences=(have + 1, last))
+                )
     return stale, absent
 
 
@@ -169,30 +176,32 @@ def _dead_refusals(picture: Picture, meta: Meta, dead: dict[str, str], fenced: b
     return refusals
 
 
-def _known(picture: Picture, known: KnownStates | None, accept_stale: bool, refusals: list[Refusal]) -> list[str]:
+def _known(picture: Picture, known: KnownStates | None, accept_stale: bool, refusals: list[Refusal]) -> list[Note]:
     """Refuse if the survivors' data is older than known. Returns warnings."""
     if not known:
         text = (
             "Without known_states, last_picture or backups, nobody can check how old the survivors' data is. A survivor"
             " that died before the others silently rolls the cluster back."
         )
-        return [text]
+        return [Note("not_compared", text, cause="no_known_states")]
     stale, absent = behind(picture, known)
     warnings = []
     if stale:
-        text = f"The survivors have old data: {some_of(stale)}."
         if accept_stale:
-            warnings.append(f"{text} Newer messages are lost.")
+            warnings += [one.reworded(f"The survivors have old data: {one}. Newer messages are lost.") for one in stale]
         else:
+            text = f"The survivors have old data: {some_of(stale)}."
             more = (
                 "A rescue would roll the cluster back. Start a dead server with its disk instead, or set accept_stale."
             )
             refusals.append(Refusal("stale_survivor", f"{text} {more}"))
     if absent:
-        text = f"No survivor has a copy of {some_of(absent)}."
         if accept_stale:
-            warnings.append(f"{text} Restore them after the rescue.")
+            warnings += [
+                one.reworded(f"No survivor has a copy of {one}. Restore it after the rescue.") for one in absent
+            ]
         else:
+            text = f"No survivor has a copy of {some_of(absent)}."
             more = (
                 "Either only dead servers had them, or they were deleted, or the survivors have old data. If they were"
                 " deleted, set them to 0 in known_states. To go on without them, set accept_stale, and restore them"

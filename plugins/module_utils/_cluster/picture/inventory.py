@@ -9,6 +9,7 @@ from __future__ import annotations
 import dataclasses
 import typing as t
 
+from ..._base.notes import Note
 from ..._nats.errors import NatsError
 from ..._nats.pages import Lister, read_names
 from ..._snapshot.states import Key, State
@@ -27,7 +28,7 @@ class Inventory:
 
     held: tuple[Held, ...]
     unknown: tuple[str, ...]
-    notes: tuple[str, ...] = ()
+    notes: tuple[Note, ...] = ()
     as_of: float | None = None
     silent: t.Mapping[str, str] = dataclasses.field(default_factory=dict)
 
@@ -108,19 +109,21 @@ def take_inventory(
     have = newest(backups, picture.accounts)
     held = {one.key: one for one in of_servers(picture, peer)}
     covered: set[str] = set()
-    notes: list[str] = []
+    notes: list[Note] = []
     if lists_its_streams(picture, peer):
         return Inventory(tuple(with_backups(one, have) for one in held.values()), ())
     usable = last is not None and peer in last.listed
     if last is not None and not usable:
-        notes.append(
+        text = (
             "last_picture does not show what this server had, because the server did not list its streams at that time."
         )
+        notes.append(Note("not_compared", text, cause="picture_incomplete"))
     if last is not None and usable:
         held.update((one.key, one) for one in of_last_picture(picture, last, peer))
         covered |= last.accounts
         age = max(picture.taken - last.taken, 0.0)
-        notes.append(f"last_picture is {age:.0f} s old. It does not show newer streams.")
+        text = f"last_picture is {age:.0f} s old. It does not show newer streams."
+        notes.append(Note("not_compared", text, cause="picture_old"))
     silent = {one.peer for one in picture.servers if one.member and not lists_its_streams(picture, one.peer)}
     asked = {known.account: known for known in names or ()}
     for known in asked.values():

@@ -10,6 +10,7 @@ import contextlib
 import dataclasses
 import typing as t
 
+from ..._base.notes import Note
 from ..._base.text import count, size
 from ..._nats.api import JetStream
 from ..._nats.errors import NatsError
@@ -62,7 +63,9 @@ async def carry_out_bucket(js: JetStream, kind: BucketKind, plan: StreamPlan, ru
     bucket = plan.name[len(kind.prefix) :]
     with speaking_of(kind, bucket):
         done = await carry_out_stream(js, plan, rules)
-    return dataclasses.replace(done, warnings=tuple(in_bucket_words(kind, bucket, text) for text in done.warnings))
+    return dataclasses.replace(
+        done, warnings=tuple(one.reworded(in_bucket_words(kind, bucket, one)) for one in done.warnings)
+    )
 
 
 def _need_bucket(kind: BucketKind, bucket: str, config: Json) -> None:
@@ -72,13 +75,14 @@ def _need_bucket(kind: BucketKind, bucket: str, config: Json) -> None:
         raise ApplyError(f"{text} Change or delete it with jetstream_stream.", error="not_a_bucket")
 
 
-def _hidden(kind: BucketKind, bucket: str, plan: StreamPlan) -> t.Iterator[str]:
+def _hidden(kind: BucketKind, bucket: str, plan: StreamPlan) -> t.Iterator[Note]:
     """Say if an ordinary bucket would have keys that its clients cannot see, because it was a mirror."""
     origin: Json = next((one.before for one in plan.changes if one.name == "mirror" and not one.after), {})
     copied = plan.live.state.messages if plan.live and plan.action == "update" else 0
     if origin and copied and origin.get("name") != plan.name and not origin.get("subject_transforms"):
         text = f"{kind.title} {bucket}: its clients do not see the keys that it has copied from another bucket."
-        yield f"{text} To copy keys under the name of this bucket, use sources instead of a mirror."
+        text += " To copy keys under the name of this bucket, use sources instead of a mirror."
+        yield Note("keys_hidden", text, stream=plan.name, origin=origin["name"], messages=copied)
 
 
 def _need_empty(kind: BucketKind, bucket: str, live: StreamInfo) -> None:
@@ -98,7 +102,7 @@ def of_bucket(kind: BucketKind, plan: StreamPlan) -> StreamPlan:
         name=bucket,
         changes=tuple(bucket_changes(kind, bucket, plan.changes)),
         losses=tuple(dataclasses.replace(loss, field=option_of(loss.field)) for loss in plan.losses),
-        warnings=tuple(in_bucket_words(kind, bucket, text) for text in plan.warnings),
+        warnings=tuple(one.reworded(in_bucket_words(kind, bucket, one)) for one in plan.warnings),
     )
 
 

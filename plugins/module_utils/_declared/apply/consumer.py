@@ -9,6 +9,7 @@ from __future__ import annotations
 import contextlib
 import dataclasses
 
+from ..._base.notes import Note
 from ..._base.text import count
 from ..._base.waiting import Deadline, retried
 from ..._nats.api import JetStream
@@ -226,13 +227,15 @@ async def _plan_presence(js: JetStream, plan: ConsumerPlan, declared: Json, rule
     return plan
 
 
-async def _limited_batch(js: JetStream, plan: ConsumerPlan, declared: Json, wanted: Json) -> tuple[str, ...]:
+async def _limited_batch(js: JetStream, plan: ConsumerPlan, declared: Json, wanted: Json) -> tuple[Note, ...]:
     """The warning about a new consumer that is declared without a limit for requests, on a server that has one."""
     if plan.live or declared.get("max_batch") != 0 or wanted["deliver_subject"] or not plan.stream.created:
         return ()
     text = f"consumer {plan.stream.name} > {plan.name}: the server makes max_batch its own limit, not 0."
     limited = await is_highest(js, Doubt(plan.stream.name, "max_batch", _LARGEST))
-    return (f"{text} Leave max_batch out.",) if limited else ()
+    text += " Leave max_batch out."
+    note = Note("declaration_ignored", text, cause="value_replaced", stream=plan.stream.name, consumer=plan.name)
+    return (note,) if limited else ()
 
 
 async def _has_passed_jobs(js: JetStream, stream: StreamInfo, found: ConsumerInfo, wanted: Json) -> bool:

@@ -11,6 +11,7 @@ import dataclasses
 import typing as t
 import uuid
 
+from ..._base.notes import Note
 from ..._base.text import count, listing
 from ..._base.times import parse_ns
 from ..._nats.api import JetStream
@@ -177,17 +178,18 @@ async def _will_change(js: JetStream, stream: StreamInfo) -> bool:
     return any(now[field] != then[field] for field in _DECIDING)
 
 
-def consumer_warnings(stream: StreamInfo, wanted: Json, live: ConsumerInfo | None) -> tuple[str, ...]:
+def consumer_warnings(stream: StreamInfo, wanted: Json, live: ConsumerInfo | None) -> tuple[Note, ...]:
     """Why a consumer would deliver nothing, although the server accepts it."""
     found = _unmatched(stream, wanted)
     subject = wanted["deliver_subject"]
     if live and subject and live.config.get("deliver_subject") == subject and not live.push_bound:
         text = f"consumer {stream.name} > {wanted['name']}: nobody listens on its deliver_subject {subject} now."
-        found += (f"{text} It delivers nothing until a client does.",)
+        text += " It delivers nothing until a client does."
+        found += (Note("consumer_idle", text, cause="no_listener", stream=stream.name, consumer=wanted["name"]),)
     return found
 
 
-def _unmatched(stream: StreamInfo, wanted: Json) -> tuple[str, ...]:
+def _unmatched(stream: StreamInfo, wanted: Json) -> tuple[Note, ...]:
     """A warning about filters that match no subject of the stream."""
     config = stream.config
     if config.get("mirror") or config.get("sources") or config.get("subject_transform"):
@@ -197,7 +199,8 @@ def _unmatched(stream: StreamInfo, wanted: Json) -> tuple[str, ...]:
     if not dead:
         return ()
     text = f"consumer {stream.name} > {wanted['name']}: the stream takes no subject that matches {listing(dead)}."
-    return (f"{text} Its subjects: {listing(subjects)}.",)
+    text += f" Its subjects: {listing(subjects)}."
+    return (Note("consumer_idle", text, cause="filter_unmatched", stream=stream.name, consumer=wanted["name"]),)
 
 
 # ------------------------------------------------------------

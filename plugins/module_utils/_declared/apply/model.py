@@ -83,7 +83,7 @@ class Applied:
 
     info: StreamInfo | None
     backup: str = ""
-    warnings: tuple[str, ...] = ()
+    warnings: tuple[Note, ...] = ()
 
 
 @dataclasses.dataclass(frozen=True)
@@ -101,7 +101,7 @@ class StreamPlan:
     wanted: Json | None
     changes: tuple[Change, ...] = ()
     losses: tuple[Loss, ...] = ()
-    warnings: tuple[str, ...] = ()
+    warnings: tuple[Note, ...] = ()
     resumes: str = ""
     brings_back: bool = True
 
@@ -122,13 +122,13 @@ class ConsumerPlan:
     live: ConsumerInfo | None
     wanted: Json | None
     changes: tuple[Change, ...] = ()
-    warnings: tuple[str, ...] = ()
+    warnings: tuple[Note, ...] = ()
     start: int = 0
     again: int = 0
     record: Record | None = None
     losses: tuple[Loss, ...] = ()
     left: frozenset[str] = frozenset()
-    replaced: tuple[str, ...] = ()
+    replaced: tuple[Note, ...] = ()
 
     @property
     def open_jobs(self) -> int:
@@ -149,11 +149,17 @@ class ConsumerPlan:
         return max(min(passed, int(self.live.delivered.get("consumer_seq") or 0)), self.again)
 
     @property
-    def repeated(self) -> tuple[str, ...]:
+    def repeated(self) -> tuple[Note, ...]:
         """The warning about these messages."""
-        text = f"it is created again, and delivers up to {count(self.repeats, 'message')} a second time"
-        return (
-            (Note("messages_redelivered", f"consumer {self.stream.name} > {self.name}: {text}."),)
-            if self.repeats
-            else ()
+        if not self.repeats:
+            return ()
+        note = Note(
+            "messages_redelivered",
+            f"consumer {self.stream.name} > {self.name}: it is created again, and delivers up to"
+            f" {count(self.repeats, 'message')} a second time.",
+            cause="recreated",
+            stream=self.stream.name,
+            consumer=self.name,
+            messages=self.repeats,
         )
+        return (note,)

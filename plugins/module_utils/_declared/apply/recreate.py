@@ -16,7 +16,6 @@ from ..._backup.options import BackupOptions
 from ..._backup.preflight import check_memory
 from ..._backup.stream import backup_stream
 from ..._base.lookup import is_dir
-from ..._base.notes import Note
 from ..._base.text import count, listing
 from ..._base.threads import in_thread
 from ..._base.times import ZERO, parse_ns
@@ -161,7 +160,7 @@ async def recreate(js: JetStream, plan: StreamPlan, rules: Rules) -> Applied:
         return Applied(None, backup.path)
     result = await _restore(session, backup, rules, _laid_over(backup.config, plan.wanted, plan.changes))
     # This run deleted the old stream, or has said already that an earlier one did.
-    notes = tuple(note for note in result.warnings if not (isinstance(note, Note) and note.kind == "resumed"))
+    notes = tuple(note for note in result.warnings if note.kind != "resumed")
     return Applied(None, backup.path, notes)
 
 

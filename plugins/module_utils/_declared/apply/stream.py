@@ -12,6 +12,7 @@ import dataclasses
 import time
 import typing as t
 
+from ..._base.notes import Note
 from ..._base.text import count, listing
 from ..._base.times import parse_ns
 from ..._base.waiting import until
@@ -102,7 +103,8 @@ async def plan_stream(
         require_mirror_stays(found, wanted)
     warnings = [*seen.replaced, *_copied_again(found, wanted)]
     if own is not None:
-        warnings.append(f"stream {name}: a run that was killed left it without its subjects. It gets them back.")
+        text = f"stream {name}: a run that was killed left it without its subjects. It gets them back."
+        warnings.append(Note("resumed", text, cause="subjects", stream=name))
     plan = StreamPlan(name, "update", found, wanted, differing, warnings=tuple(warnings))
     if not differing:
         return plan if own is not None or has_note(found.config, SETTLING) else dataclasses.replace(plan, action="none")
@@ -122,13 +124,14 @@ async def _compared(js: JetStream, name: str, declared: Json, live: Json | None,
     )
 
 
-def _copied_again(live: StreamInfo, wanted: Json) -> t.Iterator[str]:
+def _copied_again(live: StreamInfo, wanted: Json) -> t.Iterator[Note]:
     """Warn of a source that replaces another one of the same origin. The server takes it for a new one."""
     before, after = ({source_key(one): one for one in config.get("sources") or ()} for config in (live.config, wanted))
     ended = {one["name"] for key, one in before.items() if key not in after} if live.last_seq else set()
     for name in sorted(ended & {one["name"] for key, one in after.items() if key not in before}):
         text = f"stream {live.name}: its source {name} changes, so it can copy messages of {name} a second time."
-        yield f"{text} To begin behind them, set opt_start_seq of that source."
+        text += " To begin behind them, set opt_start_seq of that source."
+        yield Note("duplicates_possible", text, cause="source_changed", stream=live.name, origin=name)
 
 
 async def _plan_return(js: JetStream, name: str, declared: Json, rules: Rules, backup: Backup) -> StreamPlan:
@@ -142,7 +145,8 @@ async def _plan_return(js: JetStream, name: str, declared: Json, rules: Rules, b
     await check_stream(js, seen.wanted, None, ())
     comes = await brings_back(js, backup.state, seen.wanted, seen.changes)
     text = f"stream {name}: a run that was killed deleted it. It comes back from the backup {backup.path}."
-    return StreamPlan(name, "recreate", None, seen.wanted, seen.changes, (), (text,), backup.path, comes)
+    note = Note("resumed", text, cause="recreate", stream=name)
+    return StreamPlan(name, "recreate", None, seen.wanted, seen.changes, (), (note,), backup.path, comes)
 
 
 async def _plan_again(

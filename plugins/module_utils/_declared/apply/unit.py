@@ -58,7 +58,7 @@ class Unit:
     claims: tuple[Claim, ...] = ()
     gaps: tuple[ConsumerInfo, ...] = ()
     bridges: tuple[str, ...] = ()
-    notes: tuple[str, ...] = ()
+    notes: tuple[Note, ...] = ()
 
     @property
     def steps(self) -> tuple[StreamPlan | ConsumerPlan, ...]:
@@ -70,7 +70,7 @@ class Unit:
         return tuple(one for one in every if one.action != "none")
 
     @property
-    def warnings(self) -> tuple[str, ...]:
+    def warnings(self) -> tuple[Note, ...]:
         """Those of the steps, and those about the declaration itself."""
         own = (one.replaced if one.action == "none" else one.warnings for one in self.consumers)
         return (*self.stream.warnings, *(text for texts in own for text in texts), *self.notes)
@@ -213,16 +213,21 @@ class UnitPlanner:
         action = "update" if plan.action == "none" else plan.action
         return dataclasses.replace(plan, action=action, losses=(*plan.losses, *lost))
 
-    def _kept_until_restart(self, plan: StreamPlan, interim: Json | None) -> t.Iterator[str]:
+    def _kept_until_restart(self, plan: StreamPlan, interim: Json | None) -> t.Iterator[Note]:
         """Only when they load a stream do servers prepare to drop what consumers without acknowledgements received."""
         before = (interim or self._now or self._wanted)["retention"]
         careless = any(one.config.get("ack_policy") == "none" for one in self._expected.values())
         if careless and before == "limits" and self._wanted["retention"] == "interest":
             text = f"stream {plan.name}: it keeps what consumers without acknowledgements have received"
-            yield Note("restart_needed", f"{text}, until its server restarts. No message is lost, but it can fill up.")
+            yield Note(
+                "restart_needed",
+                f"{text}, until its server restarts. No message is lost, but it can fill up.",
+                cause="ack_none",
+                stream=plan.name,
+            )
 
 
-def _repeated_work(plans: t.Sequence[ConsumerPlan], moves: t.Sequence[Move]) -> t.Iterator[str]:
+def _repeated_work(plans: t.Sequence[ConsumerPlan], moves: t.Sequence[Move]) -> t.Iterator[Note]:
     """Warnings about messages that come a second time, or to a consumer that begins somewhere else."""
     by_name = {one.name: one for one in moves}
     for plan in plans:
@@ -236,7 +241,14 @@ def _repeated_work(plans: t.Sequence[ConsumerPlan], moves: t.Sequence[Move]) -> 
             continue
         if heirs := [one.name for one in moves if by_name[plan.name].hands_to(one)]:
             text = f"its subjects go to {listing(heirs)}, but not its position, sequence {Claim.of(old).start}"
-            yield Note("consumer_changed", f"{what}: {text}. So its messages can be delivered a second time.")
+            yield Note(
+                "consumer_changed",
+                f"{what}: {text}. So its messages can be delivered a second time.",
+                cause="subjects_moved",
+                stream=plan.stream.name,
+                consumer=plan.name,
+                sequences=(1, int(old.delivered.get("stream_seq") or 0)),
+            )
 
 
 # ------------------------------------------------------------

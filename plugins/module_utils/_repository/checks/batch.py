@@ -15,6 +15,7 @@ import time
 import typing as t
 
 from ..._base.files import bytes_in
+from ..._base.notes import Note
 from ..._base.progress import meter
 from ..._base.threads import processors
 from .backup import Backup, inspect
@@ -40,7 +41,7 @@ class CheckResult:
 
     backup: Backup
     checked: FullCheck | None
-    warning: str = ""
+    warning: Note | None = None
 
 
 def check_backups(
@@ -86,7 +87,7 @@ def check_backups(
             if share.max_duration is not None and clock() - begun >= share.max_duration:
                 return None
             backup = inspected(directory, "full")
-            warning = save_check(backup) if write and backup.data else ""
+            warning = save_check(backup) if write and backup.data else None
             return CheckResult(backup, last_check(backup), warning)
 
         done = dict(zip(chosen, executor.map(full, chosen)))

@@ -14,6 +14,7 @@ import typing as t
 
 from ..._base.files import SIDE_FILE, read_optional, replace_file, why
 from ..._base.lookup import is_link, status
+from ..._base.notes import Note
 from ..._base.shapes import Shape, stamped, too_new
 from ..._base.times import now
 from ..._nats.model import Json
@@ -126,17 +127,14 @@ def last_check(backup: Backup) -> FullCheck | None:
     return None
 
 
-def save_check(backup: Backup) -> str:
-    """Save the full check that was just done. Returns a warning if that fails, else an empty text."""
+def save_check(backup: Backup) -> Note | None:
+    """Save the full check that was just done. Returns a warning if that fails."""
     engine = (backup.report.engine if backup.report else None) or ""
     problems = tuple(problem.id for problem in backup.problems)
     checked = FullCheck(identity(backup), now(), backup.valid, problems, engine)
     wrong = write_note(backup, CHECKED, vars(checked))
-    return (
-        f"{backup.path}: the result of the check could not be saved: {wrong}. The next run checks again."
-        if wrong
-        else ""
-    )
+    text = f"{backup.path}: the result of the check could not be saved: {wrong}. The next run checks again."
+    return Note("check_not_saved", text, cause="check", stream=backup.stream) if wrong else None
 
 
 def with_known_damage(backup: Backup, checked: FullCheck | None) -> Backup:
@@ -199,10 +197,11 @@ def last_drill(backup: Backup) -> DrillRecord | None:
     return DrillRecord(**note) if note and note["identity"] == identity(backup) else None
 
 
-def save_drill(backup: Backup, drilled: DrillRecord) -> str:
-    """Save a drill. Returns a warning if that fails, else an empty text."""
+def save_drill(backup: Backup, drilled: DrillRecord) -> Note | None:
+    """Save a drill. Returns a warning if that fails."""
     wrong = write_note(backup, DRILLED, vars(drilled))
-    return f"{backup.path}: the result of the drill could not be saved beside the backup: {wrong}." if wrong else ""
+    text = f"{backup.path}: the result of the drill could not be saved beside the backup: {wrong}."
+    return Note("check_not_saved", text, cause="drill", stream=backup.stream) if wrong else None
 
 
 def drilled_json(drilled: DrillRecord | None) -> Json | None:

@@ -51,14 +51,14 @@ Files = tuple[FileDigest, ...]
 
 def check_sets(
     store: Store, account: str, names: t.Sequence[str], identities: list[t.Any], level: str, stop: t.Callable[[], bool]
-) -> tuple[list[Contents], list[str]]:
+) -> tuple[list[Contents], list[Note]]:
     """Check sets at the level `quick` or `full`. Raises StoreError if the store fails, or the key is wrong.
 
     Returns their backups, and a sentence for each set that is too damaged to be opened.
     """
     checker, sizes = _Checker(level, stop), layout.stored_data(store, account)
     found: dict[str, Contents] = {}
-    lost: dict[str, str] = {}
+    lost: dict[str, Note] = {}
     for name in names:
         try:
             about = layout.read_set(store, account, name)

@@ -59,7 +59,7 @@ class Fetched:
     fetched: int
     changed: bool
     sets: tuple[str, ...]
-    warnings: tuple[str, ...] = ()
+    warnings: tuple[Note, ...] = ()
 
 
 @contextlib.contextmanager

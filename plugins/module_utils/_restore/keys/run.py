@@ -122,7 +122,7 @@ class KeyRestore:
         if plan.writes:
             check_room(info, options.bucket, plan.messages, plan.bytes)
         if reason := options.critical.reason(self.notes):
-            raise CriticalWarningError(f"{reason} Nothing was changed.")
+            raise CriticalWarningError(f"{reason} Nothing was changed.", warnings=options.critical.among(self.notes))
         if plan.replaces and options.safety_backup:
             await self._save(info, backup, check=check)
         try:

@@ -12,6 +12,7 @@ import os
 import typing as t
 
 from ..._base.lookup import is_dir, names_in
+from ..._base.notes import Note
 from ..._repository.errors import InvalidBackupError
 from ..._repository.local import set_file as setfile
 from ..._repository.local.damage import skipped_sets
@@ -35,7 +36,7 @@ class Newest:
     path: str
     selector: Selector
     older: t.Mapping[str, str]
-    warnings: tuple[str, ...]
+    warnings: tuple[Note, ...]
 
     def before_losses(self) -> dict[str, tuple[str, Manifest]]:
         """Each of `older` with the stream's manifest there."""
@@ -60,14 +61,14 @@ def newest(path: str, streams: t.Sequence[str]) -> Newest:
     return Newest(directory, selector, older, (*skipped, *selector.warnings("backup")))
 
 
-def manifests(path: str, streams: tuple[str, ...] = ("*",)) -> tuple[dict[str, Manifest], list[str]]:
-    """The manifests of the backup in `path` by stream, and a sentence for each stream without a usable manifest.
+def manifests(path: str, streams: tuple[str, ...] = ("*",)) -> tuple[dict[str, Manifest], list[Note]]:
+    """The manifests of the backup in `path` by stream, and a warning for each stream without a usable manifest.
 
     Backups of the `nats` command line have no manifest, and do not say when their stream was created.
     """
     described = setfile.load(path)
     found: dict[str, Manifest] = {}
-    without: list[str] = []
+    without: list[Note] = []
     for name in names_in(path):
         directory = os.path.join(path, name)
         if name.startswith(".") or not looks_like_backup(directory) or not selected(name, streams, ()):
@@ -77,10 +78,11 @@ def manifests(path: str, streams: tuple[str, ...] = ("*",)) -> tuple[dict[str, M
         try:
             manifest = load_manifest(directory)
         except InvalidBackupError as exc:
-            without.append(f"{name}: {exc.message}")
+            without.append(Note("stream_skipped", f"{name}: {exc.message}", cause="manifest_invalid", stream=name))
             continue
         if manifest is None:
-            without.append(f"{name}: its backup has no manifest, so it does not say when the stream was created.")
+            text = f"{name}: its backup has no manifest, so it does not say when the stream was created."
+            without.append(Note("stream_skipped", text, cause="no_manifest", stream=name))
         else:
             found[name] = manifest
     return found, without

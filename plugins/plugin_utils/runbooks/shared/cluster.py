@@ -11,6 +11,7 @@ import typing as t
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._base import text
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError, one_of
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.notes import Note
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 
 from ..report import sentence_of
@@ -192,18 +193,21 @@ def short_of_copies(cluster: Picture) -> list[str]:
     ]
 
 
-def stopped_streams(cluster: Picture) -> list[str]:
-    """For each stream that has too few live copies to take messages: a sentence that says so, and what helps."""
+def stopped_streams(cluster: Picture) -> list[Note]:
+    """For each stream that has too few live copies to take messages: a warning that says so, and what helps."""
     found = []
     for stream in cluster.get("streams") or ():
         dead = dead_replicas(stream)
         if dead and not stream["has_quorum"]:
             missing = stream["needed"] - stream["live_replicas"]
             back = "it is" if len(dead) == 1 else f"{missing} of them {'is' if missing == 1 else 'are'}"
-            found.append(
+            message = (
                 f"{stream['account']} > {stream['stream']} is stopped now: {stream['live_replicas']} of"
                 f" {stream['num_replicas']} copies answer, {text.needed(stream['needed'])}. It goes on when"
                 f" {' and '.join(dead)} {'is' if len(dead) == 1 else 'are'} removed, or when {back} back with the disk."
+            )
+            found.append(
+                Note("replicas_missing", message, cause="no_quorum", account=stream["account"], stream=stream["stream"])
             )
     return found
 

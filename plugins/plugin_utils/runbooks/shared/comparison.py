@@ -191,7 +191,7 @@ def add_to_report(
     if not claims:
         planned = {one["object"] for one in report.get("plan") or ()}
         beside = [one for one in found if one["id"] in _RESTORABLE or one["objects"][0] not in planned]
-        warnings = [f"{one['objects'][0]}: {one['detail']} {one['remedy']}" for one in beside]
+        warnings = [verdict.as_warning(one) for one in beside]
         report["warnings"] = [*report.get("warnings", []), *warnings]
         return verdict.close(
             report, (one for one in left if not (one["id"] in LOSSES and one["objects"][0] in planned))

@@ -14,7 +14,7 @@ import typing as t
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import Corrected
 
-from ..report import Draft, ResultEntry, Step
+from ..report import Draft, ResultEntry, Step, Warnings
 from .results import Backups, Finding, Picture, Recovery, Restore
 
 if t.TYPE_CHECKING:
@@ -36,7 +36,7 @@ class BaseDecision(t.TypedDict, total=False):
     confirmed: bool
     action: str
     evidence: list[str]
-    warnings: list[str]
+    warnings: Warnings
     #: Why nothing is done, and the values that were probably meant.
     refusal: str
     corrected: Corrected

@@ -17,7 +17,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices im
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import account_directory_name, is_address
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import listing
 
-from ..report import Json, Report, sentence_of
+from ..report import Json, Report, add_warnings, sentence_of
 from .facts import BaseFacts, ClusterFacts, FetchedCopy
 from .modules import BACKUP_FETCH, BACKUP_INFO, FILE, INFO, Ask, checked, has_failed, path_exists, ran
 from .results import Backup, Backups, BackupSet, OfAccount, Transfer
@@ -83,11 +83,11 @@ def remove_copy(ask: Ask, copy: FetchedCopy, report: Report) -> None:
         return
     what = f"a copy of the backups ({size}) in {copy['path']}"
     if report["outcome"] not in ("done", "nothing_to_do"):
-        report["warnings"].append(f"There is {what}. The next run uses it, and removes it when all is done.")
+        add_warnings(report, [f"There is {what}. The next run uses it, and removes it when all is done."])
         return
     removed = ask(FILE, {"path": copy["path"], "state": "absent"}, real=True)
     if has_failed(removed):
-        report["warnings"].append(f"There is {what}. It could not be removed: {sentence_of(removed)}")
+        add_warnings(report, [f"There is {what}. It could not be removed: {sentence_of(removed)}"])
     else:
         report["evidence"].append(f"This run used {what}, and removed it.")
 

@@ -16,7 +16,16 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices im
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import account_directory_name, account_of
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.selection import Selector
 
-from ..report import Draft, Json, ResultEntry, Step, result_entry, sentence_of, texts
+from ..report import (
+    Draft,
+    Json,
+    ResultEntry,
+    Step,
+    Warnings,
+    module_warnings,
+    result_entry,
+    sentence_of,
+)
 from . import files, given_up, verdict
 from .facts import BaseDecision, ClusterFacts, RestoreRun, Source
 from .modules import ACCOUNT_RESTORE, BACKUP_INFO, STREAM_RESTORE, Ask, checked, has_failed
@@ -534,9 +543,9 @@ def _held(one: RestoredStream) -> str:
     return text.contents(one["messages"], one["consumers"])
 
 
-def warnings_of(runs: t.Sequence[RestoreRun]) -> list[str]:
+def warnings_of(runs: t.Sequence[RestoreRun]) -> Warnings:
     """The warnings of the modules, with the account."""
-    return [f"{run['source']['into']}: {text}" for run in runs for text in texts(run["result"].get("warnings"))]
+    return [one for run in runs for one in module_warnings(run["result"], run["source"]["into"])]
 
 
 def restored(rows: t.Iterable[Row]) -> list[str]:

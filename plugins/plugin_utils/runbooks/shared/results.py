@@ -12,6 +12,8 @@ from __future__ import annotations
 
 import typing as t
 
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.notes import Detail
+
 
 class Result(t.TypedDict, total=False):
     """What Ansible and every module can return."""
@@ -23,7 +25,7 @@ class Result(t.TypedDict, total=False):
     error: str
     exception: str
     module_stderr: str
-    warnings: list[str]
+    warning_details: list[Detail]
     duration: float
     #: In a loop: what the module ran for.
     item: str
@@ -506,6 +508,7 @@ class DrilledStream(t.TypedDict, total=False):
     difference_count: int
     differences: list[str]
     notes: list[str]
+    warning_details: list[Detail]
     problems: list[Problem]
 
 

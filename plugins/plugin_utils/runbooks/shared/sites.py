@@ -14,7 +14,16 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.text impor
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 from ansible_collections.natsops.jetstream.plugins.module_utils._render.report import MAYBE
 
-from ..report import Draft, Json, Loss, ResultEntry, Step, result_entry, sentence_of, texts
+from ..report import (
+    Draft,
+    Json,
+    Loss,
+    ResultEntry,
+    Step,
+    module_warnings,
+    result_entry,
+    sentence_of,
+)
 from . import verdict
 from .facts import BaseDecision, BaseFacts, Output
 from .modules import INFO, Ask, checked, has_failed, ran
@@ -258,7 +267,7 @@ def add_takeover(report: Draft, facts: SiteFacts, done: Takeover, verb: str) -> 
     report["results"] = results(facts, done)
     report["lost"] = losses(facts, done)
     report["changed"] = bool(done.get("changed"))
-    report["warnings"] = [*report.get("warnings", []), *texts(done.get("warnings"))]
+    report["warnings"] = [*report.get("warnings", []), *module_warnings(done)]
     report["details"] = {verb: {key: done[key] for key in ("streams", "again", "lost") if key in done}}
     if any(one["action"] == "promoted" for one in done.get("streams") or ()):
         report["warnings"].append(WINDOW.format(there=facts["there"]))

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import typing as t
 
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.notes import Detail, Note, located
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import and_more, listing
 
 from ..report import Draft
@@ -39,6 +40,15 @@ _BROKEN = frozenset(
 def not_checked(what: str, why: str) -> Finding:
     """The finding about something that a runbook could not read."""
     return {"id": "not_checked", "severity": "warning", "objects": [what], "detail": why, "remedy": ""}
+
+
+def as_warning(finding: Finding) -> Detail:
+    """A finding about one stream or consumer, as a warning of the report."""
+    label = finding["objects"][0]
+    where = located(label) or {"stream": label}
+    return Note(
+        "finding", f"{label}: {finding['detail']} {finding['remedy']}", cause=finding["id"], **where
+    ).to_result()
 
 
 def close(
