@@ -6,8 +6,10 @@
 from __future__ import annotations
 
 import asyncio
+import dataclasses
 import hashlib
 import json
+import re
 import time
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
@@ -307,8 +309,6 @@ def differences(
 
 def _comparable(one: dict[str, Any], reference: dict[str, Any], made: set[str], v2_cluster: bool) -> dict[str, Any]:
     config = _plain(one["config"])
-    for source in config.get("sources") or []:
-        source.pop("opt_start_seq", None)
     first = one["messages"][0].seq if one["messages"] else 0
     last = one["messages"][-1].seq if one["messages"] else 0
     consumers = {}
@@ -319,7 +319,13 @@ def _comparable(one: dict[str, Any], reference: dict[str, Any], made: set[str], 
         was = reference["consumers"].get(name, consumer)
         under_way = was["delivered"]["consumer_seq"] != was["ack_floor"]["consumer_seq"]
         consumers[name] = _consumer(consumer, first, name in made, v2_cluster and under_way, bool(last))
-    return {"config": config, "messages": one["messages"], "consumers": consumers}
+    return {"config": config, "messages": without_identities(one["messages"]), "consumers": consumers}
+
+
+def without_identities(messages: Iterable[oracle.Message]) -> list[oracle.Message]:
+    """The messages without the sixth field of Nats-Stream-Source, which names the origin by its creation time."""
+    field = re.compile(rb"(\r\nNats-Stream-Source:(?: [^ \r]+){5}) [^\r]*")
+    return [dataclasses.replace(one, headers=field.sub(rb"\1", one.headers)) for one in messages]
 
 
 def _consumer(consumer: dict[str, Any], first: int, made: bool, at_floor: bool, some: bool) -> dict[str, Any]:

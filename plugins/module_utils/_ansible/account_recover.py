@@ -49,7 +49,7 @@ async def account_recover(context: Context) -> Outcome:
     return Outcome(
         not acts.isdisjoint([one.status for one in streams] + [one.status for one in consumers]),
         values,
-        warnings=(*backup.warnings, *without),
+        warnings=(*backup.warnings, *without, *recovery.warnings),
         failure=_failure(streams),
         sentence=sentences.recover_sentence(values["streams"], values["consumers"], context.took),
     )

@@ -31,8 +31,10 @@ MERGED = "natsops.merged"
 MARKER = "natsops.restore"
 #: In a stream: it differed from its backup after a restore.
 DIFFERED = "natsops.differed"
+#: In a stream, while its origin is restored: the starts that its sources had before, as JSON.
+STARTS = "natsops.starts"
 #: With or without these notes, a stream or consumer is the same.
-_INCIDENTAL = (MARKER, DIFFERED, MERGED, START, SETTLING)
+_INCIDENTAL = (MARKER, DIFFERED, MERGED, START, STARTS, SETTLING)
 _FIELDS: dict[str, type] = {"deliver_policy": str, "opt_start_seq": int, "opt_start_time": str}
 
 

@@ -145,6 +145,11 @@ class Line:
         return self.versions[-1] >= (2, 15, 0)
 
     @property
+    def rebuilds_dedup_window(self) -> bool:
+        """The restore of a V2 snapshot fills the de-duplication window from its messages. That of V1 always does."""
+        return self.version >= (2, 15, 3)
+
+    @property
     def scales_streams(self) -> bool:
         """A stream can get more replicas. That stalls while only some servers have 2.15."""
         return not self.version < (2, 15, 0) <= self.versions[-1]

@@ -47,9 +47,10 @@ class Server:
         return not placement_obstacle(placement, self.cluster, self.tags)
 
 
-async def ping(connection: Connection, domain: str, *, near: str = "") -> dict[str, Server]:
+async def ping(connection: Connection, domain: str | None, *, near: str = "") -> dict[str, Server]:
     """The live servers of a domain by name; none if this user may not ask. Raises ConnectionLostError.
 
+    Without `domain`: one server of each domain that the account reaches, by its domain.
     `near`: only the servers of this cluster matter. It is the connected one, so they answer soon.
     """
     found: dict[str, Server] = {}
@@ -80,19 +81,18 @@ async def ping(connection: Connection, domain: str, *, near: str = "") -> dict[s
     return found
 
 
-def _server_in(response: bytes, domain: str) -> dict[str, Server]:
+def _server_in(response: bytes, domain: str | None) -> dict[str, Server]:
     try:
         answer = parse_json(response)
     except ValueError:
         return {}
     about = answer.get("server") if isinstance(answer, dict) else None
-    if not isinstance(about, dict) or not about.get("jetstream") or about.get("domain", "") != domain:
+    if not isinstance(about, dict) or not about.get("jetstream") or domain not in (None, about.get("domain", "")):
         return {}
     tags = about.get("tags") if isinstance(about.get("tags"), list) else []
     lower = frozenset(str(tag).lower() for tag in tags or ())
-    return {
-        str(about.get("name")): Server(str(about.get("cluster") or ""), lower, parse_version(str(about.get("ver"))))
-    }
+    key = about.get("domain", "") if domain is None else about.get("name")
+    return {str(key): Server(str(about.get("cluster") or ""), lower, parse_version(str(about.get("ver"))))}
 
 
 class Survey:

@@ -72,6 +72,8 @@ class RestoreResult:
     would_lose: Json | None = None
     safety_backup: Json | None = None
     now: str = ""
+    #: The predicted warnings about live sourcing streams that get opt_start_seq.
+    pinned: tuple[Note, ...] = ()
     relaxed: tuple[Json, ...] = ()
     selected: Json | None = None
     #: The entries of subjects and exclude_subjects that match none of its messages.

@@ -37,6 +37,8 @@ from .._snapshot.errors import FormatError
 from .errors import no_backup_there
 from .model import RestoreOptions, Target, with_options
 from .order import Member, end_of, restore_order
+from .origins.conclusion import conclude
+from .origins.hubs import with_hubs
 from .origins.sources import origins, sourced
 from .origins.wait import wait_for_names
 from .plan import look_at_target
@@ -77,7 +79,7 @@ class AccountRestore:
         found = find_members(self._path, self._options)
         members, results, self._carried = found.members, found.results, found.carried
         self.selector = found.selector
-        target = await look_at_target(self._session.js)
+        target = await with_hubs(self._session.js, await look_at_target(self._session.js))
         also = sourced(member.config for member in members)
         target = dataclasses.replace(target, sourced=target.sourced | also, coming=tuple(m.config for m in members))
         if len(members) > 1:
@@ -87,7 +89,8 @@ class AccountRestore:
         size = self._options.arrivals.size if self._options.arrivals else bytes_in
         self._sizes = {member.name: size(member.path) for member in members}
         meter.plan(list(self._sizes.values()))
-        results += (await self._in_order(members, target)).values()
+        done = list((await self._in_order(members, target)).values())
+        results += await conclude(self._session, target, done, self._options.stream.settle_timeout, check=self._check)
         if self._options.stream.origins and not self._check:
             results = await self._settle(results)
         return sorted(map(self._with_age, results), key=lambda result: result.stream)
@@ -117,10 +120,16 @@ class AccountRestore:
                     # A full stream needs more than its own reservation for a moment. The later ones still leave it.
                     level.sort(key=lambda member: reserved_by(dict(member.config)) - member.size)
                 found = await asyncio.gather(*(self._one(member, target, slots) for member in level))
-                results.update((result.stream, result) for result in found)
+                for result in found:
+                    results.pop(result.stream, None)  # the results stay in the order of the restores
+                    results[result.stream] = result
+                pinned = target.pinned | {note.stream for result in found for note in result.pinned}
                 gone_back = {**target.gone_back, **{r.stream: e for r in found for e in end_of(r)}}
                 changed = target.changed | {result.stream for result in found if result.changed}
-                before, target = target, dataclasses.replace(target, gone_back=gone_back, changed=changed)
+                before, target = (
+                    target,
+                    dataclasses.replace(target, gone_back=gone_back, changed=changed, pinned=pinned),
+                )
                 self._seen.update((member.name, before.gone_back.keys()) for member in level)
             again = [m for m in members if results[m.name].status == "unchanged" and self._missed(m, target)]
             levels = [again] if again else []

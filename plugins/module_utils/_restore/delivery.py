@@ -40,7 +40,7 @@ from .._snapshot.states import time_ns
 from .._snapshot.v2.reader import Message
 from .origins import positions as holders
 from .origins.followers import UNSEEN, Fate, Owner, move_own_consumer
-from .origins.positions import Position, find_positions, pass_copied, read_traces
+from .origins.positions import Position, api_of, find_positions, pass_copied, read_traces
 from .origins.sources import is_local, with_starts
 
 Stop = t.Callable[[], bool]
@@ -55,7 +55,7 @@ class Delivery:
     """What one restore sends. Call `prepare` first. Temporary files live as long as `stack`.
 
     - `backup`: has the positions at which consumers are created that the snapshot lacks.
-    - `config`: with the starts of its sources. `passing`: the server needs these only until it reaches the origins.
+    - `config`: with the starts of its sources. `temporary`: the keys of those that need them only to connect.
     """
 
     def __init__(self, js: JetStream, backup: Backup, config: Json, stack: contextlib.ExitStack) -> None:
@@ -68,20 +68,27 @@ class Delivery:
         self._through_consumers: list[Position] = []
         self.backup, self.config = backup, config
         self.starts: list[str] = []
+        self.temporary: set[str] = set()
+        self._headers: dict[int, bytes] = {}
         self._paused = ""
         self._held: dict[str, int] = {}
         self._finished = array("Q")
         self.notes: list[Note] = []
 
-    async def prepare(self, fates: t.Mapping[str, Fate], ends: t.Mapping[str, int], temp_path: str) -> None:
+    async def prepare(
+        self, fates: t.Mapping[str, Fate], temp_path: str, *, sources: bool = True, merged: bool = False
+    ) -> None:
         """Read what is needed. Changes nothing. Raises InvalidBackupError and NatsError.
 
-        `fates`: of the consumers of other streams. `ends`: the last sequence of origins that this run restored.
+        `fates`: of the consumers of other streams. `sources`: set their positions too. `merged`: the snapshot has
+        the live consumers and positions, and only the identities of its origins can be outdated.
         """
-        backup, sources = self.backup, bool(self.config.get("sources"))
+        backup, sources = self.backup, sources and bool(self.config.get("sources"))
         if sources or self.config.get("mirror"):
             # Before it is sent, its positions move consumers on its origins, and may be written into a new snapshot.
             await require_digest(backup)
+        if merged and not (sources and await self._has_younger_origin()):
+            return
         changes_retention = self.config.get("retention") != backup.config.get("retention")
         if not (fates or sources or (changes_retention and backup.consumers) or states.is_incomplete(backup)):
             return
@@ -96,10 +103,12 @@ class Delivery:
             )
             return
         try:
-            await in_thread(lambda stop: self._place_consumers(snapshot, fates, stop))
+            self._consumers = snapshot.consumers
+            if not merged:
+                await in_thread(lambda stop: self._place_consumers(snapshot, fates, stop))
             if sources:
-                await self._place_sources(snapshot, ends, temp_path)
-            if self._edits is None and self._consumers != snapshot.consumers:
+                await self._place_sources(snapshot, temp_path, merged=merged)
+            if self._edits is None and (self._headers or self._consumers != snapshot.consumers):
                 self._edits = await in_thread(lambda _stop: self._edited(path, snapshot))
         except FormatError as exc:
             raise InvalidBackupError(
@@ -107,10 +116,14 @@ class Delivery:
                 " Use another backup."
             ) from exc
 
-    async def prepare_consumers(self) -> None:
-        """`prepare` for a stream that has its data, and lacks only consumers."""
-        self.config = {**self.config, "sources": None}
-        await self.prepare({}, {}, "")
+    async def _has_younger_origin(self) -> bool:
+        """Whether an origin was created or restored after the first message. Only then must all be read."""
+        for source in self.config["sources"] if self._js.line.source_identity else ():
+            with contextlib.suppress(*UNSEEN):
+                origin = await api_of(self._js, source).find_stream(source["name"])
+                if origin is not None and time_ns(origin.created) > time_ns(self.backup.state.first_ts):
+                    return True
+        return False
 
     def request(self, config: Json) -> Json:
         """The configuration to restore with, given one whose other limits are relaxed."""
@@ -312,42 +325,53 @@ class Delivery:
         )
         return None
 
-    async def _place_sources(self, snapshot: Snapshot, ends: t.Mapping[str, int], temp_path: str) -> None:
-        backup, identities = self.backup, self._js.line.source_identity
+    async def _place_sources(self, snapshot: Snapshot, temp_path: str, *, merged: bool) -> None:
+        """Put the position of each source into the messages, where servers look for it also after a restart."""
+        backup, remembers = self.backup, self._js.line.source_identity
         traces = await in_thread(lambda stop: read_traces(snapshot, backup.up_to, stop))
-        starts, overruled = {}, []
         for one in await find_positions(self._js, backup, self.config, traces):
-            if not one.source.get("external"):
-                one = dataclasses.replace(one, seq=min(one.seq, ends.get(str(one.source.get("name")), one.seq)))
+            if merged and not (one.origin and one.is_outdated):
+                continue
             if one.source.get("consumer"):
                 # It goes on where the consumer of the user stands.
                 self._through_consumers.append(one)
                 continue
             self._positions.append(one)
             self.notes += _notes_on_position(self._name, one)
-            if one.kept is None:
-                # Without a message to go by, a server starts at the beginning, or at the time of the last message.
-                by_time = backup.state.first_seq > 1 and not one.source.get("opt_start_time")
-                if one.seq or (one.known and by_time):
-                    starts[one.key] = one.seq + 1
-                continue
-            knows_origin = identities and bool(one.kept.copied.identity)
-            if knows_origin:
-                starts[one.key] = one.seq + 1
-            another = knows_origin and one.origin is not None and time_ns(one.origin.created) > one.kept.time_ns
-            if one.kept.copied.sequence < one.seq and not another:
-                overruled.append(one)
-        self.config, self.starts = with_starts(self.config, starts)
-        if overruled:
-            found = holders.placeholders_for(overruled, traces.gaps)
-            why = await self._add_placeholders(snapshot, tuple(found.values()), temp_path) if found else ""
-            self.notes += [self._note_on_placeholder(one, why) for one in overruled if one.key in found and why]
+        # Before 2.15, a placeholder counts only until a restart. Without any copy, a temporary start does the same.
+        behind = [one for one in self._positions if _shown(one) < one.seq and (one.kept or remembers)]
+        found = holders.placeholders_for(behind, traces.gaps)
+        self._set_headers(found)
+        why = await self._add_placeholders(snapshot, tuple(found.values()), temp_path) if found else ""
+        if why:
+            self._set_headers(())
+            misled = [one for one in behind if one.key in found and one.kept and not (remembers and one.is_outdated)]
+            self.notes += [self._note_on_placeholder(one, why) for one in misled]
+        unwritten = self._headers and self._edits is None and snapshot.format == "V1"
+        if unwritten and await self._rewrite(snapshot, (), temp_path):
+            self._headers = {}
+        self._set_starts([one for one in self._positions if why or one.key not in found])
 
-    @property
-    def passing(self) -> bool:
-        # Before 2.15, a stream without copied messages goes back to opt_start_seq at each restart.
-        reached = all(one.origin is not None for one in self._positions)
-        return bool(self.starts) and reached and not self._js.line.source_identity
+    def _set_headers(self, placeholders: t.Collection[str]) -> None:
+        self._headers, remembers = {}, self._js.line.source_identity
+        for one in self._positions:
+            self._headers.update(one.last_header(placeholder=one.key in placeholders, remembers=remembers))
+
+    def _set_starts(self, positions: t.Sequence[Position]) -> None:
+        """Give opt_start_seq to the sources whose positions no message shows."""
+        starts, remembers = {}, self._js.line.source_identity
+        for one in positions:
+            # Without a message to go by, a server starts at the beginning, or at the time of the last message.
+            by_time = self.backup.state.first_seq > 1 and not one.source.get("opt_start_time")
+            if one.kept is None or not one.seq:
+                needed = bool(one.seq) or (one.known and by_time)
+                lasting = one.origin is None or (remembers and not by_time)
+            else:
+                needed = lasting = remembers and one.is_outdated and one.kept.at not in self._headers
+            if needed:
+                starts[one.key] = one.seq + 1
+                self.temporary.update([] if lasting else [one.key])
+        self.config, self.starts = with_starts(self.config, starts)
 
     def _note_on_placeholder(self, position: Position, why: str) -> Note:
         first = position.kept.copied.sequence + 1 if position.kept else 1
@@ -365,19 +389,24 @@ class Delivery:
         """Write the snapshot again, with these messages. Returns why that is impossible, if it is."""
         if not holders.has_space(self.config, self.backup.state, placeholders):
             return "it is full, and has no room for a message with its position"
-        if not snapshot.knows_deleted:
-            return "its archive has no index"
         if not await holders.may_delete(self._js, self._name):
             return f"this user may not publish to {self._js.prefix}.STREAM.MSG.DELETE.{self._name}"
+        return await self._rewrite(snapshot, placeholders, temp_path)
+
+    async def _rewrite(self, snapshot: Snapshot, placeholders: tuple[Message, ...], temp_path: str) -> str:
+        if not snapshot.knows_deleted:
+            return "its archive has no index"
         consumers = tuple(self._beside(one, placeholders) for one in self._consumers)
         whole = holders.WithPlaceholders(
             path=snapshot.path,
             format=snapshot.format,
             state=snapshot.state,
+            config=snapshot.config,
             consumers=consumers,
             inner=snapshot,
             placeholders=placeholders,
             last_ns=self.backup.newest,
+            headers=self._headers,
         )
         directory = temp_path or temporary_directory()
         try:
@@ -406,15 +435,14 @@ class Delivery:
     def _write(self, snapshot: Snapshot, file: t.BinaryIO, stop: Stop) -> None:
         from .._snapshot.rewrite.cut import rewrite  # noqa: PLC0415  few restores need it, and it loads slowly
 
-        manifest = self.backup.manifest
-        created = manifest.created if manifest and self._name == manifest.stream else ""
+        created = str((snapshot.config or {}).get("Created") or "")
         v1 = None if self.backup.format == "V2" else StreamMeta(self.config, created)
         rewrite(snapshot, Selection(), "move", file, time.time_ns(), stop, v1)
 
     def _edited(self, path: str, snapshot: Snapshot) -> list[Edit]:
         from .._snapshot.rewrite.consumers import with_consumers  # noqa: PLC0415  as above
 
-        return with_consumers(path, snapshot, self._consumers, time.time_ns())
+        return with_consumers(path, snapshot, self._consumers, time.time_ns(), self._headers)
 
 
 def notes_on_doubts(stream: str, consumers: t.Iterable[Consumer]) -> list[Note]:
@@ -454,6 +482,13 @@ def _notes_on_position(stream: str, position: Position) -> list[Note]:
             sequences=doubtful,
         )
     ]
+
+
+def _shown(position: Position) -> int:
+    """The position that the messages or the configuration show."""
+    if position.kept is not None:
+        return position.kept.copied.sequence
+    return max(int(position.source.get("opt_start_seq") or 0) - 1, 0)
 
 
 def _waits(consumer: Consumer, sequence: int) -> bool:

@@ -20,6 +20,7 @@ from .._nats.model import Json, StreamInfo, StreamState
 from .._nats.shapes import STREAM, read_answer
 from .._repository.checks import compare
 from .._repository.local.safety import REPLACED
+from .._repository.manifest import source_key
 from .._repository.results import RestoreResult
 from .delivery import Delivery
 from .errors import OccupiedError
@@ -32,14 +33,13 @@ from .origins.ahead import notes_on_lead
 from .origins.followers import (
     Fate,
     Follower,
-    continue_after_restore,
     fates,
     followers_of,
-    skip_copied,
     wait_until_deletable,
 )
 from .origins.positions import remove_placeholders
 from .origins.sources import same_but_starts
+from .origins.starts import continue_after_restore, note_on_start, skip_copied
 from .origins.wait import reaches_origins, wait_for_streams
 from .preflight.requests import capacity_for, plan_rollback, tried_out
 from .preflight.trial import trials_for, try_with_probe
@@ -96,7 +96,7 @@ class Execution:
         if not plan.sends:
             await self._take_up_restored()
             return
-        await self._delivery.prepare(await self._fates(), job.target.gone_back, job.options.temp_path)
+        await self._delivery.prepare(await self._fates(), job.options.temp_path, sources=job.options.places_sources)
         if plan.existing is not None:
             job.replaced.reservation.allowed = job.target.may_reserve
             await wait_until_deletable(js, plan.existing.config, job.target.changed)
@@ -138,7 +138,7 @@ class Execution:
         js, name, delivery = self._js, self.plan.name, self._delivery
         if self.phase is not Phase.SEND:
             self._followers = await self._find_followers()
-            self._warnings += await skip_copied(js, name, self._followers)
+            self._warnings += await skip_copied(js, self.plan, self._followers)
             await delivery.move_own_consumers()
             self.phase = Phase.SEND
         requests = self.choice.requests
@@ -191,7 +191,7 @@ class Execution:
         before = plan.existing.state if plan.existing and plan.action is Action.REPLACE else StreamState()
         notes += await continue_after_restore(js, info, backup.up_to, before, self._followers)
         notes += notes_on_lead(js, info, backup.up_to, job.target.gone_back)
-        notes += notes_on_loss(backup, plan.config)
+        notes += notes_on_loss(js, backup, plan.config)
         if job.options.origins:
             notes += (await wait_for_streams(js, [info], job.options.settle_timeout))[info.name]
         return dataclasses.replace(
@@ -228,13 +228,15 @@ class Execution:
 
     async def _take_up_restored(self) -> None:
         """An earlier run has restored the data: only the rest is left to do."""
-        if self.plan.absent:
-            await self._delivery.prepare_consumers()
         self._arrived = await self._js.stream_info(self.plan.name)
+        # The same decisions as in that run tell which starts of its sources were temporary.
+        started = self._is_marked and same_but_starts(self.plan.config, self._arrived.config) != self.plan.config
+        if self.plan.absent or started:
+            await self._delivery.prepare({}, self._job.options.temp_path, sources=started)
         self._followers = await self._find_followers() if self._is_marked else []
 
     async def _find_followers(self) -> list[Follower]:
-        found = await followers_of(self._js, self.plan.name, self._job.target.streams)
+        found = await followers_of(self._js, self.plan.name, self._job.target)
         return list(map(self._job.follower, found)) if self._job.follower else found
 
     async def _fates(self) -> dict[str, Fate]:
@@ -265,26 +267,23 @@ class Execution:
     async def _settle_sources(self) -> Json:
         """Take away what the server needed only to start the sources. Returns the final configuration."""
         js, info, config, timeout = self._js, self._arrived, self.plan.config, self._job.options.settle_timeout
-        await remove_placeholders(js, info, timeout)
+        info = self._arrived = await remove_placeholders(js, info, replicas_of(config), timeout)
         if info.config.get("mirror") and replicas_of(info.config) < replicas_of(config):
             # It gets its replicas only after it has skipped to its origin.
             await wait_for_streams(js, [await js.stream_info(info.name)], min(timeout, _ORIGIN))
-        if not self.plan.sends:
-            # The earlier run may have set opt_start_seq, so that the stream copies nothing twice.
-            return same_but_starts(config, info.config)
-        if not self._delivery.starts or (self._delivery.passing and await reaches_origins(js, info, timeout)):
-            return config
-        self._warnings.append(
-            Note(
-                "configuration_changed",
-                f"stream {info.name}: opt_start_seq of its sources was set ({', '.join(self._delivery.starts)}), so"
-                " that it does not copy messages a second time from restored origins. Remove it only after a new"
-                " message from each origin has arrived.",
-                cause="source_start",
-                stream=info.name,
-            )
-        )
-        return self._with_starts(config)
+        started = same_but_starts(config, info.config)
+        if started == config or not self._is_marked:
+            return started
+        pairs = list(zip(config["sources"], started["sources"]))
+        temporary = {source_key(own) for own, now in pairs if own != now} & self._delivery.temporary
+        if temporary and not await reaches_origins(js, info, timeout):
+            temporary = set()
+        self._warnings += [
+            note_on_start(info.name, "", now["name"], now["opt_start_seq"])
+            for own, now in pairs
+            if own != now and source_key(own) not in temporary
+        ]
+        return {**config, "sources": [own if source_key(own) in temporary else now for own, now in pairs]}
 
     def _notes_on_identity(self) -> list[Note]:
         text = (

@@ -110,7 +110,7 @@ def _removed_within(state: StreamState, config: Json, window: float) -> bool:
     return not messages or last - first + 1 > messages or _seconds_since(state.first_ts) < window
 
 
-def notes_on_loss(backup: Backup, config: Json) -> list[Note]:
+def notes_on_loss(js: JetStream, backup: Backup, config: Json) -> list[Note]:
     """Warnings about what is lost, and what follows from it."""
     notes = []
     name = config["name"]
@@ -120,7 +120,7 @@ def notes_on_loss(backup: Backup, config: Json) -> list[Note]:
         # A moment without messages does not know when its last one came.
         newest = backup.manifest.finished_at
     recent = _seconds_since(newest) < window
-    if backup.format == "V2" and recent and backup.state.messages:
+    if backup.format == "V2" and not js.line.rebuilds_dedup_window and recent and backup.state.messages:
         notes.append(
             Note(
                 "duplicates_possible",

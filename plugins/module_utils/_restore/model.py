@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import dataclasses
 import enum
+import time
 import typing as t
 
 from .._base.notes import Critical, Note
@@ -61,6 +62,10 @@ class RestoreOptions:
     allow_data_loss: bool = False
     #: The format in which the snapshot is written again, because it does not fit the limits as it is.
     rewrite_as: str = ""
+    #: The creation time in a V1 snapshot that is written for the sake of sourcing streams.
+    created: str = ""
+    #: Set the positions of its sources. A drill has no origins, and compares the messages byte for byte.
+    places_sources: bool = True
 
     def replaces(self, existing: StreamInfo | None) -> bool:
         """Whether the user allows to replace this stream if it differs."""
@@ -110,6 +115,11 @@ class Target:
     #: Whether all streams of this run fit at once with space to spare; `None` if nobody knows. If they do not, they are
     #: restored one by one, and `planned` has them outside of check mode too.
     spare_space: bool | None = None
+    #: Streams of other domains that copy from this one, by the prefix of their API.
+    hubs: t.Mapping[str, tuple[StreamInfo, ...]] = dataclasses.field(default_factory=dict)
+    #: The streams that have got opt_start_seq in this run so far, or would have.
+    pinned: frozenset[str] = frozenset()
+    seen_at: float = dataclasses.field(default_factory=time.monotonic, compare=False)
 
     def with_stream(self, name: str, info: StreamInfo | None) -> Target:
         """The account with a newer state of one stream; `None` if it does not exist."""
@@ -186,6 +196,8 @@ class Plan:
     leftover: bool = False
     #: How the existing stream would return from its safety backup.
     rollback: Choice | None = None
+    #: The creation time that the stream keeps for the streams that source from it; else empty.
+    created: str = ""
 
     @property
     def config(self) -> Json:

@@ -29,6 +29,8 @@ from .live.fence import with_own_subjects
 from .live.marker import marker_of
 from .live.reservation import reserved_for
 from .model import Action, Choice, Plan, Target, wanted_config
+from .origins.followers import Follower
+from .origins.identity import creation_to_keep, sourcing_streams, with_followers
 from .origins.sources import same_but_starts, sourced
 from .outcome import with_outcome
 from .preflight import checks
@@ -64,7 +66,12 @@ class Parts:
 
     async def of(self, js: JetStream, job: RestoreJob) -> Part:
         form, last = "V2" if accepts_v2(js, job.backup, job.options) else "V1", self._last
-        if last is None or last.job.backup is not job.backup or last.backup.format != form:
+        wanted = form, job.options.created
+        if (
+            last is None
+            or last.job.backup is not job.backup
+            or (last.backup.format, last.job.options.created) != wanted
+        ):
             last = self._last = await self.files.enter_async_context(selected_part(js, job))
         return last
 
@@ -85,9 +92,29 @@ async def plan_restore(js: JetStream, job: RestoreJob, parts: Parts) -> Plan:
         requests = plan.choice.requests
         if requests.rewrite:
             return await plan_restore(js, job.rewritten_as(str(requests.need.format)), parts)
+        followers = await sourcing_streams(js, job)
+        if kept := await _with_old_identity(js, job, plan, followers, parts):
+            return kept
+        plan = await with_followers(js, job, dataclasses.replace(plan, created=job.options.created), followers)
     plan = with_outcome(js, job, plan)
     plan = plan.with_result(*fitted) if plan.changes else plan
     return dataclasses.replace(plan, result=part.described_in(plan.result)) if part else plan
+
+
+async def _with_old_identity(
+    js: JetStream, job: RestoreJob, plan: Plan, followers: t.Sequence[Follower], parts: Parts
+) -> Plan | None:
+    """The plan that keeps the creation time for the followers, if they need that and its snapshot fits."""
+    old, last = plan.existing or job.replaced.old, plan.backup.up_to
+    if job.options.created or job.follower or (old is not None and old.last_seq > last):
+        return None
+    live = old.created if old is not None and old.last_seq == last else ""
+    created = creation_to_keep(js, job, plan.backup, plan.config, followers, live)
+    options = dataclasses.replace(job.options, rewrite_as="V1", created=created)
+    try:
+        return await plan_restore(js, dataclasses.replace(job, options=options), parts) if created else None
+    except RestoreError:
+        return None
 
 
 async def _compared(js: JetStream, job: RestoreJob) -> tuple[Plan, list[Note]]:
@@ -168,6 +195,8 @@ async def _examine(js: JetStream, job: RestoreJob, create: Plan, existing: Strea
         existing.state.first_seq,
         str(existing.config.get("retention") or "limits"),
     )
+    if replace and name in job.target.pinned and existing.last_seq == backup.up_to:
+        of_config.append("sources: it would need opt_start_seq, because its origin is restored")
     differences = (*of_config, *of_state, *of_consumers)
     if marker_of(existing):
         # An interrupted restore left it. If all data is there, finish it. Otherwise replace the rest.

@@ -23,6 +23,8 @@ from .job import RestoreJob, Slot
 from .live.delete import delete_if_there
 from .live.marker import marker_of
 from .model import RestoreOptions
+from .origins.conclusion import conclude
+from .origins.hubs import with_hubs
 from .plan import look_at_target
 from .run import Run
 from .safety_backup import ReplacedStream
@@ -132,13 +134,14 @@ class _FailedReplacement:
             storage=replaced.storage_back(),
             temp_path=replaced.options.temp_path,
         )
-        target = await session.run(look_at_target)
+        target = await with_hubs(session.js, await session.run(look_at_target))
         # An application can have created the stream again, or can do so now.
         empty = ReplacedStream(session, old, options, replaced)
         empty.notes = []
         job = RestoreJob(old, options, target, empty, slot=self._slot, rolls_back=True)
         self._restored = await Run(session.js, job).restore()
         replaced.note_end(session.js, safety.PUT_BACK)
+        (self._restored,) = await conclude(session, target, [self._restored], options.settle_timeout, check=False)
 
     def _error(self, now: str) -> Exception:
         replaced, failure = self._replaced, self._failure

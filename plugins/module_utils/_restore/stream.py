@@ -23,6 +23,8 @@ from .._snapshot.errors import FormatError
 from .job import RestoreJob, Slot
 from .merge.resume import unfinished_merges
 from .model import RestoreOptions, Target
+from .origins.conclusion import conclude
+from .origins.hubs import with_hubs
 from .plan import look_at_target
 from .rollback import end_reservation, roll_back
 from .run import Run
@@ -44,7 +46,17 @@ async def restore_stream(
     """
     replaced, turn = ReplacedStream(session, backup, options), slot or asyncio.Lock()
     account: Target = await session.run(look_at_target) if target is None else target
+    if target is None and options.origins:
+        account = await with_hubs(session.js, account)
     job = RestoreJob(backup, options, account, replaced, check, turn, may_be_empty=target is not None)
+    result = await _after_unfinished_merges(session, job)
+    if target is None:
+        (result,) = await conclude(session, account, [result], options.settle_timeout, check=check)
+    return result
+
+
+async def _after_unfinished_merges(session: Session, job: RestoreJob) -> RestoreResult:
+    backup, account, replaced, check = job.backup, job.target, job.replaced, job.check
     left = await session.run(
         lambda js: unfinished_merges(js, replaced.directory, replaced.stream, account, check=check)
     )

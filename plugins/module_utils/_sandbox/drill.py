@@ -147,7 +147,12 @@ class DrillRun:
             # Older servers cannot restore streams into memory.
             config["storage"] = "file"
         options = dataclasses.replace(
-            self._options.restore, replicas=1, config=config, origins=False, temp_path=self._options.parent
+            self._options.restore,
+            replicas=1,
+            config=config,
+            origins=False,
+            places_sources=False,
+            temp_path=self._options.parent,
         )
         target = dataclasses.replace(await look_at_target(js), sourced=frozenset())
         try:

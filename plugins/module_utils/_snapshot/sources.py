@@ -6,9 +6,11 @@
 
 from __future__ import annotations
 
+import re
 from dataclasses import dataclass
 
 HEADER = b"Nats-Stream-Source:"
+_FIELDS = re.compile(rb"(\r\n" + HEADER + rb" *[^ \r]+ )(\d+)((?: [^ \r]+){2,3} ?)([^\r]*)", re.IGNORECASE)
 
 
 @dataclass(frozen=True)
@@ -36,3 +38,18 @@ def source_header(key: str, copied: Copied, subject: str) -> bytes:
     name, filters, destinations = key.split(" ")
     words = (name, str(copied.sequence), filters, destinations, subject, copied.identity)
     return b"NATS/1.0\r\n" + HEADER + b" " + " ".join(filter(None, words)).encode() + b"\r\n\r\n"
+
+
+def with_position(headers: bytes, copied: Copied) -> bytes:
+    """The raw headers of a sourced message with another position. A header without an identity gets none.
+
+    Zeros and spaces pad the fields, so that the message keeps its size. A longer sequence takes the identity's space.
+    """
+
+    def replaced(found: re.Match[bytes]) -> bytes:
+        sequence = (b"%d" % copied.sequence).zfill(len(found[2]))
+        space = len(found[2]) + len(found[4]) - len(sequence)
+        identity = copied.identity.encode() if len(copied.identity) == space else b" " * space
+        return found[1] + sequence + found[3] + identity if space >= 0 else found[0]
+
+    return _FIELDS.sub(replaced, headers, count=1)

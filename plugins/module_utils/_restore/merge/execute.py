@@ -107,7 +107,9 @@ class MergeExecution(_Merging):
         await self._held.enter_async_context(job.slot)
         file = self._files.enter_context(scratch(job, self._merge.state().bytes))
         self._data = path_of(file)
-        self._output = Output(file, StreamMeta(plan.config, self._created()) if plan.backup.format == "V1" else None)
+        self._output = Output(
+            file, StreamMeta(plan.config, plan.created or self._created()) if plan.backup.format == "V1" else None
+        )
         await self._try_out()
         await live.back_up(js, self._existing, plan.existing_consumers)
         await self._write()
@@ -135,6 +137,7 @@ class MergeExecution(_Merging):
         await super().delete()
         stack = self._held.enter_context(contextlib.ExitStack())
         self._delivery = Delivery(self._js, self.plan.backup, self.plan.config, stack)
+        await self._delivery.prepare({}, self._job.options.temp_path, merged=True)
 
     def concluded(self, sent: RestoreResult) -> RestoreResult:
         """The result of the merge. `sent`: that of the restore of its snapshot."""

@@ -16,7 +16,8 @@ from ..._repository.manifest import name_hash
 from ..._snapshot.states import time_ns
 from ..job import RestoreJob
 from ..origins.followers import UNSEEN, Follower, followers_of
-from ..origins.sources import entries, is_local
+from ..origins.positions import api_of
+from ..origins.sources import entries
 from .history import Kind
 from .plan import MergePlan
 from .result import removed_text, summary
@@ -67,11 +68,10 @@ async def require_possible(js: JetStream, job: RestoreJob, plan: MergePlan) -> N
 
 
 async def _queue_origins(js: JetStream, plan: MergePlan) -> list[str]:
-    found, domain = [], str(js.connection.info.get("domain") or "")
+    found = []
     for entry in entries(plan.config):
-        api = js if is_local(entry, domain) else js.at(str(entry["external"].get("api")))
         try:
-            origin = await api.find_stream(str(entry.get("name")))
+            origin = await api_of(js, entry).find_stream(str(entry.get("name")))
         except UNSEEN:
             continue
         if origin is not None and is_queue(origin.config):
@@ -99,7 +99,7 @@ def _copies_new_life(plan: MergePlan, follower: Follower) -> bool:
 
 async def _followers_of_old_life(js: JetStream, job: RestoreJob, plan: MergePlan) -> list[Follower]:
     """The copies of a stream that began again, without those that are known to copy its new life."""
-    followers = await followers_of(js, plan.name, job.target.streams) if plan.history.offset else ()
+    followers = await followers_of(js, plan.name, job.target) if plan.history.offset else ()
     return [one for one in followers if not _copies_new_life(plan, one)]
 
 

@@ -18,6 +18,7 @@ from ..._nats.api import JetStream
 from ..._nats.metadata import with_merge
 from ..._nats.model import StreamInfo
 from ..._repository.checks.backup import warnings_of
+from ..._repository.errors import RestoreError
 from ..._repository.local.chain import chained, lies_between
 from ..._repository.local.open_data import lasting_path, open_data, require_digest
 from ..._repository.results import RestoreResult
@@ -25,6 +26,7 @@ from ..errors import require_selected
 from ..job import RestoreJob
 from ..live.fence import with_own_subjects
 from ..model import Action, Choice, Plan
+from ..origins.identity import creation_to_keep, sourcing_streams, with_followers
 from ..outcome import application_notes, check_warnings
 from ..plan import preflight
 from ..preflight.consumers import with_fitting_replicas
@@ -59,7 +61,11 @@ async def plan_as_merge(
     plan = Plan(Action.NONE, backup, choice, found, existing=info, existing_consumers=merge.listed)
     if merge.rewrites:
         plan = await _with_sending(js, job, plan, merge, info)
-    else:
+    elif info.name in job.target.pinned and not merge.history.offset:
+        # Only when it is sent again can it do without the opt_start_seq that the merge of its origin has set.
+        with contextlib.suppress(RestoreError):
+            plan = await _with_sending(js, job, plan, merge, info)
+    if not plan.sends:
         guards.require_consent(merge, job)
         plan = plan.with_result(*await guards.notes_on_stranded(js, job, merge))
         if merge.lost:
@@ -76,12 +82,14 @@ async def _with_sending(js: JetStream, job: RestoreJob, plan: Plan, merge: Merge
     guards.require_consent(merge, job)
     require_rights(js, merge.name, replaces=True, keeps=True)
     expected = merge.as_backup("V2", job.backup.data, 0)
-    if not accepts_v2(js, expected, job.options):
-        expected = merge.as_backup("V1", job.backup.data, 0)
-    expected, notes = with_fitting_replicas(expected, merge.config, tiers_of(job.target.account))
-    choice = Choice(plain_requests(js, with_merge(merge.config, merge.note()), expected))
-    plan = dataclasses.replace(plan, action=Action.MERGE, backup=expected, choice=choice, status="merged")
-    plan = await preflight(js, job, plan.with_result(*notes))
+    followers = [guards.renumbered(merge, one) for one in await sourcing_streams(js, job)]
+    live = "" if merge.history.offset else info.created
+    if created := creation_to_keep(js, job, expected, merge.config, followers, live):
+        with contextlib.suppress(RestoreError):  # V1 needs more space
+            plan = await _as_format(js, job, dataclasses.replace(plan, created=created), merge, "V1")
+    if not plan.sends:
+        plan = await _as_format(js, job, plan, merge, "V2" if accepts_v2(js, expected, job.options) else "V1")
+    plan, expected = await with_followers(js, job, plan, followers), plan.backup
     return plan.with_result(
         *await guards.notes_on_followers(js, job, merge),
         *application_notes(info, expected),
@@ -89,6 +97,14 @@ async def _with_sending(js: JetStream, job: RestoreJob, plan: Plan, merge: Merge
         backup_state=expected.state,
         safety_backup=MergedStream(job.replaced.session, job.backup, job.options).cost(js, info),
     )
+
+
+async def _as_format(js: JetStream, job: RestoreJob, plan: Plan, merge: MergePlan, form: str) -> Plan:
+    expected = merge.as_backup(form, job.backup.data, 0)
+    expected, notes = with_fitting_replicas(expected, merge.config, tiers_of(job.target.account))
+    choice = Choice(plain_requests(js, with_merge(merge.config, merge.note()), expected))
+    plan = dataclasses.replace(plan, action=Action.MERGE, backup=expected, choice=choice, status="merged")
+    return await preflight(js, job, plan.with_result(*notes))
 
 
 def _described(job: RestoreJob, plan: MergePlan, info: StreamInfo) -> RestoreResult:

@@ -2,14 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Live streams that copy from a stream that is being restored: they must neither copy twice nor miss new messages.
-
-From 2.15 on, a sourcing stream takes a restored origin for another stream, and starts again at `opt_start_seq`. So
-before the restore, that is set after the last copied message, and nothing is copied twice. If the restored origin ends
-earlier, `opt_start_seq` is then set after the origin's last message, because otherwise the stream would miss new
-messages. Servers accept that only after the restore. Mirrors, and all streams on older servers, continue after the last
-copied message.
-"""
+"""Finds the live streams that copy from a stream that is being restored, and how far they have copied."""
 
 from __future__ import annotations
 
@@ -18,9 +11,7 @@ import contextlib
 import dataclasses
 import typing as t
 
-from ..._base.notes import Note
 from ..._base.progress import meter
-from ..._base.text import count
 from ..._base.times import SECOND
 from ..._nats.api import JetStream
 from ..._nats.errors import (
@@ -30,18 +21,21 @@ from ..._nats.errors import (
     RequestTimeoutError,
     TooLargeError,
 )
-from ..._nats.model import Json, Listing, StreamInfo, StreamState, is_queue
+from ..._nats.model import Json, StreamInfo, StreamState, is_queue
 from ..._nats.subjects import filters_of
-from ..._repository.manifest import ConsumerRecord, name_hash, reported_sources, source_key
+from ..._repository.manifest import ConsumerRecord, reported_sources, source_key
 from ..._snapshot.sources import Copied, parse_source
 from ..._snapshot.states import time_ns
-from .sources import entries, is_local, origins, start_behind, start_from
+from .sources import entries, is_local, origins
+
+if t.TYPE_CHECKING:
+    from ..model import Target
 
 _BATCH = 128
 # How many messages to read from the end to find the last one of each source. Otherwise a warning says so.
 _MOST = 200_000
-# The identity of an origin, where no message says which.
-_SOME = "?"
+#: The identity of an origin, where no message says which.
+SOME = "?"
 #: What a look at another stream may end in, without harm to the restore.
 UNSEEN = (ApiError, JetStreamUnavailableError, PermissionDeniedError, RequestTimeoutError, TooLargeError)
 _SECOND_LOOK = 5.5
@@ -51,13 +45,15 @@ _SECOND_LOOK = 5.5
 class Follower:
     """A live stream that copies from an origin, and how far it has copied. `keys`: its sources; empty for a mirror.
 
-    `complete`: the last copied message of each source was found, or none exists.
+    `complete`: the last copied message of each source was found, or none exists. `api`: the prefix of its API, if it
+    is in another domain.
     """
 
     info: StreamInfo
     keys: frozenset[str] = frozenset()
     copied: t.Mapping[str, Copied] = dataclasses.field(default_factory=dict)
     complete: bool = True
+    api: str = ""
 
     @property
     def last(self) -> int:
@@ -73,168 +69,45 @@ class Follower:
         return bool(self.keys) and (not self.complete or (lost and not self.keys <= set(self.copied)))
 
 
-def _keys(config: Json, origin: str, domain: str) -> frozenset[str]:
-    sources = config.get("sources") or []
-    return frozenset(source_key(s) for s in sources if s.get("name") == origin and is_local(s, domain))
+def reads_here(js: JetStream, entry: Json, api: str = "") -> bool:
+    """Whether the origin of a source or mirror is in the account and domain of `js`. `api`: as in `Follower`."""
+    if api:
+        return (entry.get("external") or {}).get("api") == f"$JS.{_domain(js)}.API"
+    return is_local(entry, _domain(js))
 
 
-def _mirrors(config: Json, origin: str, domain: str) -> bool:
-    mirror = config.get("mirror") or {}
-    return bool(mirror) and mirror.get("name") == origin and is_local(mirror, domain)
+def copying_streams(target: Target) -> list[tuple[str, t.Mapping[str, t.Any]]]:
+    """The API prefix and the configuration of each mirror and sourcing stream that the run knows of."""
+    configs = [
+        *(info.config for info in target.streams.items),
+        *(config for config in target.coming if config.get("name") in target.changed),
+    ]
+    local = {config["name"]: config for config in configs if config.get("sources") or config.get("mirror")}
+    far = [(api, info.config) for api, infos in target.hubs.items() for info in infos]
+    return [*(("", config) for config in local.values()), *far]
 
 
-async def followers_of(js: JetStream, origin: str, streams: Listing[StreamInfo]) -> list[Follower]:
-    """The live streams that mirror or source from `origin`."""
+async def followers_of(js: JetStream, origin: str, target: Target) -> list[Follower]:
+    """The live streams that mirror or source from `origin`; of other domains, only those that source."""
     found = []
-    domain = str(js.connection.info.get("domain") or "")
-    for listed in streams.items:
-        keys, mirrors = _keys(listed.config, origin, domain), _mirrors(listed.config, origin, domain)
-        info = await js.find_stream(listed.name) if (keys or mirrors) and listed.name != origin else None
-        if info is None or not info.state.last_seq:
+    for api, config in copying_streams(target):
+        own = [one for one in entries(config) if one.get("name") == origin and reads_here(js, one, api)]
+        if not own or (config.get("mirror") if api else config["name"] == origin):
             continue
-        if mirrors:
-            found.append(Follower(info))
-        else:
-            copied, complete = await last_copied_live(js, info, keys, wary=True)
-            found.append(Follower(info, keys, copied, complete))
+        there, keys = js.at(api) if api else js, frozenset(map(source_key, own))
+        try:
+            info = await there.find_stream(config["name"])
+            if info is None or not info.state.last_seq:
+                continue
+            if config.get("mirror"):
+                found.append(Follower(info))
+            else:
+                found.append(Follower(info, keys, *await last_copied_live(there, info, keys, wary=True), api))
+        except UNSEEN:
+            if not api:
+                raise
+            found.append(Follower(StreamInfo(dict(config), StreamState(), ""), keys, complete=False, api=api))
     return found
-
-
-async def skip_copied(js: JetStream, origin: str, followers: t.Iterable[Follower]) -> list[Note]:
-    """Make sourcing streams start after the last message that they copied, so that they copy nothing twice.
-
-    Returns a warning for each stream that was changed, or that could not be changed.
-    """
-    warnings: list[Note] = []
-    for follower in followers if js.line.source_identity else ():
-        if follower.keys:
-            warnings += await _start_behind(js, origin, follower)
-            if not follower.complete:
-                warnings.append(
-                    Note(
-                        "duplicates_possible",
-                        f"stream {follower.info.name}: it sources from {origin}, but the messages that were read do not"
-                        " show how far it had copied. It may copy restored messages a second time.",
-                        cause="source_position_unknown",
-                        stream=follower.info.name,
-                        origin=origin,
-                    )
-                )
-    return warnings
-
-
-async def _start_behind(js: JetStream, origin: str, follower: Follower) -> list[Note]:
-    info = follower.info
-    config, changes = start_behind(info.config, follower.copied)
-    if not changes:
-        return []
-    try:
-        await js.update_stream(config)
-    except ApiError as exc:
-        text = f"its server refused to change where it continues ({exc.description})"
-        return [
-            Note(
-                "duplicates_possible",
-                f"stream {info.name}: it sources from {origin}, and {text}. It will copy restored messages a second"
-                " time.",
-                cause="source_update_refused",
-                stream=info.name,
-                origin=origin,
-                sequences=(1, follower.last),
-            )
-        ]
-    text = Note(
-        "configuration_changed",
-        f"stream {info.name}: it sources from the restored stream {origin}. opt_start_seq was set in its configuration"
-        f" ({', '.join(changes)}), so that it does not copy messages a second time. Remove it only after the stream has"
-        " copied a new message.",
-        cause="source_start",
-        stream=info.name,
-        origin=origin,
-    )
-    return [text]
-
-
-async def continue_after_restore(
-    js: JetStream, origin: StreamInfo, last: int, before: StreamState, followers: t.Sequence[Follower]
-) -> list[Note]:
-    """After `origin` was restored up to `last`: make streams that are ahead of it continue there, or warn.
-
-    `before`: the state of the origin before the restore, empty if it did not exist.
-    """
-    warnings = []
-    for follower in followers:
-        if follower.last <= last:
-            # Before 2.15, only its messages say how far a stream has copied.
-            had = before.last_seq
-            if had > last and follower.may_be_further and not js.line_of(follower.info).source_identity:
-                text = (
-                    f"stream {follower.info.name}: its source {origin.name} went back from sequence {had} to {last},"
-                    " and its messages do not show how far it had copied. It may miss new messages up to sequence"
-                    f" {had}. Delete it, and restore it from the same backup."
-                )
-                warnings.append(
-                    Note(
-                        "origin_went_back",
-                        text,
-                        cause="may_miss",
-                        stream=follower.info.name,
-                        origin=origin.name,
-                        sequences=(last + 1, had),
-                    )
-                )
-            continue
-        kind = "source" if follower.keys else "origin"
-        held = count(before.messages, "message")
-        counts = f"{held} before the restore, {origin.state.messages:,} after it"
-        ahead = (
-            f"stream {follower.info.name}: it had copied its {kind} {origin.name} up to sequence {follower.last}, and"
-            f" the restored {origin.name} ends at {last} ({counts}). Messages {last + 1} to {follower.last} no longer"
-            " exist there."
-        )
-        if await _moved_to(js, origin, last, follower):
-            warnings.append(
-                Note(
-                    "origin_went_back",
-                    f"{ahead} The stream continues with new messages: opt_start_seq is now {last + 1}.",
-                    cause="continues",
-                    stream=follower.info.name,
-                    origin=origin.name,
-                    sequences=(last + 1, follower.last),
-                )
-            )
-            continue
-        warnings.append(
-            Note(
-                "origin_went_back",
-                f"{ahead} The stream will miss new messages up to sequence {follower.last}. Restore it from the same"
-                " backup with on_conflict: replace, or delete and create it again, so that it copies everything.",
-                cause="will_miss",
-                stream=follower.info.name,
-                origin=origin.name,
-                sequences=(last + 1, follower.last),
-            )
-        )
-    return warnings
-
-
-async def _moved_to(js: JetStream, origin: StreamInfo, last: int, follower: Follower) -> bool:
-    """Make a sourcing stream continue after `last`. Returns false if its server would ignore that."""
-    identity = name_hash(origin.created)
-    known = {key: one for key, one in follower.copied.items() if one.identity and one.identity != identity}
-    if not js.line_of(follower.info).source_identity or not known:
-        return False
-    info = await js.find_stream(follower.info.name)
-    if info is None:
-        return True
-    config = start_from(info.config, {key for key, one in known.items() if one.sequence > last}, last + 1)
-    if config is None:
-        return False
-    try:
-        await js.update_stream(config)
-    except ApiError:
-        return False
-    return True
 
 
 async def last_copied_live(
@@ -249,7 +122,7 @@ async def last_copied_live(
     found, complete, gaps = await _last_headers(js, info, keys, _BATCH if len(reported) == len(keys) else _MOST)
     # While its origin is gone, a stream can fall back to the position of the last copy that it still has.
     doubt = wary and any(key in gaps and reported.get(key, 0) <= one.sequence for key, one in found.items())
-    found.update({key: Copied(seq, found[key].identity if key in found else _SOME) for key, seq in reported.items()})
+    found.update({key: Copied(seq, found[key].identity if key in found else SOME) for key, seq in reported.items()})
     return found, not doubt and (complete or keys <= set(found))
 
 
@@ -285,8 +158,7 @@ async def _last_headers(
 # The consumers that mirrors and sourcing streams keep on a work queue or an interest stream (2.14 and newer).
 #
 # Such a consumer holds each message until its stream has copied it. Without that stream it holds them for ever. So it
-# is
-# restored only for a stream that exists, or that this run restores. A stream that comes later creates its own.
+# is restored only for a stream that exists, or that this run restores. A stream that comes later creates its own.
 
 
 @dataclasses.dataclass(frozen=True)
@@ -337,7 +209,7 @@ async def fates(
         else:
             own = [one for config in configs if config.get("name") == owner.stream for one in entries(config)]
             own = [one for one in own if _is_for(record.config, one, origin) and is_local(one, _domain(js))]
-            follower = next((one for one in followers if one.info.name == owner.stream), None)
+            follower = next((one for one in followers if one.info.name == owner.stream and not one.api), None)
             lives = bool(own) if owner.domain == _domain(js) else None
             found[record.name] = Fate(lives, _copied(follower, own[0]) if follower and own else None)
     return found

@@ -16,19 +16,19 @@ import dataclasses
 import heapq
 import typing as t
 
+from ..._nats.account_limits import replicas_of
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, PermissionDeniedError, TooLargeError
 from ..._nats.model import Json, StreamInfo, StreamState
 from ..._nats.subjects import filters_of
 from ..._repository.checks.backup import Backup
-from ..._repository.manifest import SourceRecord, source_key
+from ..._repository.manifest import SourceRecord, name_hash, source_key
 from ..._snapshot.ranges import Ranges
 from ..._snapshot.reader import Snapshot
-from ..._snapshot.sources import Copied, parse_source, source_header
+from ..._snapshot.sources import Copied, parse_source, source_header, with_position
 from ..._snapshot.states import time_ns
 from ..._snapshot.v2.reader import Message
-from .followers import UNSEEN
-from .sources import is_local
+from .followers import UNSEEN, reads_here
 from .wait import wait_for_data
 
 if t.TYPE_CHECKING:
@@ -56,6 +56,7 @@ class Kept:
     at: int
     time_ns: int
     copied: Copied
+    header: bytes = b""
 
 
 @dataclasses.dataclass(frozen=True)
@@ -79,7 +80,7 @@ def read_traces(snapshot: Snapshot, last: int, stop: t.Callable[[], bool]) -> Tr
         before = message.sequence
         parsed = parse_source(message.header) if message.header else None
         if parsed:
-            kept[parsed[0]] = Kept(before, message.time_ns, parsed[1])
+            kept[parsed[0]] = Kept(before, message.time_ns, parsed[1], message.header)
     return Traces(kept, Ranges([*gaps, (before + 1, last)] if before < last else gaps))
 
 
@@ -112,6 +113,28 @@ class Position:
         witnessed = max(self.kept.copied.sequence if self.kept else 0, self.recorded)
         return self.seq if self.proven else min(self.seq, witnessed)
 
+    @property
+    def identity(self) -> str:
+        """The present identity of the origin. Without one, servers accept any origin."""
+        return name_hash(self.origin.created) if self.origin else ""
+
+    @property
+    def is_outdated(self) -> bool:
+        """Whether its last copy names another origin. From 2.15 on, a server then starts again."""
+        return self.kept is not None and self.kept.copied.identity not in ("", self.identity)
+
+    def last_header(self, *, placeholder: bool, remembers: bool) -> dict[int, bytes]:
+        """The header that the last copy needs, by its sequence; empty if it is right.
+
+        `placeholder`: one follows it. `remembers`: the server stores positions and identities.
+        """
+        if self.kept is None or (self.is_outdated and not self.seq):
+            return {}  # if the origin really is a new stream, the server has to notice that
+        had = self.kept.copied.sequence
+        moves = remembers and (self.seq < had or (self.is_outdated and not placeholder))
+        header = with_position(self.kept.header, Copied(self.seq if moves else had, self.identity))
+        return {} if header == self.kept.header else {self.kept.at: header}
+
 
 async def find_positions(js: JetStream, backup: Backup, config: Json, traces: Traces) -> list[Position]:
     """The positions of the sources in `config`."""
@@ -123,6 +146,11 @@ async def find_positions(js: JetStream, backup: Backup, config: Json, traces: Tr
         if key in had or key in traces.kept:
             positions.append(await _position(js, backup, source, traces, records.get(key)))
     return positions
+
+
+def api_of(js: JetStream, source: Json) -> JetStream:
+    """The API that has the origin of a source."""
+    return js if reads_here(js, source) else js.at(str(source["external"].get("api")))
 
 
 async def pass_copied(js: JetStream, position: Position) -> bool:
@@ -159,8 +187,7 @@ async def _position(
         seq, at = recorded, record.at
     lost = traces.gaps.between(at + 1, backup.up_to).count if at < backup.up_to else 0
     found = Position(source, seq, kept, proven=not lost, known=not lost, recorded=recorded)
-    local = is_local(source, str(js.connection.info.get("domain") or ""))
-    api = js if local else js.at(str(source["external"].get("api")))
+    api = api_of(js, source)
     try:
         origin = await api.find_stream(str(source.get("name")))
         if origin is not None and lost:
@@ -168,9 +195,16 @@ async def _position(
         found = dataclasses.replace(found, origin=origin, seq=max(found.seq, recorded))
         if origin is None:
             return found
-        if found.seq and time_ns(origin.created) > backup.newest > 0:
+        if found.is_outdated:
+            # A merge may have renumbered the origin, and set the start accordingly.
+            found = dataclasses.replace(found, seq=max(found.seq, int(source.get("opt_start_seq") or 0) - 1))
+        replaced = found.is_outdated and not recorded
+        if found.seq and (replaced or time_ns(origin.created) > backup.newest > 0):
             # The origin was restored or created since. What it has stored after that is new, whatever its sequence.
             end = await last_until(api, origin, time_ns(origin.created))
+            if end < min(found.seq, origin.last_seq):
+                new = await api.message(origin.name, end + 1, next_of=">", payload=False)
+                end = new.sequence - 1 if new else origin.last_seq
             found = dataclasses.replace(found, seq=min(found.seq, end))
     except UNSEEN:
         return dataclasses.replace(found, seq=max(found.seq, recorded))
@@ -238,7 +272,7 @@ async def _after_so_many(
 
 
 # ------------------------------------------------------------
-# Shows a server the position of a source whose last copied message is gone, while earlier ones are still there.
+# Shows a server the position of a source whose last copied message is gone.
 #
 # The server would go on behind the last message that it finds, and no configuration overrules that. So the restored
 # stream has, for a moment, an empty message with the right position in the place of a deleted one. Consumers that could
@@ -250,11 +284,11 @@ def placeholders_for(positions: t.Sequence[Position], gaps: Ranges) -> dict[str,
     free = (number for first, last in reversed(gaps.pairs) for number in range(last, first - 1, -1))
     found, sequence = {}, next(free, 0)
     for one in sorted(positions, key=lambda one: -one.kept.at if one.kept else 0):
-        if one.kept is not None and sequence > one.kept.at:
+        if sequence > (one.kept.at if one.kept else 0):
             # Before 2.15, servers look only at messages that match the filter of the source.
             tokens = str(one.source.get("filter_subject") or ">").split(".")
             subject = ".".join(_WORD if token in ("*", ">") else token for token in tokens)
-            header = source_header(one.key, Copied(one.seq, one.kept.copied.identity), subject)
+            header = source_header(one.key, Copied(one.seq, one.identity), subject)
             found[one.key], sequence = Message(sequence, 0, subject, header, 0, b""), next(free, 0)
     return found
 
@@ -298,11 +332,15 @@ def with_room(config: Json, state: StreamState, placeholders: t.Collection[Messa
 
 @dataclasses.dataclass(frozen=True)
 class WithPlaceholders(Snapshot):
-    """The messages of `inner`, and placeholders between them. Each has the time of the next message, or `last_ns`."""
+    """The messages of `inner`, and placeholders between them. Each has the time of the next message, or `last_ns`.
+
+    `headers`: replace those of the messages with these sequences.
+    """
 
     inner: Snapshot | None = None
     placeholders: tuple[Message, ...] = ()
     last_ns: int = 0
+    headers: t.Mapping[int, bytes] = dataclasses.field(default_factory=dict)
 
     def messages(self, payloads: bool = True, stop: Stop = None) -> t.Iterator[Message]:
         own = self.inner.messages(payloads, stop) if self.inner else iter(())
@@ -315,7 +353,8 @@ class WithPlaceholders(Snapshot):
             yield from (one._replace(time_ns=message.time_ns) for one in waiting)
             waiting.clear()
             newest = max(newest, message.time_ns)
-            yield message
+            header = self.headers.get(message.sequence)
+            yield message._replace(header=header) if header else message
         yield from (one._replace(time_ns=newest) for one in waiting)
 
 
@@ -328,9 +367,13 @@ async def may_delete(js: JetStream, stream: str) -> bool:
     return True
 
 
-async def remove_placeholders(js: JetStream, info: StreamInfo, timeout: float) -> None:
-    """Delete the placeholders of a restored stream, once all its replicas have read them."""
+async def remove_placeholders(js: JetStream, info: StreamInfo, replicas: int, timeout: float) -> StreamInfo:
+    """Delete the placeholders of a restored stream, once all its final replicas have read them. Returns the stream."""
     words = str((info.config.get("metadata") or {}).get(PLACEHOLDERS) or "").split()
+    if words and js.line.source_identity and replicas_of(info.config) < replicas:
+        with contextlib.suppress(ApiError):  # the last update tries again, and reports a refusal
+            scaled = await js.update_stream({**info.config, "num_replicas": replicas})
+            info = dataclasses.replace(info, config=scaled.config)
     if words:
         await wait_for_data(js, info, timeout)
     for sequence in map(int, filter(str.isdecimal, words)):
@@ -345,6 +388,7 @@ async def remove_placeholders(js: JetStream, info: StreamInfo, timeout: float) -
             # The stream's limits may have deleted it.
             if exc.err_code not in (_DELETE_FAILED, _NOT_FOUND):
                 raise
+    return info
 
 
 async def end_pauses(js: JetStream, info: StreamInfo) -> None:

@@ -2,12 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The sources in a stream's configuration, and where they start. Pure functions.
-
-From 2.15 on, servers note the origin of a sourced message in its header, with a hash of the origin's creation time. A
-restored origin has a new creation time. So a sourcing stream would take it for another stream and copy everything
-again, unless each source starts after the last copied message.
-"""
+"""The sources in a stream's configuration, and where they start. Pure functions."""
 
 from __future__ import annotations
 
@@ -15,12 +10,6 @@ import typing as t
 
 from ..._nats.model import Json
 from ..._repository.manifest import source_key
-from ..._snapshot.sources import Copied
-
-
-def start_behind(config: Json, copied: t.Mapping[str, Copied]) -> tuple[Json, list[str]]:
-    """`with_starts` behind the last copied messages, where these know their origin's identity."""
-    return with_starts(config, {key: last.sequence + 1 for key, last in copied.items() if last.identity})
 
 
 def with_starts(config: Json, starts: t.Mapping[str, int]) -> tuple[Json, list[str]]:

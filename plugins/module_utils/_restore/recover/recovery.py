@@ -13,6 +13,7 @@ import glob
 import os
 import typing as t
 
+from ..._base.notes import Note
 from ..._base.waiting import until
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, NatsError, RequestTimeoutError
@@ -100,6 +101,8 @@ class Recovery:
         self._record = record
         self._recorded = HeldStreams(record, placement, check=check)
         self._verdicts: dict[str, Decision] = {}
+        #: What the restores mean for other streams, and for the declarations of applications.
+        self.warnings: list[Note] = []
 
     async def run(self, patience: float) -> tuple[list[Recovered], list[Moved]]:
         """Restore recreated streams and move recreated consumers. Intact streams are not in the results.
@@ -224,6 +227,8 @@ class Recovery:
                 await self._recorded.close_if_untouched(self._session.js, self._known[member.name])
             return self._of(member.name, "failed", live, reason=result.reason, failure=result.failure)
         self._recorded.restored(member.name)
+        self.warnings = [one for one in self.warnings if one.stream != member.name]
+        self.warnings += [one for one in result.warnings if one.origin or one.cause == "declaration_fails"]
         reason = _STUCK if verdict.stuck else ""
         return self._of(member.name, "would_restore" if self._check else "restored", live, reason=reason)
 

@@ -2,12 +2,12 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Give the consumers in a snapshot other states and configurations, and leave some of them out."""
+"""Give the consumers in a snapshot other states and configurations, leave some out, and replace message headers."""
 
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 
 from ..codec.s2 import decode_frame
 from ..reader import Consumer, Snapshot
@@ -18,24 +18,41 @@ from ..v2.writer import consumer_entry
 from .edits import Blocks, Edit
 
 
-def with_consumers(path: str, snapshot: Snapshot, consumers: Sequence[Consumer], time_ns: int) -> list[Edit]:
+def with_consumers(
+    path: str,
+    snapshot: Snapshot,
+    consumers: Sequence[Consumer],
+    time_ns: int,
+    headers: Mapping[int, bytes] | None = None,
+) -> list[Edit]:
     """Return the edits after which the snapshot in path has exactly these of its consumers.
 
-    Raises FormatError and OSError.
+    headers: header blocks of the same size by sequence; V2 only, as V1 has checksums. Raises FormatError and OSError.
     """
     blocks = Blocks(path)
-    return blocks.in_file(list((_v2 if snapshot.format == "V2" else _v1)(blocks, snapshot, consumers, time_ns)))
+    if snapshot.format == "V2":
+        return blocks.in_file(list(_v2(blocks, snapshot, consumers, time_ns, dict(headers or {}))))
+    return blocks.in_file(list(_v1(blocks, snapshot, consumers, time_ns)))
 
 
-def _v2(blocks: Blocks, snapshot: Snapshot, consumers: Sequence[Consumer], time_ns: int) -> Iterator[Edit]:
+def _v2(
+    blocks: Blocks, snapshot: Snapshot, consumers: Sequence[Consumer], time_ns: int, headers: dict[int, bytes]
+) -> Iterator[Edit]:
     state = json.dumps({**snapshot.state, "consumer_count": len(consumers)}, separators=(",", ":")).encode()
-    head = (MAGIC, write_entry(STATE_NAME, time_ns, 0, b"", state), *(consumer_entry(c, time_ns) for c in consumers))
+    head = [MAGIC, write_entry(STATE_NAME, time_ns, 0, b"", state), *(consumer_entry(c, time_ns) for c in consumers)]
     parser = EntryParser(headers=False, payloads=False)
+    header, payload_size = b"", 0
     for frame in blocks:
         for entry in parser.feed(decode_frame(frame)):
-            if entry.sequence or entry.is_end:
+            if head and (entry.sequence or entry.is_end):
                 yield Edit(0, entry.offset, b"".join(head))
+                head = []
+            if header:
+                # The previous entry ends with its header and its payload.
+                yield Edit(entry.offset - payload_size - len(header), len(header), header)
+            if not (head or headers):
                 return
+            header, payload_size = headers.pop(entry.sequence, b""), entry.payload_size
 
 
 def _v1(blocks: Blocks, snapshot: Snapshot, consumers: Sequence[Consumer], time_ns: int) -> Iterator[Edit]:

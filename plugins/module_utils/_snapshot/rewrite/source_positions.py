@@ -6,17 +6,14 @@
 from __future__ import annotations
 
 import dataclasses
-import re
 import typing as t
 
 from ..reader import Snapshot
-from ..sources import HEADER, parse_source
+from ..sources import Copied, parse_source, with_position
 from ..v2.reader import Message
 
 if t.TYPE_CHECKING:
     from ..codec.s2 import Stop
-
-_POSITION = re.compile(rb"(\r\n" + HEADER + rb" *\S+ )(\d+)", re.IGNORECASE)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -28,13 +25,9 @@ class _SetBack(Snapshot):
         for message in self.inner.messages(payloads, stop) if self.inner else ():
             parsed = parse_source(message.header) if message.header else None
             end = self.ends.get(parsed[0]) if parsed else None
-            yield _at(message, end) if parsed and end is not None and parsed[1].sequence > end else message
-
-
-def _at(message: Message, end: int) -> Message:
-    # With leading zeros the stream keeps its size.
-    header = _POSITION.sub(lambda found: found[1] + (b"%d" % end).zfill(len(found[2])), message.header, count=1)
-    return message._replace(header=header)
+            if parsed and end is not None and parsed[1].sequence > end:
+                message = message._replace(header=with_position(message.header, Copied(end, parsed[1].identity)))
+            yield message
 
 
 def set_back(snapshot: Snapshot, ends: t.Mapping[str, int], last_seq: int) -> Snapshot:

@@ -1,0 +1,269 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Sets where a live sourcing stream continues when its origin gets a new identity.
+
+It then starts again at `opt_start_seq`, and does so at each restart until it has stored a message with the new identity.
+No request changes what it has stored. So the start is set before the restore, and removed at the end of the run if that
+is safe by then. Meanwhile, its metadata has the declared start, so that any run can finish the work.
+
+Mirrors, and all streams before 2.15, continue after the last copied message.
+"""
+
+from __future__ import annotations
+
+import json
+import time
+import typing as t
+
+from ..._base.notes import Note
+from ..._base.progress import meter
+from ..._base.text import count
+from ..._base.times import SECOND
+from ..._base.waiting import until
+from ..._nats.api import JetStream
+from ..._nats.errors import ApiError, PermissionDeniedError
+from ..._nats.metadata import STARTS, has_note, without_note
+from ..._nats.model import Json, StreamInfo, StreamState, is_queue
+from ..._nats.subjects import filters_of
+from ..._repository.manifest import name_hash, reported_sources, source_key
+from ..model import Plan
+from .followers import SOME, UNSEEN, Follower, Owner, last_copied_live
+from .sources import start_from, with_starts
+
+_FIELDS = ("opt_start_seq", "opt_start_time")
+# Seconds. A stream notices within 20 s that its origin was replaced.
+_RECONNECT = 30.0
+
+
+def note_on_start(stream: str, api: str, origin: str, start: int) -> Note:
+    """The warning about a source that keeps opt_start_seq."""
+    return Note(
+        "configuration_changed",
+        f"stream {stream}: its source {origin} needs opt_start_seq {start}, so that it copies each message once."
+        f"{f' The stream is at {api}.' if api else ''} An application that creates the stream with its own"
+        " configuration will fail (10058), and one that updates it can cause duplicates. Wait until it has copied a new"
+        f" message from {origin}, then remove opt_start_seq.",
+        cause="declaration_fails",
+        stream=stream,
+        origin=origin,
+    )
+
+
+def needed_starts(plan: Plan, follower: Follower) -> dict[str, int]:
+    """The starts without which a follower would copy messages of the restored stream again, by source key."""
+    owners = {Owner.of(one.config).stream for one in plan.backup.consumers if one.in_archive}
+    if is_queue(plan.config) and follower.info.name in owners:
+        return {}  # it continues where its restored consumer stands
+    reported, starts = reported_sources(follower.info), {}
+    for source in follower.info.config.get("sources") or ():
+        key = source_key(source)
+        copied, now = follower.copied.get(key), reported.get(key, {})
+        if copied is None or source.get("consumer") or not _knows_origin(follower, key):
+            continue
+        # Its server reports no position once it has met another origin than the stored one.
+        stored = (
+            name_hash(plan.existing.created) if copied.identity in ("", SOME) and plan.existing else copied.identity
+        )
+        if not (plan.created and now.get("seq") and stored == name_hash(plan.created)):
+            starts[key] = copied.sequence + 1
+    return starts
+
+
+def _knows_origin(follower: Follower, key: str) -> bool:
+    """Whether it has an identity for a source: from a message, or because it has been connected."""
+    connected = int(reported_sources(follower.info).get(key, {}).get("active") or 0) >= 0
+    return connected or bool(follower.copied[key].identity)
+
+
+async def skip_copied(js: JetStream, plan: Plan, followers: t.Iterable[Follower]) -> list[Note]:
+    """Make sourcing streams start after the last message that they copied. Returns warnings where that fails."""
+    warnings, origin = [], plan.name
+    for follower in followers if js.line.source_identity else ():
+        name, config = follower.info.name, follower.info.config
+        changed, changes = with_starts(config, needed_starts(plan, follower))
+        try:
+            if changes:
+                await _api(js, follower.api).update_stream(_noted(changed, config))
+        except UNSEEN as exc:
+            if not (follower.api or isinstance(exc, (ApiError, PermissionDeniedError))):
+                raise
+            warnings.append(
+                Note(
+                    "duplicates_possible",
+                    f"stream {name}: it sources from {origin}, and opt_start_seq could not be set ({exc}). It will copy"
+                    " restored messages a second time.",
+                    cause="source_update_refused",
+                    stream=name,
+                    origin=origin,
+                    sequences=(1, follower.last),
+                )
+            )
+        if not (follower.complete or plan.created):
+            warnings.append(
+                Note(
+                    "duplicates_possible",
+                    f"stream {name}: it sources from {origin}, but the messages that were read do not show how far it"
+                    " had copied. It may copy restored messages a second time.",
+                    cause="source_position_unknown",
+                    stream=name,
+                    origin=origin,
+                )
+            )
+    return warnings
+
+
+async def continue_after_restore(
+    js: JetStream, origin: StreamInfo, last: int, before: StreamState, followers: t.Sequence[Follower]
+) -> list[Note]:
+    """After `origin` was restored up to `last`: make streams that are ahead of it continue there, or warn.
+
+    `before`: the state of the origin before the restore, empty if it did not exist.
+    """
+    warnings = []
+    for follower in followers:
+        if follower.last <= last:
+            # Before 2.15, only its messages say how far a stream has copied.
+            had = before.last_seq
+            if had > last and follower.may_be_further and not js.line_of(follower.info).source_identity:
+                text = (
+                    f"stream {follower.info.name}: its source {origin.name} went back from sequence {had} to {last},"
+                    " and its messages do not show how far it had copied. It may miss new messages up to sequence"
+                    f" {had}. Delete it, and restore it from the same backup."
+                )
+                warnings.append(
+                    Note(
+                        "origin_went_back",
+                        text,
+                        cause="may_miss",
+                        stream=follower.info.name,
+                        origin=origin.name,
+                        sequences=(last + 1, had),
+                    )
+                )
+            continue
+        kind = "source" if follower.keys else "origin"
+        held = count(before.messages, "message")
+        counts = f"{held} before the restore, {origin.state.messages:,} after it"
+        ahead = (
+            f"stream {follower.info.name}: it had copied its {kind} {origin.name} up to sequence {follower.last}, and"
+            f" the restored {origin.name} ends at {last} ({counts}). Messages {last + 1} to {follower.last} no longer"
+            " exist there."
+        )
+        if await _moved_to(js, origin, last, follower):
+            warnings.append(
+                Note(
+                    "origin_went_back",
+                    f"{ahead} The stream continues with new messages: opt_start_seq is now {last + 1}.",
+                    cause="continues",
+                    stream=follower.info.name,
+                    origin=origin.name,
+                    sequences=(last + 1, follower.last),
+                )
+            )
+            continue
+        warnings.append(
+            Note(
+                "origin_went_back",
+                f"{ahead} The stream will miss new messages up to sequence {follower.last}. Restore it from the same"
+                " backup with on_conflict: replace, or delete and create it again, so that it copies everything.",
+                cause="will_miss",
+                stream=follower.info.name,
+                origin=origin.name,
+                sequences=(last + 1, follower.last),
+            )
+        )
+    return warnings
+
+
+async def _moved_to(js: JetStream, origin: StreamInfo, last: int, follower: Follower) -> bool:
+    """Make a sourcing stream continue after `last`. Returns false if its server would ignore that."""
+    identity, api = name_hash(origin.created), _api(js, follower.api)
+    known = {key: one for key, one in follower.copied.items() if one.identity and one.identity != identity}
+    if not js.line_of(follower.info).source_identity or not known:
+        return False
+    try:
+        info = await api.find_stream(follower.info.name)
+        if info is None:
+            return True
+        config = start_from(info.config, {key for key, one in known.items() if one.sequence > last}, last + 1)
+        if config is not None:
+            await api.update_stream(_noted(config, info.config))
+    except UNSEEN:
+        return False
+    return config is not None
+
+
+def _api(js: JetStream, prefix: str) -> JetStream:
+    return js.at(prefix) if prefix else js
+
+
+def _noted(changed: Json, config: Json) -> Json:
+    """`changed` with a note of the starts in which `config` differs."""
+    starts = {
+        source_key(old): {name: old[name] for name in _FIELDS if name in old}
+        for old, new in zip(config["sources"], changed["sources"])
+        if old != new
+    }
+    note = json.dumps({**starts, **_declared(config)})
+    return {**changed, "metadata": {**(config.get("metadata") or {}), STARTS: note}}
+
+
+def _declared(config: Json) -> dict[str, Json]:
+    """The starts in the note, by source key. A note that somebody has changed counts as empty."""
+    try:
+        found = json.loads(config["metadata"][STARTS])
+        return {key: {name: one[name] for name in _FIELDS if name in one} for key, one in found.items()}
+    except (AttributeError, KeyError, RecursionError, TypeError, ValueError):
+        return {}
+
+
+async def release_starts(js: JetStream, prefix: str, name: str, timeout: float) -> list[Note]:
+    """Give the sources of a stream their declared starts back where that is safe, and warn about the others.
+
+    Call it after its origins are restored. `prefix`: as in `Follower`. Raises NatsError.
+    """
+    api, began = _api(js, prefix), time.monotonic()
+    info = await api.find_stream(name)
+    if info is None or not has_note(info.config, STARTS):
+        return []
+    declared, expected = _declared(info.config), set()
+    for source in [one for one in info.config.get("sources") or () if source_key(one) in declared]:
+        origin = await js.find_stream(source["name"])
+        if origin is None:
+            return []  # the run that restores it needs the note
+        if await _will_know(js, api, info, source, origin):
+            expected.add(source_key(source))
+
+    async def look() -> tuple[StreamInfo, set[str]]:
+        waited = (time.monotonic() - began) * SECOND
+        now = await api.stream_info(name)
+        # A position is reported only if it is stored for the origin that the stream was last connected to.
+        reported = reported_sources(now).items()
+        return now, {key for key, one in reported if one.get("seq") and 0 <= int(one.get("active") or 0) < waited}
+
+    with meter.waiting(f"Waiting for the origins of {name}"):
+        info, safe = await until(look, lambda found: expected <= found[1], min(timeout, _RECONNECT), pause=0.25)
+    sources, notes = [], []
+    for source in info.config.get("sources") or ():
+        key = source_key(source)
+        if key in declared and key in safe:
+            source = {field: value for field, value in source.items() if field not in _FIELDS} | declared[key]
+        elif key in declared and source.get("opt_start_seq") != declared[key].get("opt_start_seq"):
+            notes.append(note_on_start(name, prefix, source["name"], source.get("opt_start_seq")))
+        sources.append(source)
+    await api.update_stream({**without_note(info.config, STARTS), "sources": sources})
+    return notes
+
+
+async def _will_know(js: JetStream, api: JetStream, info: StreamInfo, source: Json, origin: StreamInfo) -> bool:
+    """Whether a stream can have a stored position for this origin as soon as it is connected."""
+    key, start = source_key(source), int(source.get("opt_start_seq") or 1)
+    copied = (await last_copied_live(api, info, {key}))[0].get(key)
+    if copied is not None and copied.identity in ("", SOME, name_hash(origin.created)):
+        return True
+    for subject in filters_of(source) if start <= origin.last_seq else ():
+        if await js.message(origin.name, start, next_of=subject, payload=False):
+            return True
+    return False
