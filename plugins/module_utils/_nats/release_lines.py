@@ -150,6 +150,11 @@ class Line:
         return self.version >= (2, 15, 3)
 
     @property
+    def empty_mirrors_diverge(self) -> bool:
+        """Replicas of a mirror stop with "failed to apply delete range" after their leader has skipped alone."""
+        return self.versions[-1] >= (2, 15, 0)
+
+    @property
     def scales_streams(self) -> bool:
         """A stream can get more replicas. That stalls while only some servers have 2.15."""
         return not self.version < (2, 15, 0) <= self.versions[-1]

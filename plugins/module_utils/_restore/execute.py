@@ -30,6 +30,7 @@ from .live.delete import clear_hidden_stream, delete_old, remove_failed_restore
 from .live.marker import RestoreLock, marker_of
 from .model import Action, Phase, Plan
 from .origins.ahead import notes_on_lead
+from .origins.empty_mirrors import align_empty_mirrors, watch_empty_mirrors
 from .origins.followers import (
     Fate,
     Follower,
@@ -84,6 +85,7 @@ class Execution:
         self._slot = contextlib.AsyncExitStack()
         self._held.push_async_exit(self._slot)
         self._followers: list[Follower] = []
+        self._mirrors: dict[str, int] = {}
         self._result = plan.result
         self._warnings: list[Note] = []
 
@@ -138,7 +140,7 @@ class Execution:
         js, name, delivery = self._js, self.plan.name, self._delivery
         if self.phase is not Phase.SEND:
             self._followers = await self._find_followers()
-            self._warnings += await skip_copied(js, self.plan, self._followers)
+            self._warnings += await skip_copied(js, name, self._followers, self.plan)
             await delivery.move_own_consumers()
             self.phase = Phase.SEND
         requests = self.choice.requests
@@ -163,6 +165,7 @@ class Execution:
         js, job, plan, delivery = self._js, self._job, self.plan, self._delivery
         self.phase = Phase.FINALIZE
         job.replaced.note_arrival(js)
+        self._mirrors = await align_empty_mirrors(js, self._arrived, job.target) if self._is_marked else {}
         await delivery.drop_finished_jobs(self._arrived)
         final = await self._settle_sources()
         await job.replaced.reservation.end(js)
@@ -190,6 +193,7 @@ class Execution:
         notes += replaced.notes
         before = plan.existing.state if plan.existing and plan.action is Action.REPLACE else StreamState()
         notes += await continue_after_restore(js, info, backup.up_to, before, self._followers)
+        notes += await watch_empty_mirrors(js, info.name, self._mirrors, job.options.settle_timeout)
         notes += notes_on_lead(js, info, backup.up_to, job.target.gone_back)
         notes += notes_on_loss(js, backup, plan.config)
         if job.options.origins:

@@ -17,7 +17,7 @@ from .._base.text import count
 from .._base.times import parse_ns
 from .._nats.api import JetStream
 from .._nats.errors import NatsError
-from .._nats.model import Json, StreamInfo, StreamState
+from .._nats.model import Json, StreamInfo
 from .._repository.checks.backup import Backup
 from .live.configuration import relaxed_warning, restore_config
 from .live.consumers import finish_consumers
@@ -102,14 +102,6 @@ def _seconds_since(text: str) -> float:
         return float("inf")
 
 
-def _removed_within(state: StreamState, config: Json, window: float) -> bool:
-    """Whether the stream may have removed a message of the last `window` seconds. Servers forget its id."""
-    messages, first, last = state.messages, state.first_seq, state.last_seq
-    if last - max(int(config.get("first_seq") or 0), 1) + 1 <= messages:
-        return False
-    return not messages or last - first + 1 > messages or _seconds_since(state.first_ts) < window
-
-
 def notes_on_loss(js: JetStream, backup: Backup, config: Json) -> list[Note]:
     """Warnings about what is lost, and what follows from it."""
     notes = []
@@ -128,16 +120,6 @@ def notes_on_loss(js: JetStream, backup: Backup, config: Json) -> list[Note]:
                 " message again with the same Nats-Msg-Id, the message is stored twice. To rebuild the window, restart"
                 " the server, or let the leader of a replicated stream step down.",
                 cause="dedup_window_empty",
-                stream=name,
-            )
-        )
-    elif recent and _removed_within(backup.state, config, window):
-        notes.append(
-            Note(
-                "duplicates_possible",
-                f"stream {name}: its de-duplication window ({window:g} s) lacks the messages that were removed before"
-                " the backup. If a publisher sends one of them again with the same Nats-Msg-Id, it is stored again.",
-                cause="dedup_window_partial",
                 stream=name,
             )
         )

@@ -72,7 +72,7 @@ async def _after_other_run(js: JetStream, info: StreamInfo, *, check: bool) -> S
     await require_other_run_ended(js, info, wait=not check)
     if check:
         return info
-    await remove_placeholders(js, info, 0)
+    await remove_placeholders(js, info, replicas=1, timeout=0)
     now = await js.find_stream(info.name)
     if marker_of(now) not in ("", marker_of(info)):
         raise OccupiedError(f"another run restores stream {info.name}.")

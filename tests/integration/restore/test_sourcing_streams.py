@@ -16,7 +16,7 @@ from servers import Cluster, Server, oracle, wait_for
 from servers.fixtures import MakeCluster, MakeServer
 from servers.sites import Sites
 
-pytestmark = pytest.mark.min_server("2.15.0")
+pytestmark = pytest.mark.min_server("2.15")
 
 
 class Scene:

@@ -38,6 +38,8 @@ _MOST = 200_000
 SOME = "?"
 #: What a look at another stream may end in, without harm to the restore.
 UNSEEN = (ApiError, JetStreamUnavailableError, PermissionDeniedError, RequestTimeoutError, TooLargeError)
+#: Seconds. A follower notices within 20 s that its origin was replaced.
+RECONNECT = 30.0
 _SECOND_LOOK = 5.5
 
 

@@ -4,7 +4,7 @@
 
 """Sets where a live sourcing stream continues when its origin gets a new identity.
 
-It then starts again at `opt_start_seq`, and does so at each restart until it has stored a message with the new identity.
+It then starts again at `opt_start_seq`, also at each restart, until it has stored a message with the new identity.
 No request changes what it has stored. So the start is set before the restore, and removed at the end of the run if that
 is safe by then. Meanwhile, its metadata has the declared start, so that any run can finish the work.
 
@@ -29,12 +29,10 @@ from ..._nats.model import Json, StreamInfo, StreamState, is_queue
 from ..._nats.subjects import filters_of
 from ..._repository.manifest import name_hash, reported_sources, source_key
 from ..model import Plan
-from .followers import SOME, UNSEEN, Follower, Owner, last_copied_live
+from .followers import RECONNECT, SOME, UNSEEN, Follower, Owner, last_copied_live
 from .sources import start_from, with_starts
 
 _FIELDS = ("opt_start_seq", "opt_start_time")
-# Seconds. A stream notices within 20 s that its origin was replaced.
-_RECONNECT = 30.0
 
 
 def note_on_start(stream: str, api: str, origin: str, start: int) -> Note:
@@ -51,8 +49,10 @@ def note_on_start(stream: str, api: str, origin: str, start: int) -> Note:
     )
 
 
-def needed_starts(plan: Plan, follower: Follower) -> dict[str, int]:
+def needed_starts(plan: Plan | None, follower: Follower) -> dict[str, int]:
     """The starts without which a follower would copy messages of the restored stream again, by source key."""
+    if plan is None:
+        return {key: one.sequence + 1 for key, one in follower.copied.items() if _knows_origin(follower, key)}
     owners = {Owner.of(one.config).stream for one in plan.backup.consumers if one.in_archive}
     if is_queue(plan.config) and follower.info.name in owners:
         return {}  # it continues where its restored consumer stands
@@ -77,15 +77,20 @@ def _knows_origin(follower: Follower, key: str) -> bool:
     return connected or bool(follower.copied[key].identity)
 
 
-async def skip_copied(js: JetStream, plan: Plan, followers: t.Iterable[Follower]) -> list[Note]:
-    """Make sourcing streams start after the last message that they copied. Returns warnings where that fails."""
-    warnings, origin = [], plan.name
+async def skip_copied(
+    js: JetStream, origin: str, followers: t.Iterable[Follower], plan: Plan | None = None
+) -> list[Note]:
+    """Make sourcing streams start after the last message that they copied. Returns warnings where that fails.
+
+    Without the `plan` of a restore, the origin is created again, and the starts stay.
+    """
+    warnings = []
     for follower in followers if js.line.source_identity else ():
         name, config = follower.info.name, follower.info.config
         changed, changes = with_starts(config, needed_starts(plan, follower))
         try:
             if changes:
-                await _api(js, follower.api).update_stream(_noted(changed, config))
+                await _api(js, follower.api).update_stream(_noted(changed, config) if plan else changed)
         except UNSEEN as exc:
             if not (follower.api or isinstance(exc, (ApiError, PermissionDeniedError))):
                 raise
@@ -100,7 +105,7 @@ async def skip_copied(js: JetStream, plan: Plan, followers: t.Iterable[Follower]
                     sequences=(1, follower.last),
                 )
             )
-        if not (follower.complete or plan.created):
+        if not (follower.complete or (plan and plan.created)):
             warnings.append(
                 Note(
                     "duplicates_possible",
@@ -244,16 +249,16 @@ async def release_starts(js: JetStream, prefix: str, name: str, timeout: float) 
         return now, {key for key, one in reported if one.get("seq") and 0 <= int(one.get("active") or 0) < waited}
 
     with meter.waiting(f"Waiting for the origins of {name}"):
-        info, safe = await until(look, lambda found: expected <= found[1], min(timeout, _RECONNECT), pause=0.25)
+        now, safe = await until(look, lambda found: expected <= found[1], min(timeout, RECONNECT), pause=0.25)
     sources, notes = [], []
-    for source in info.config.get("sources") or ():
+    for source in now.config.get("sources") or ():
         key = source_key(source)
         if key in declared and key in safe:
             source = {field: value for field, value in source.items() if field not in _FIELDS} | declared[key]
         elif key in declared and source.get("opt_start_seq") != declared[key].get("opt_start_seq"):
             notes.append(note_on_start(name, prefix, source["name"], source.get("opt_start_seq")))
         sources.append(source)
-    await api.update_stream({**without_note(info.config, STARTS), "sources": sources})
+    await api.update_stream({**without_note(now.config, STARTS), "sources": sources})
     return notes
 
 

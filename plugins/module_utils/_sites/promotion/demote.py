@@ -31,7 +31,9 @@ from ..._repository.local.directory import os_errors
 from ..._repository.local.safety import SafetyDirectory, default_root
 from ..._restore.live.configuration import without_marker
 from ..._restore.live.marker import marker_of
-from ..._restore.origins.followers import followers_of, skip_copied
+from ..._restore.origins.followers import followers_of
+from ..._restore.origins.starts import skip_copied
+from ..._restore.plan import look_at_target
 from ..._snapshot.ranges import Ranges
 from ..._snapshot.states import time_ns
 from ..content import SLACK_NS, Comparison, Content, content_of, delete
@@ -170,7 +172,7 @@ class Demotion:
         """Replace the stream by an empty mirror, which copies everything over the link."""
         js, name = self._there.js, str(config["name"])
         if js.line.source_identity:
-            await skip_copied(js, name, await followers_of(js, name, await js.streams()))
+            await skip_copied(js, name, await followers_of(js, name, await look_at_target(js)))
         await js.delete_stream(name)
         await js.create_stream(config)
 

@@ -1,0 +1,12 @@
+---
+bugfixes:
+  - >-
+    Restores no longer leave ``opt_start_seq`` on a restored sourcing stream, which made its declaration fail with 10058.
+    They rewrite the origin's identity in the ``Nats-Stream-Source`` header of the last message instead.
+  - >-
+    A stream in another domain no longer copies a restored or merged origin a second time on nats-server 2.15.
+  - >-
+    The restore of an origin no longer breaks the replicas of its empty, filtered mirror on nats-server 2.15.
+  - >-
+    Restores no longer warn about a mirror that the same run replaces, or about a de-duplication window that the server
+    rebuilds.
