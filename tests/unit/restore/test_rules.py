@@ -20,7 +20,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._restore.order i
 from ansible_collections.natsops.jetstream.plugins.module_utils._restore.origins.sources import (
     origins,
     same_but_starts,
-    start_behind,
+    with_starts,
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._restore.preflight.relax import (
     Requests,
@@ -29,7 +29,11 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._restore.preflig
     relax,
     relax_after,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.sources import Copied, parse_source
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.sources import (
+    Copied,
+    parse_source,
+    with_position,
+)
 from hypothesis import assume, given
 from hypothesis import strategies as st
 
@@ -232,7 +236,8 @@ def test_sources_start_behind_what_was_copied() -> None:
     ]
     copied = dict(filter(None, map(parse_source, [*headers, b"", b"X: y"])))
     assert copied["A > >"] == Copied(5, "id")
-    changed, notes = start_behind(config, copied)
+    starts = {key: one.sequence + 1 for key, one in copied.items()}
+    changed, notes = with_starts(config, starts)
     assert changed["sources"] == [
         {"name": "A", "opt_start_seq": 6},
         {"name": "B", "opt_start_seq": 50},
@@ -240,20 +245,32 @@ def test_sources_start_behind_what_was_copied() -> None:
     ]
     assert notes == ["A from 6", "C from 2"]
     assert config["sources"][0] == {"name": "A"}
-    assert start_behind(changed, copied) == (changed, [])
+    assert with_starts(changed, starts) == (changed, [])
     assert same_but_starts(config, changed) == changed
     assert same_but_starts(changed, config) == changed
 
 
-def test_without_an_identity_servers_go_on_by_themselves() -> None:
-    config = {"name": "S", "sources": [{"name": "A"}]}
-    assert start_behind(config, {"A > >": Copied(5, "")}) == (config, [])
+@pytest.mark.parametrize(
+    ("fields", "wanted", "shown"),
+    [
+        (b"15 > > s OLDOLDOL", Copied(15, "NEWNEWNE"), Copied(15, "NEWNEWNE")),
+        (b"15 a\fb c\fd s OLDOLDOL", Copied(5, ""), Copied(5, "")),
+        (b"15 > > s         ", Copied(15, "NEWNEWNE"), Copied(15, "NEWNEWNE")),
+        (b"15 > > s OLDOLDOL", Copied(1500, "NEWNEWNE"), Copied(1500, "")),
+        (b"15 > > s", Copied(5, "NEWNEWNE"), Copied(5, "")),
+        (b"15 > >", Copied(1500, "NEWNEWNE"), Copied(15, "")),
+    ],
+)
+def test_a_new_position_keeps_the_size_of_the_header(fields: bytes, wanted: Copied, shown: Copied) -> None:
+    old = b"NATS/1.0\r\nA: b\r\nNats-Stream-Source: S %s\r\nC: d\r\n\r\n" % fields
+    new = with_position(old, wanted)
+    assert (len(new), parse_source(new)) == (len(old), (parse_source(old)[0], shown))
 
 
 def test_a_users_consumer_cannot_start_elsewhere() -> None:
     source = {"name": "A", "consumer": {"name": "c"}}
     config = {"name": "S", "sources": [source]}
-    assert start_behind(config, {source_key(source): Copied(5, "id")}) == (config, [])
+    assert with_starts(config, {source_key(source): 6}) == (config, [])
 
 
 # --- order

@@ -12,10 +12,10 @@ from ..._base.notes import Note
 from ..._nats.api import JetStream
 from ..._nats.model import is_queue
 from ..._repository.errors import RestoreError
-from ..._repository.manifest import name_hash
+from ..._repository.manifest import name_hash, reported_sources
 from ..._snapshot.states import time_ns
 from ..job import RestoreJob
-from ..origins.followers import UNSEEN, Follower, followers_of
+from ..origins.followers import SOME, UNSEEN, Follower, followers_of
 from ..origins.positions import api_of
 from ..origins.sources import entries
 from .history import Kind
@@ -94,7 +94,14 @@ def _copies_new_life(plan: MergePlan, follower: Follower) -> bool:
     """From 2.15 on, a copy names its origin by the time of its creation."""
     old = plan.question.info
     new = plan.history.kind is not Kind.SAME and time_ns(old.created) > plan.question.stored.backup.newest
-    return new and {one.identity for one in follower.copied.values()} == {name_hash(old.created)}
+    identity, reported = name_hash(old.created), reported_sources(follower.info)
+    age = time_ns(follower.info.answered_at) - time_ns(old.created)
+    # Without a copy, the reported position belongs to the origin from which it has heard last.
+    known = {
+        identity if one.identity == SOME and 0 <= int(reported[key].get("active") or 0) < age else one.identity
+        for key, one in follower.copied.items()
+    }
+    return new and known == {identity}
 
 
 async def _followers_of_old_life(js: JetStream, job: RestoreJob, plan: MergePlan) -> list[Follower]:
@@ -117,7 +124,7 @@ async def notes_on_followers(js: JetStream, job: RestoreJob, plan: MergePlan) ->
             f"stream {one.info.name}: it has copied {plan.name} up to sequence {one.last}{why}. Back it up if it has"
             " messages that the merged stream lacks. Then delete it and create it again."
         )
-        notes.append(Note("origin_went_back", text))
+        notes.append(Note("origin_went_back", text, cause="renumbered", stream=one.info.name, origin=plan.name))
     return notes
 
 
@@ -134,7 +141,12 @@ async def notes_on_stranded(js: JetStream, job: RestoreJob, plan: MergePlan) -> 
                 f" {last}. That stream began again, and ends at {plan.live.last_seq}. So the copy may miss messages."
                 " Back it up if you need its messages. Then delete it and create it again."
             )
-            notes.append(Note("origin_went_back", text))
+            missed = (plan.live.last_seq + 1, last)
+            notes.append(
+                Note(
+                    "origin_went_back", text, cause="stranded", stream=one.info.name, origin=plan.name, sequences=missed
+                )
+            )
     return notes
 
 
@@ -146,5 +158,7 @@ def _waits_in_backup(plan: MergePlan, follower: Follower) -> bool:
     if follower.last > backup.up_to or own:
         return False
     if follower.keys:
-        return plan.live.last_seq < follower.last
+        doubtful = {"", SOME, name_hash(plan.question.info.created)}
+        known = {one.identity for one in follower.copied.values()}
+        return plan.live.last_seq < follower.last or (bool(known) and known.isdisjoint(doubtful))
     return time_ns(follower.info.state.last_ts) <= backup.newest
