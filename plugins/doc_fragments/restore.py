@@ -34,7 +34,8 @@ options:
     default: fail
   redeliver:
     description:
-      - With O(on_conflict=merge), whether consumers get all returned messages of their subjects again.
+      - With O(on_conflict=merge), whether consumers get all returned messages of their subjects again. That includes
+        those that an earlier merge of the same backup returned without this option.
       - Otherwise they stay where they are. Only in a queue, and in a stream that was created again, they get what they
         had not finished in the backup.
     type: bool

@@ -133,7 +133,7 @@ findings:
           V(stream_ghost_peer), V(stream_left_over), V(stream_lost), V(stream_missing), V(stream_missing_replicas),
           V(stream_moving), V(stream_near_limit), V(stream_no_leader), V(stream_only_on_dead_server),
           V(stream_quorum_at_edge), V(stream_quorum_lost), V(stream_recreated), V(stream_replica_absent),
-          V(stream_replica_behind), V(stream_single_copy), V(streams_not_listed).
+          V(stream_replica_behind), V(stream_single_copy), V(streams_not_listed), V(restore_unfinished).
         - About a mirror or a sourcing stream, V(stream_origin_unreachable), V(stream_sourcing_stalled).
         - About a consumer, V(consumer_ahead_of_stream), V(consumer_ghost_peer), V(consumer_missing),
           V(consumer_missing_replicas), V(consumer_moving), V(consumer_no_leader), V(consumer_only_on_dead_server),
@@ -225,7 +225,7 @@ streams:
   description:
     - Every stream with a live copy. Each has C(leader), C(live_replicas), C(needed), C(has_quorum), C(whole),
       C(consumers) and its replicas. Each replica has its own C(last_seq) and C(messages).
-    - If a backup was merged into a stream, C(merged_at) says when.
+    - If a backup was merged into a stream, C(merged_at) says when. That needs its repository in O(backups).
   returned: success
   type: list
   elements: dict

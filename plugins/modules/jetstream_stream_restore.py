@@ -159,6 +159,8 @@ merge:
     - In a work queue or an interest stream, up to C(jobs_again) finished jobs come again.
     - C(consumers) has the first 100 that do not simply go on, each with its C(name), how many C(returned) messages it
       gets, and up to how many finished ones are C(repeated).
+    - C(lost) counts the messages that arrived after the backup and are gone, and C(lost_sequences) has the first 100
+      ranges of them. C(redelivered) counts the messages of an earlier merge that O(redeliver) sends now.
     - C(held_seconds) says for how long publishers were held. It is missing in check mode.
   type: dict
   returned: with O(on_conflict=merge), if the stream exists

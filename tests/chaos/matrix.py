@@ -144,7 +144,7 @@ def play(case: Case, version: str) -> bool:
                 # The same for the lock of a backup that no later run writes to.
                 left = [name for name in left if not re.search(r"/\.replaced-[^/]+\.natsops-lock$", name)]
             for stream in oracle.ask(scene.endpoint, "STREAM.LIST")["streams"] if scene.endpoint else ():
-                notes = set(stream["config"].get("metadata") or ()) - {"natsops.merged"}
+                notes = set(stream["config"].get("metadata") or ())
                 left += [key for key in notes if key.startswith("natsops")]
             assert not left, f"leftovers: {left}"
         except AssertionError as failure:

@@ -25,6 +25,7 @@ from .._repository.local.sets import LATEST, BackupSet, choose, holds_sets, list
 from .._repository.local.vanished import lacking
 from .._repository.local.wrong_path import account_path, check_account
 from .._repository.results import RestoreResult, restore_json, summary_of_failures
+from .._repository.selection import is_one_name
 from .._restore.account import AccountRestore, AccountRestoreOptions
 from .._restore.errors import nothing_done
 from .argspec import OPENS, ArgumentSpec, named
@@ -56,11 +57,12 @@ async def account_restore(context: Context) -> Outcome:
     parallel = params["parallel"]
     if parallel != "auto" and not (parallel.isdecimal() and int(parallel) > 0):
         raise OptionsError(f"parallel must be auto or a number more than 0, not {parallel!r}.")
+    streams = named(params)
     for name in ("until", "since"):
-        if (params[name] or "").strip().isdigit():
-            raise OptionsError(f"{name} is a sequence of one stream. To restore an account, give a time.")
+        if (params[name] or "").strip().isdigit() and not is_one_name(streams):
+            raise OptionsError(f"{name} is a sequence of one stream. Name only that stream, or give a time.")
     options = AccountRestoreOptions(
-        streams=named(params),
+        streams=streams,
         exclude=tuple(params["exclude"]),
         parallel=0 if parallel == "auto" else int(parallel),
         on_error=params["on_error"],

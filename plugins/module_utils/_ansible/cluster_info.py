@@ -15,13 +15,14 @@ from collections import Counter, defaultdict
 from ansible.module_utils.parsing.convert_bool import boolean
 
 from .._base.notes import Note
+from .._base.paths import is_address
 from .._base.text import count, listing
 from .._cluster.findings import copies, sourcing, strays
 from .._cluster.findings.finding import CRITICAL, WARNING, Finding
 from .._cluster.findings.health import Held, by_item, find, on_silent_servers, unasked_accounts, without_server
 from .._cluster.findings.losses import Accepted, Earlier, find_losses
 from .._cluster.picture.inventory import newest, without_jetstream
-from .._cluster.picture.model import Picture, of_live
+from .._cluster.picture.model import Picture, Stream, of_live
 from .._cluster.picture.result import finding_values, picture_values, simulation_values
 from .._cluster.picture.views import Json, stream_view
 from .._cluster.simulation import select, simulate
@@ -31,6 +32,7 @@ from .._nats.connection import Connection
 from .._nats.errors import OptionsError
 from .._nats.listing import with_consumers
 from .._nats.system import NotSystemAccountError
+from .._repository.local import merge_log
 from .._snapshot.states import Key, State, time_ns
 from .argspec import OPENS, PROGRESS, ArgumentSpec
 from .module import Context, Outcome
@@ -99,7 +101,7 @@ async def info(context: Context) -> Outcome:
         "schema": SCHEMA,
         "scope": "cluster",
         "missing": [*_missing(picture), *_notes(held), *unlisted],
-        **picture_values(picture, streams=lists),
+        **picture_values(_with_merge_times(picture, known), streams=lists),
         **_summary(context, picture.streams),
         **finding_values(strays.held_back(found, astray)),
         "stray_copies": [strays.values(picture, one) for one in astray],
@@ -114,6 +116,19 @@ async def info(context: Context) -> Outcome:
         holdings = {**held, **await _held_by(context, picture, known, partly)}
         values["simulation"] = simulation_values(picture, simulate(picture, lost, holdings))
     return Outcome(False, values, warnings=tuple(warnings))
+
+
+def _with_merge_times(picture: Picture, known: Known) -> Picture:
+    """The picture with the time of each stream's last merge, from the merge logs beside its backups."""
+    paths = {(one.account, one.stream): one.path for one in newest(known[0], picture.accounts)}
+
+    def timed(stream: Stream) -> Stream:
+        path = paths.get((stream.account, stream.name))
+        log = merge_log.load_if_possible(merge_log.log_path(path)) if path and not is_address(path) else ()
+        times = [one.at for one in log if one.at >= time_ns(stream.created)]
+        return dataclasses.replace(stream, traits=stream.traits._replace(merged=max(times))) if times else stream
+
+    return dataclasses.replace(picture, streams=tuple(map(timed, picture.streams)))
 
 
 async def _strays(watch: Watch, picture: Picture, interval: float) -> list[strays.Stray]:
@@ -346,7 +361,11 @@ def losses(
     def older(key: Key, test: t.Callable[[State], bool], since: float = 0.0) -> Earlier | None:
         return on_disk(key, test, since) or (place.older(accounts, key, test, since) if place else None)
 
-    known = [one.earlier() for one in (*newest(backups, accounts), *newest((*gone.backups, *far.backups), accounts))]
+    protected = (
+        dataclasses.replace(one, account=accounts.get(one.account, one.account))
+        for one in (*gone.backups, *far.backups)
+    )
+    known = [one.earlier() for one in (*newest(backups, accounts), *protected)]
     pictured = [Earlier(one, last.taken, proves=not last.without_backups) for one in last.states] if last else []
     if only:
         known = [one for one in known if one.state.account == only]

@@ -23,6 +23,7 @@ from .._base.threads import Worker
 from .._nats.errors import ConnectionLostError, NatsError
 from .._nats.model import Listing, StreamInfo, is_queue
 from .._nats.session import Session
+from .._nats.unfinished import being_restored
 from .._repository.errors import BackupError, InvalidBackupError, NewerBackupError, PathError
 from .._repository.local import set_file as setfile
 from .._repository.local.commit import Committer
@@ -47,7 +48,7 @@ from .._repository.results import StreamResult, failed
 from .._repository.selection import Selector, Shard
 from .options import BackupOptions, check_sizes
 from .order import Count, Order, Positions, left_behind, other_accounts
-from .preflight import check_memory, release_line_notes
+from .preflight import check_memory, is_incomplete, release_line_notes, restore_unfinished
 from .slots import USUAL, Slots
 from .stream import glances, predict_backup, transfer_if_changed
 
@@ -88,6 +89,8 @@ class AccountBackup:
         self._refused: dict[str, StreamResult] = {}
         #: Streams that somebody deleted during this run.
         self._deleted: set[str] = set()
+        #: Streams that a restore has deleted or not yet finished. They keep their last backups.
+        self._restoring: set[str] = set()
         self._glanced: dict[str, Manifest | None] = {}
         self._glances = True
         self._order: Order | None = None
@@ -152,7 +155,7 @@ class AccountBackup:
     async def _look(self) -> tuple[Listing[StreamInfo], tuple[Note, ...]]:
         """The streams of the account, and warnings about this server version. Raises OptionsError."""
         check_sizes(self._session.js, self._options.stream)
-        listing = await self._session.js.streams()
+        listing = self._without_restoring(await self._session.js.streams())
         self._selector = Selector(listing.names, self._options.streams, self._options.exclude)
         self._refuse(listing)
         self._selector.require_named()
@@ -164,9 +167,16 @@ class AccountBackup:
         elsewhere = other_accounts(chosen) if self._options.consistent else ()
         return listing, (*self._selector.warnings(), *notes, *elsewhere)
 
+    def _without_restoring(self, listing: Listing[StreamInfo]) -> Listing[StreamInfo]:
+        """The list in which these streams exist without a state, so that none counts as deleted or rolled back."""
+        complete = {info.name for info in listing.items if not is_incomplete(info)}
+        self._restoring = {being_restored(info.config) for info in listing.items} - complete - {""}
+        items = tuple(info for info in listing.items if info.name not in self._restoring)
+        return dataclasses.replace(listing, items=items, missing=tuple(sorted({*listing.missing, *self._restoring})))
+
     async def _list_again(self, staging: Staging) -> Listing[StreamInfo]:
         """The streams of the account between two rounds."""
-        listing = await self._session.run(lambda js: js.streams())
+        listing = self._without_restoring(await self._session.run(lambda js: js.streams()))
         if listing.names - self._selector.names:
             self._refuse(listing)
             self._refuse(listing, staging.stage)
@@ -294,6 +304,9 @@ class AccountBackup:
             for name, failure in unreachable_streams(listing).items()
             if name not in self._refused and self._selected(name)
         }
+        for name in self._restoring.intersection(silent):
+            error = restore_unfinished(name)
+            silent[name] = StreamResult(name, "skipped", self._place(name), reason=error.message, failure=error)
         results = {**silent, **self._refused, **{result.stream: result for result in done}}
         return [results[name] for name in sorted(results)]
 

@@ -41,6 +41,7 @@ from .._repository.manifest import Manifest, load_manifest
 from .._repository.results import StreamResult
 from .._snapshot.states import is_recreated, of_backup
 from .account import AccountOptions
+from .continuity import merged_since
 from .order import Positions
 from .sets import SetBackup
 from .slots import Slots
@@ -300,13 +301,13 @@ class Interval(SetBackup):
             found = newest(listed_sets(self._path))
             self._known.newest = found
         # The result of an archive warns only of what has happened, and this is always so.
-        return self._without_kept(listing), tuple(note for note in notes if note.kind != "origin_elsewhere")
+        return await self._without_kept(listing), tuple(note for note in notes if note.kind != "origin_elsewhere")
 
     async def _list_again(self, staging: Staging) -> Listing[StreamInfo]:
-        return self._without_kept(await super()._list_again(staging))
+        return await self._without_kept(await super()._list_again(staging))
 
-    def _without_kept(self, listing: Listing[StreamInfo]) -> Listing[StreamInfo]:
-        self._kept = self._missing(listing)
+    async def _without_kept(self, listing: Listing[StreamInfo]) -> Listing[StreamInfo]:
+        self._kept = await self._missing(listing)
         if self._kept:
             items = tuple(info for info in listing.items if info.name not in self._kept)
             missing = tuple(dict.fromkeys((*listing.missing, *self._kept)))
@@ -325,7 +326,7 @@ class Interval(SetBackup):
         records = manifest.consumers if manifest and info.state.consumer_count else ()
         return self._order.positions(info, tuple(ConsumerInfo.parse(one.dump()) for one in records))
 
-    def _missing(self, listing: Listing[StreamInfo]) -> dict[str, str]:
+    async def _missing(self, listing: Listing[StreamInfo]) -> dict[str, str]:
         """The streams that are gone or went back, and that new sets keep for now, with the reason.
 
         Raises BackupError if all are gone.
@@ -335,11 +336,14 @@ class Interval(SetBackup):
         held = {name for name, member in about.streams.items() if member.digest} if about else set()
         self._require_streams(there, f"its newest set {known.newest.path if known.newest else ''}", len(held))
         found = {name: "it is gone" for name in held - there if self._selected(name)}
-        restoring, settled = False, set[str]()
+        restoring, settled = bool(self._restoring), set[str]()
         for info in listing.items:
             marked = MARKER in (info.config.get("metadata") or {})
             restoring |= marked
             if info.name in held and self._selected(info.name) and known.went_back(info):
+                manifest = t.cast("Manifest", known.manifest(info.name))
+                if await merged_since(self._session, manifest, info, os.path.join(self._path, LATEST, info.name)):
+                    continue
                 found[info.name] = "it went back"
                 if not marked and known.is_earlier(info):
                     settled.add(info.name)
@@ -633,7 +637,7 @@ def replaced_set(path: str, about: SetFile, name: str) -> t.Iterator[str]:
     """
     there = set(os.listdir(path))
     replaced = sorted(one for one in there if is_set_name(one) and about.stands_for(one, name))
-    needed = {one for gone in about.vanished.values() for one in (gone.set, *gone.others)}
+    needed = {one for gone in about.vanished.values() for one in gone.sets}
     old = []
     for one in replaced[: 2 - KEPT or None]:
         directory = os.path.join(path, one)

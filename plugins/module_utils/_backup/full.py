@@ -38,7 +38,7 @@ from .._snapshot.report import SnapshotReport
 from .._snapshot.v2.reader import read_entries
 from .options import BackupOptions, Transfer
 from .positions import early_edits, hold_positions
-from .preflight import Source, read_sources, server_of
+from .preflight import Source, read_sources, server_of, stored_config
 from .receive import Received, Receiver, fitted
 
 # The data has this name until its format is known.
@@ -200,7 +200,7 @@ def _write_manifest(
 ) -> StreamResult:
     name = source.info.name
     data = os.path.join(stage, _DATA)
-    config = options.config or snapshot.config
+    config = stored_config(snapshot.config, options.config)
     state = _with_consumers(source, snapshot.state, report)
     backup_json = readable({"config": config, "state": state})
     write_new(os.path.join(stage, BACKUP_JSON), backup_json)

@@ -42,7 +42,7 @@ from .._snapshot.reader import open_snapshot
 from .._snapshot.v2.reader import Message
 from .._snapshot.v2.writer import V2Writer
 from .options import Transfer
-from .preflight import Source, read_sources, server_of
+from .preflight import Source, read_sources, server_of, stored_config
 from .receive import Receiver, fitted
 from .tail.model import AT_ANY_COST, Before, ContinuityError, DeniedError, Head, Limits, TailError
 from .tail.read import read_tail
@@ -103,11 +103,12 @@ async def take_increment(
             consumers = source.consumers or ()
             state = state.replace(consumer_count=len(consumers))
         records = await with_given_up(js, head.info, [_record(c, head.info.config) for c in consumers], stage, worker)
+        config = stored_config(head.info.config, config)
         moment = Moment(
             time_ns=_later(head, last),
             after=manifest.state.last_seq,
             messages=writer.count,
-            config=config or head.info.config,
+            config=config,
             state=state,
             consumers=tuple(one.dump() for one in records),
             gone=head.gone,
@@ -115,7 +116,7 @@ async def take_increment(
         )
         about = dataclasses.replace(
             manifest,
-            config=config or head.info.config,
+            config=config,
             state=state,
             exact=True,
             consumers=records,

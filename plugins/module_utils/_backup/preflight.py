@@ -16,10 +16,12 @@ from collections.abc import Iterable
 from .._base.notes import Critical, Note
 from .._nats.api import JetStream
 from .._nats.errors import ConnectionLostError, NatsError
+from .._nats.metadata import MARKER, has_note
 from .._nats.model import ConsumerInfo, Json, StreamInfo, is_queue
 from .._nats.release_lines import Line
 from .._nats.replicas import group_view
 from .._nats.servers import PING
+from .._nats.unfinished import unfenced
 from .._repository.checks.compare import recovery_unfinished
 from .._repository.errors import BackupError, CriticalWarningError, SnapshotError
 from .._repository.manifest import SourceRecord, source_records
@@ -39,6 +41,7 @@ class Source:
     """A stream to back up, as the server shows it. `consumers` is `None` if they are not backed up.
 
     `held`: the backup gets exactly these consumers and positions, however far they have come when it is taken.
+    `merged`: a merge has rewritten the stream since its earlier backup.
     """
 
     info: StreamInfo
@@ -46,6 +49,7 @@ class Source:
     account: str
     notes: tuple[Note, ...] = ()
     held: bool = False
+    merged: bool = False
 
 
 async def read_sources(js: JetStream, info: StreamInfo) -> tuple[SourceRecord, ...]:
@@ -145,6 +149,27 @@ def _check_held(info: StreamInfo) -> None:
             " kept. Run jetstream_account_recover first, or run node_loss or quorum_loss again.",
             error="stream_held",
         )
+
+
+def restore_unfinished(stream: str) -> BackupError:
+    """The error for a stream that a restore has deleted, or has not yet given all its messages and settings."""
+    return BackupError(
+        f"stream {stream}: a restore or merge of it is running or was interrupted. It was not backed up, and its last"
+        " backup is kept. If that run has ended, repeat it.",
+        error="restore_unfinished",
+    )
+
+
+def is_incomplete(info: StreamInfo) -> bool:
+    """Whether a restore has created the stream, and not finished it. A held stream has its own error."""
+    return has_note(info.config, MARKER) and not recovery_unfinished(info)
+
+
+def stored_config(config: Json, instead: Json | None) -> Json:
+    """The configuration for a backup, from the one that the server has sent with the data. Raises BackupError."""
+    if instead is None and has_note(config, MARKER):
+        raise restore_unfinished(config["name"])
+    return instead or unfenced(config)
 
 
 def lacks_snapshots(js: JetStream, info: StreamInfo) -> bool:

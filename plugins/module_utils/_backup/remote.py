@@ -31,7 +31,7 @@ from .._repository.local.sets import LATEST, BackupSet, parse_moment
 from .._repository.local.stream_directory import directory_of
 from .._repository.local.vanished import loss_notes
 from .._repository.manifest import FileDigest, Manifest, load_manifest
-from .._repository.remote import layout
+from .._repository.remote import layout, merge_logs
 from .._repository.remote.evidence import keep_sets
 from .._repository.remote.inherited import CLOSED, Heir, continues, reaches_back
 from .._repository.remote.listing import StoredData
@@ -46,6 +46,7 @@ from .._store.age import recipients_of
 from .._store.place import StoreError
 from .._store.store import Store
 from .account import AccountOptions
+from .continuity import merged_since
 from .sets import SetBackup
 from .slots import Slots
 
@@ -124,7 +125,9 @@ class PlaceBackup(SetBackup):
         sets = {name: BackupSet(name, os.path.join(self._path, name)) for name in self._there}
         if (last := self._newest_open()) and last.about:
             sets[last.name] = last
-            for name in {one.set for one in last.about.vanished.values()}.intersection(sets) - {last.name}:
+            merge_logs.download(store, account, self._path)
+            protected = {name for one in last.about.vanished.values() for name in one.sets}
+            for name in protected.intersection(sets) - {last.name}:
                 # If it cannot be opened, nobody learns that its streams are back. So it stays.
                 with contextlib.suppress(StoreError, InvalidBackupError):
                     sets[name] = self._outline(name, last.about.vanished)[0]
@@ -183,12 +186,12 @@ class PlaceBackup(SetBackup):
 
     async def _look(self) -> tuple[Listing[StreamInfo], tuple[Note, ...]]:
         listing, notes = await super()._look()
-        self._require_same_streams(listing)
+        await self._require_same_streams(listing)
         some = [(info.name, info.created) for info in listing.items[:5]]
         await in_thread(lambda _stop: require_other_account(self._store, some))
         return listing, notes
 
-    def _require_same_streams(self, listing: Listing[StreamInfo]) -> None:
+    async def _require_same_streams(self, listing: Listing[StreamInfo]) -> None:
         """Refuse the sets of another cluster. A host without a disk knows its own only by their streams."""
         held = {name: one for name, one in self._manifests.items() if one.state.messages}
         if not (self._closed or held) or self._heir.gives_up_all:
@@ -208,6 +211,8 @@ class PlaceBackup(SetBackup):
             and (before.created == info.created or reaches_back(info.state, info.config, before))
             for info, before in ((info, self._manifests[stream]) for stream, info in states.items())
         )
+        for stream, info in states.items():
+            same = same or await merged_since(self._session, self._manifests[stream], info, self._place(stream))
         unknown = held.keys() & {*listing.missing, *listing.offline}
         if not (same or unknown or self._is_empty(listing.names) or all(map(self._heir.confirmed, held))):
             raise BackupError(
@@ -329,17 +334,21 @@ class PlaceBackup(SetBackup):
         return t.cast("Source", source).chunks(file)
 
     def _sets_of_vanished(self) -> set[str]:
-        return {name for one in super().vanished.values() for name in (one.set, *one.others)}
+        return {name for one in super().vanished.values() for name in one.sets}
 
     def _needed(self) -> set[str]:
         """The older sets that have messages which the new one lacks, or may lack."""
-        before = self._manifests
-        doubts = any(not continues(before[name], one) for name, one in self._sent.items() if name in before)
+        before, last = self._manifests, self._source.about.name if self._source else ""
+        doubts = any(
+            not continues(before[name], one) and (one.suspect or (name, last) not in self._recovered)
+            for name, one in self._sent.items()
+            if name in before
+        )
         needed = self._sets_of_vanished()
         if self._closed:
             needed.add(self._closed[0])
-        if self._source and doubts:
-            needed.add(self._source.about.name)
+        if last and doubts:
+            needed.add(last)
         return needed
 
     def _release(self) -> None:
@@ -349,6 +358,7 @@ class PlaceBackup(SetBackup):
         newest = {name: one for name, one in {**self._manifests, **self._sent}.items() if name in self._files}
         newest = {name: one for name, one in newest.items() if self.about and name in self.about.streams}
         self._heir.given_up = [*self._heir.given_up, *(name for name, one in self._vanished.items() if one.given_up)]
+        self._heir.recovered = self._recovered
         free = [
             name
             for name in sorted(others)

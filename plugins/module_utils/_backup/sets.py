@@ -19,10 +19,9 @@ from .._base.notes import Note
 from .._base.threads import Worker
 from .._base.times import now
 from .._nats.errors import NatsError
-from .._nats.metadata import last_merge
 from .._nats.model import Listing, StreamInfo, StreamState
 from .._nats.session import Session
-from .._repository.checks.compare import advised, went_back
+from .._repository.checks.compare import advised
 from .._repository.local.damage import loss_warnings, move_latest_aside
 from .._repository.local.directory import Staging, has_increments, os_errors
 from .._repository.local.new_set import clear_unfinished, link_stream, link_verified, point_latest, publish_set
@@ -40,8 +39,8 @@ from .._repository.local.stream_directory import directory_of
 from .._repository.local.vanished import loss_notes, vanished_streams
 from .._repository.manifest import load_manifest
 from .._repository.results import StreamResult
-from .._snapshot.states import time_ns
 from .account import AccountBackup, AccountOptions
+from .continuity import has_recovered, merged_since
 from .order import left_behind
 from .stream import AS_BEFORE
 
@@ -67,7 +66,8 @@ class SetBackup(AccountBackup):
         super().__init__(session, path, options, check=check, allow_empty=allow_empty)
         self._given_up = given_up
         self._vanished: dict[str, Vanished] = {}
-        self._recovered: set[str] = set()
+        #: Streams, each with a set whose messages it has although its state alone does not show that.
+        self._recovered: set[tuple[str, str]] = set()
         #: For the vanished streams that exist: the value of on_conflict that brings their messages back.
         self.advice: dict[str, str] = {}
         self._sets: list[BackupSet] | None = None
@@ -94,8 +94,7 @@ class SetBackup(AccountBackup):
             self._previous = self._find_previous()
             self._choose_mode()
             results = await self._predict_all(listing)
-            await self._note_recovered(listing)
-            warnings = [*self._note_deleted(listing, results), *move_latest_aside(self._path, check=True)]
+            warnings = [*await self._note_losses(listing, results), *move_latest_aside(self._path, check=True)]
             self._note_change(results)
             self.set = "" if self.changed or not self._previous else self._previous.name
             return results, [*notes, *warnings, *self._doubts]
@@ -108,8 +107,7 @@ class SetBackup(AccountBackup):
             self._choose_mode()
             name = set_name(datetime.datetime.now(datetime.timezone.utc), self._taken())
             results, listing = await self._back_up_all(listing, staging, None, writer)
-            await self._note_recovered(listing)
-            warnings = self._note_deleted(listing, results)
+            warnings = await self._note_losses(listing, results)
             self._note_change(results)
             if self.changed:
                 # In the writer's thread: a failed transfer may still have chunks to write, and they come first.
@@ -195,8 +193,24 @@ class SetBackup(AccountBackup):
         useful = any(result.status != "failed" for result in results) or not results
         self.changed |= self._previous is None and useful
 
-    async def _note_recovered(self, listing: Listing[StreamInfo]) -> None:
-        self._recovered = await recovered_streams(self._session, self._path, self._previous, self._listed(listing))
+    async def _note_losses(self, listing: Listing[StreamInfo], results: t.Sequence[StreamResult]) -> list[Note]:
+        """Find the losses by the states of the streams. Then release each set whose messages the stream has."""
+        notes, listed = self._note_deleted(listing, results), self._listed(listing)
+        for name in self._vanished.keys() & listed.keys():
+            for one in self._vanished[name].sets:
+                with contextlib.suppress(NatsError):  # in doubt, the set stays protected
+                    if await self._has_messages(name, one):
+                        self._recovered.add((name, one))
+        return self._note_deleted(listing, results) if self._recovered else notes
+
+    async def _has_messages(self, stream: str, name: str) -> bool:
+        path = directory_of(os.path.join(self._path, name), stream)
+        manifest = load_manifest(path)
+        if manifest is None:
+            return False
+        noted = self._previous.about.vanished.get(stream) if self._previous and self._previous.about else None
+        test = has_recovered if noted and name in noted.sets else merged_since
+        return await test(self._session, manifest, await self._session.run(lambda js: js.stream_info(stream)), path)
 
     def _listed(self, listing: Listing[StreamInfo]) -> dict[str, StreamInfo]:
         existing = self._existing(listing)
@@ -221,7 +235,11 @@ class SetBackup(AccountBackup):
         configs = {name: one.config for some in (listed, new) for name, one in some.items()}
         given_up = ("*",) if self._allow_empty and self._is_empty(existing) else self._given_up
         self._vanished = vanished_streams(self._all_sets(), self._previous, live, given_up, self._recovered, configs)
-        self.advice = {name: advised(listed[name].state, configs[name]) for name in self.vanished if name in listed}
+        self.advice = {
+            name: advised(listed[name].state, configs[name], several=bool(one.others))
+            for name, one in self.vanished.items()
+            if name in listed
+        }
         return loss_notes(self.vanished)
 
     async def _confirm(self, previous: BackupSet, results: list[StreamResult]) -> None:
@@ -307,42 +325,3 @@ class SetBackup(AccountBackup):
             session.account, now(), is_complete(members), members, moment, session.account_name, self._vanished
         )
         return dataclasses.replace(about, consistent=self._proven)
-
-
-# ------------------------------------------------------------
-# Finds streams that have their lost messages again, because somebody restored them.
-
-
-async def recovered_streams(
-    session: Session, path: str, previous: BackupSet | None, existing: t.Mapping[str, StreamInfo]
-) -> set[str]:
-    """Those of the streams that the set `previous` notes as vanished.
-
-    The last message of the lost backup has to be there, with its time. The state of a stream does not say that: new
-    messages soon have the same sequences. After a merge it may also be gone: a queue deletes a finished job, and a
-    bucket keeps the newer value of a key.
-    """
-    found = set()
-    for name, gone in (previous.about.vanished if previous and previous.about else {}).items():
-        if name not in existing:
-            continue
-        # If nobody knows, the set with the backup stays.
-        with contextlib.suppress(NatsError):
-            manifest = load_manifest(os.path.join(path, gone.set, name))
-            if manifest is None:
-                continue
-            info, merge = existing[name], last_merge(existing[name].config)
-            merged = merge.time_ns > time_ns(gone.since)
-            if merged and merge.whole_ns < time_ns(manifest.state.last_ts):
-                continue  # only a part has returned
-            if_gone = merged and not went_back(manifest, info.state, info.config)
-            if await _has_last(session, name, manifest.state, if_gone=if_gone):
-                found.add(name)
-    return found
-
-
-async def _has_last(session: Session, name: str, lost: StreamState, *, if_gone: bool) -> bool:
-    if not lost.messages:
-        return True
-    message = await session.run(lambda js: js.message(name, lost.last_seq, payload=False))
-    return if_gone if message is None else time_ns(message.time) == time_ns(lost.last_ts)

@@ -23,9 +23,10 @@ from .._nats.model import StreamInfo
 from .._nats.release_lines import ServerText
 from .._nats.session import Session
 from .._nats.subjects import check_stream_name
+from .._nats.unfinished import unfenced
 from .._repository.checks import compare
 from .._repository.checks.backup import Backup, inspect, survey
-from .._repository.checks.compare import consumers_back, merged_since, unchanged_since, went_back
+from .._repository.checks.compare import consumers_back, unchanged_since, went_back
 from .._repository.checks.records import last_check, last_drill, save_check, why_suspect
 from .._repository.errors import (
     BackupError,
@@ -50,8 +51,17 @@ from .._repository.local.directory import (
 from .._repository.local.stream_directory import directory_of, foreign_entries
 from .._repository.manifest import Manifest, digest_of, load_manifest, tails_of
 from .._repository.results import StreamResult
+from .continuity import merged_since
 from .options import BackupOptions, check_sizes
-from .preflight import Source, check_memory, lacks_snapshots, read_stream, release_line_notes
+from .preflight import (
+    Source,
+    check_memory,
+    is_incomplete,
+    lacks_snapshots,
+    read_stream,
+    release_line_notes,
+    restore_unfinished,
+)
 from .slots import Slot, no_slot
 
 _ATTEMPTS = 4
@@ -124,6 +134,9 @@ async def _decide(
 
     Returns the stream, its earlier backup, and the result if that is current, otherwise why a new one is needed.
     """
+    if options.config is None and is_incomplete(info):
+        raise restore_unfinished(info.name)
+    info = dataclasses.replace(info, config=unfenced(info.config))
 
     async def read(js: JetStream) -> Source:
         return await read_stream(js, info, session.account, consumers=options.consumers, positions=options.positions)
@@ -146,21 +159,23 @@ async def _decide(
         source = await session.run(read)
     why = why_transfer(previous, source, force=options.force)
     if previous is not None and previous.manifest is not None and why:
-        source = _compared(source, previous.manifest, path, options)
+        source = await _compared(session, source, previous.manifest, path, options)
     elif previous is None and known is not None:  # the earlier backup is at a place
-        source, why = _compared(source, known, path, options), Reason(Cause.CHANGED)
+        source, why = await _compared(session, source, known, path, options), Reason(Cause.CHANGED)
     if why or previous is None:
         return source, previous, why or Reason(Cause.NO_BACKUP)
     notes = notes_of(source, previous)
     return source, previous, StreamResult(info.name, "unchanged", path, previous.manifest, warnings=notes)
 
 
-def _compared(source: Source, before: Manifest, path: str, options: BackupOptions) -> Source:
+async def _compared(session: Session, source: Source, before: Manifest, path: str, options: BackupOptions) -> Source:
     """The stream, with warnings about consumers that went back since its backup `before`.
 
     Raises BackupError if the new backup would replace messages that the stream no longer has.
     """
     name = source.info.name
+    if await merged_since(session, before, source.info, path):
+        return dataclasses.replace(source, merged=True)  # the merge has said which consumers get messages again
     if went_back(before, source.info.state, source.info.config):
         if options.replaces and not options.force:
             raise BackupError(
@@ -170,8 +185,6 @@ def _compared(source: Source, before: Manifest, path: str, options: BackupOption
                 error="stream_went_back",
             )
         return source
-    if merged_since(before, source.info.config):
-        return source  # the merge has said which consumers get messages again
     back = consumers_back(before.consumers, source.consumers or ())
     notes = [
         Note(
@@ -425,7 +438,7 @@ def why_full(source: Source, before: Backup | None, why: Reason, mode: str) -> s
         return "increments need a good backup before them"
     if manifest.suspect is not None:
         return "the earlier backup may lack messages"
-    if merged_since(manifest, source.info.config):
+    if source.merged:
         return "a backup was merged into the stream"
     checked = last_check(before) if before else None
     if checked is not None and not checked.valid:

@@ -57,6 +57,11 @@ def restore_beside(path: str, account: str) -> str:
     return f"{_MODULE}jetstream_stream_restore -a {options}   # with NATS_URL and credentials of {account}"
 
 
+def finish(account: str, stream: str) -> str:
+    """The command that ends an interrupted restore of a stream, and changes nothing else."""
+    return run("restore", {"restore_account": account, "restore_streams": [stream], "restore_on_conflict": "skip"})
+
+
 def in_set(path: str) -> bool:
     """Whether the backup of a stream is in a set of a repository."""
     return bool(_SET.fullmatch(os.path.basename(os.path.dirname(path))))
@@ -66,6 +71,7 @@ def restore_from(backups: t.Mapping[str, str]) -> list[str]:
     """The commands that bring streams back: one for each set, or directory of backups, and value of on_conflict.
 
     `backups`: that value by the path of each backup. It is empty for a missing stream, which either command restores.
+    The newest set of an account comes first: each merge then puts its messages in front of the stream.
     """
     merging = {os.path.dirname(path) for path, how in backups.items() if how == "merge"}
     sets: dict[tuple[str, str], list[str]] = {}
@@ -73,7 +79,9 @@ def restore_from(backups: t.Mapping[str, str]) -> list[str]:
         place, stream = os.path.split(path)
         sets.setdefault((place, how or ("merge" if place in merging else "replace")), []).append(stream)
     commands = []
-    for (place, how), streams in sorted(sets.items()):
+    newest_first = sorted(sorted(sets), key=lambda one: one[0], reverse=True)
+    for place, how in sorted(newest_first, key=lambda one: os.path.dirname(one[0])):
+        streams = sets[place, how]
         directory, name = os.path.split(place)
         repository, account = os.path.dirname(directory), account_of(os.path.basename(directory))
         if not _SET.fullmatch(name):

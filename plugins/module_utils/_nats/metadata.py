@@ -13,7 +13,7 @@ from __future__ import annotations
 import json
 import typing as t
 
-from .._base.times import format_ns, parse_ns
+from .._base.times import parse_ns
 from .model import Json
 
 #: How the names of these labels begin.
@@ -25,7 +25,7 @@ START = "natsops.start"
 STAND_IN = "natsops.stand_in"
 #: In a stream or a consumer: its replicas were changed, and no run has seen them complete yet.
 SETTLING = "natsops.settling"
-#: In a stream: its last merge, as the words of `MergeNote`.
+#: In a stream: its last merge, as the words of `MergeNote`. Only earlier releases write it.
 MERGED = "natsops.merged"
 #: In a stream: a run is restoring it.
 MARKER = "natsops.restore"
@@ -61,9 +61,9 @@ def without_note(config: Json, name: str) -> Json:
     return {**config, "metadata": left}
 
 
-def with_note(config: Json, name: str) -> Json:
-    """`config` with a note that needs no text."""
-    return {**config, "metadata": {**(config.get("metadata") or {}), name: "yes"}}
+def with_note(config: Json, name: str, text: str = "yes") -> Json:
+    """`config` with a note."""
+    return {**config, "metadata": {**(config.get("metadata") or {}), name: text}}
 
 
 def has_note(config: Json, name: str) -> bool:
@@ -80,12 +80,6 @@ class MergeNote(t.NamedTuple):
     time_ns: int = 0
     mark: str = ""
     whole_ns: int = 0
-
-
-def with_merge(config: Json, note: MergeNote) -> Json:
-    """`config` with the note of a merge."""
-    text = f"{format_ns(note.time_ns)} {note.mark} {format_ns(note.whole_ns)}"
-    return {**config, "metadata": {**(config.get("metadata") or {}), MERGED: text}}
 
 
 def last_merge(config: Json) -> MergeNote:

@@ -47,6 +47,11 @@ def patterns(entries: t.Iterable[str], names: t.Collection[str]) -> tuple[str, .
     return tuple(found)
 
 
+def is_one_name(entries: t.Sequence[str]) -> bool:
+    """Whether these entries select at most one stream, whichever streams exist."""
+    return len(entries) == 1 and not is_glob(entries[0]) and not _BETWEEN.search(entries[0])
+
+
 class Selector:
     """The streams that the options streams and exclude choose among `names`. `name in selector` asks for one.
 

@@ -164,7 +164,7 @@ class Execution:
         """Give the stream its consumers and its final configuration. From then on, applications can use it."""
         js, job, plan, delivery = self._js, self._job, self.plan, self._delivery
         self.phase = Phase.FINALIZE
-        job.replaced.note_arrival(js)
+        job.replaced.note_arrival(js, self._arrived)
         self._mirrors = await align_empty_mirrors(js, self._arrived, job.target) if self._is_marked else {}
         await delivery.drop_finished_jobs(self._arrived)
         final = await self._settle_sources()

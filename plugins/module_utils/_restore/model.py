@@ -13,6 +13,7 @@ import typing as t
 
 from .._base.notes import Critical, Note
 from .._nats.model import ConsumerInfo, Json, Listing, StreamInfo
+from .._nats.unfinished import application_config
 from .._repository.checks.backup import Backup
 from .._repository.manifest import ConsumerRecord
 from .._repository.results import RestoreResult
@@ -66,6 +67,8 @@ class RestoreOptions:
     created: str = ""
     #: Set the positions of its sources. A drill has no origins, and compares the messages byte for byte.
     places_sources: bool = True
+    #: Stores the merge log of a stream, if its backup is only a temporary copy from an object store.
+    upload_log: t.Callable[[str], None] | None = None
 
     def replaces(self, existing: StreamInfo | None) -> bool:
         """Whether the user allows to replace this stream if it differs."""
@@ -75,7 +78,7 @@ class RestoreOptions:
 
 def wanted_config(backup: Backup, options: RestoreOptions) -> Json:
     """The configuration of the backup, with the changes that the options ask for."""
-    return with_options(backup.config, options)
+    return with_options(application_config(backup.config), options)
 
 
 def with_options(config: Json, options: RestoreOptions) -> Json:

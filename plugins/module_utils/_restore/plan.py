@@ -16,6 +16,7 @@ from .._nats.api import JetStream
 from .._nats.hops import is_far
 from .._nats.model import ConsumerInfo, Listing, StreamInfo
 from .._nats.subjects import check_stream_name
+from .._nats.unfinished import unfenced
 from .._repository.checks import compare
 from .._repository.checks.backup import warnings_of
 from .._repository.errors import RestoreError
@@ -25,7 +26,6 @@ from .._repository.results import RestoreResult
 from .job import RestoreJob
 from .live.configuration import relaxed_warning
 from .live.consumers import expected_consumers, wait_for_consumers
-from .live.fence import with_own_subjects
 from .live.marker import marker_of
 from .live.reservation import reserved_for
 from .model import Action, Choice, Plan, Target, wanted_config
@@ -182,7 +182,7 @@ async def _examine(js: JetStream, job: RestoreJob, create: Plan, existing: Strea
         return create
     await require_digest(create.backup)
     backup, name, replace = create.backup, create.name, job.options.replaces(existing)
-    existing = dataclasses.replace(existing, config=with_own_subjects(existing.config) or existing.config)
+    existing = dataclasses.replace(existing, config=unfenced(existing.config))
     existing, of_state, notes = await compare_live_stream(js, backup, existing, job.target.gone_back, replace=replace)
     listing: Listing[ConsumerInfo] = Listing(())
     if existing.state.consumer_count:

@@ -9,12 +9,14 @@ from __future__ import annotations
 import dataclasses
 import typing as t
 
+from .._base.notes import Note
 from .._nats.api import JetStream
 from .._nats.model import StreamInfo
+from .._nats.unfinished import MERGING_SET, with_own_subjects
 from .errors import OccupiedError
 from .job import RestoreJob
 from .live.delete import delete_if_there
-from .live.fence import give_subjects_back, with_own_subjects
+from .live.fence import give_subjects_back
 from .live.marker import RestoreLock, marker_of, require_other_run_ended
 from .live.reservation import Reservation
 from .origins.positions import remove_placeholders
@@ -55,6 +57,20 @@ async def recover(js: JetStream, job: RestoreJob, reservation: Reservation, lock
             info = await js.find_stream(name)
     job.replaced.close_note_if_kept(js, info)
     return job.with_live(info)
+
+
+def notes_on_reopening(job: RestoreJob) -> list[Note]:
+    """A warning if an interrupted run has left the old stream behind a fence or a reservation. `recover` ends these."""
+    info = job.listed
+    if info is None or marker_of(info) or not (_interrupted(info) or job.name in job.target.reserved):
+        return []
+    merging = str((info.config.get("metadata") or {}).get(MERGING_SET) or "").partition(" ")[0]
+    run = f"the merge of the backup set {merging}" if merging else "an earlier restore or merge"
+    text = (
+        f"stream {job.name}: {run} was interrupted before it restored any message, and has blocked publishers since."
+        " This run gives the stream its subjects back."
+    )
+    return [Note("resumed", text, cause="fence_left", stream=job.name)]
 
 
 def require_recovered(job: RestoreJob, info: StreamInfo | None) -> None:

@@ -23,7 +23,7 @@ from .live.marker import RestoreLock, marker_of
 from .model import Phase, Plan
 from .plan import Parts, look_at_target, plan_restore
 from .preflight.strays import clear_strays
-from .resume import recover
+from .resume import notes_on_reopening, recover
 from .retry import Retries
 
 if t.TYPE_CHECKING:
@@ -45,6 +45,7 @@ class Run:
         self._lock: RestoreLock | None = None
         self._execution: Execution | None = None
         self._merges = False
+        self._reopening = notes_on_reopening(job)
         self._merge: MergeExecution | None = None
 
     async def restore(self) -> RestoreResult:
@@ -70,6 +71,13 @@ class Run:
                     await execution.finalize()
                     return self._concluded(await execution.verify())
                 except BaseException as exc:
+                    if self._reopening and isinstance(exc, ConflictError):
+                        if self._job.check:
+                            # A runbook stops at a refused plan, and publishers would stay blocked.
+                            return self._concluded(
+                                RestoreResult(self._job.name, "skipped", self._job.backup.path, reason=exc.message)
+                            )
+                        exc.changed = True
                     phase = await self._after(exc)
 
     async def _recover(self) -> RestoreResult | None:
@@ -146,4 +154,7 @@ class Run:
             self.replaced.note_end(self._js, REPLACED)  # an earlier run or attempt has done all else
         if self._retries.began and result.status == "finished":
             result = dataclasses.replace(result, status=self._retries.began)
-        return self._merge.concluded(result) if self._merge and self._merge.sending else result
+        result = self._merge.concluded(result) if self._merge and self._merge.sending else result
+        if self._reopening and not result.changed:
+            result = dataclasses.replace(result, status="would_finish" if self._job.check else "finished")
+        return dataclasses.replace(result, warnings=(*self._reopening, *result.warnings))

@@ -53,6 +53,8 @@ class ReplacedStream:
 
     #: The new stream has the messages of the old one too.
     merges = False
+    #: The value of `MERGING_SET` for the fence.
+    merging_set = ""
 
     def __init__(
         self, session: Session, backup: Backup, options: RestoreOptions, first: ReplacedStream | None = None
@@ -169,7 +171,7 @@ class ReplacedStream:
         self._closing = now if now is not None and self.old is not None and now.is_same(self.old) else None
         self._fenced = False
         if self._closing is not None:
-            self._fenced = await take_subjects(js, self._closing)
+            self._fenced = await take_subjects(js, self._closing, self.merging_set)
 
     async def complete(self, js: JetStream, new: Json) -> None:
         """After the fence: reserve the subjects for the configuration `new`, and back up the last messages."""
@@ -213,7 +215,7 @@ class ReplacedStream:
                     error="stream_busy",
                     values={"now": "old stream"},
                 )
-            await take_subjects(js, now)
+            await take_subjects(js, now, self.merging_set)
 
     async def release(self, js: JetStream, info: StreamInfo) -> bool:
         """Give the old stream its subjects back, if it still exists. Returns false if that failed."""
@@ -288,7 +290,7 @@ class ReplacedStream:
         if self.path and self.old is not None and self.first is None:
             self.directory.note(self.path, phase, self.old.created, self._cluster(js), self.lost)
 
-    def note_arrival(self, _js: JetStream) -> None:
+    def note_arrival(self, _js: JetStream, _info: StreamInfo) -> None:
         """All data of the new stream was sent."""
         self.arrived = True
 

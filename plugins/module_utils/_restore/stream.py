@@ -21,7 +21,8 @@ from .._repository.local.open_data import require_digest
 from .._repository.results import RestoreResult
 from .._snapshot.errors import FormatError
 from .job import RestoreJob, Slot
-from .merge.resume import unfinished_merges
+from .merge import log
+from .merge.resume import interrupted_backup, unfinished_merges
 from .model import RestoreOptions, Target
 from .origins.conclusion import conclude
 from .origins.hubs import with_hubs
@@ -49,7 +50,10 @@ async def restore_stream(
     if target is None and options.origins:
         account = await with_hubs(session.js, account)
     job = RestoreJob(backup, options, account, replaced, check, turn, may_be_empty=target is not None)
+    job = dataclasses.replace(job, backup=await interrupted_backup(job) or backup)
     result = await _after_unfinished_merges(session, job)
+    if options.on_conflict == "merge" and not check:
+        result = dataclasses.replace(result, warnings=(*result.warnings, *await log.publish(job)))
     if target is None:
         (result,) = await conclude(session, account, [result], options.settle_timeout, check=check)
     return result

@@ -16,6 +16,7 @@ import typing as t
 from .._base.times import parse_ns
 from .._nats.metadata import merged_at
 from .._nats.model import Json, StreamState, is_queue
+from .._nats.unfinished import being_restored
 
 #: Clocks of servers that led a stream one after the other may differ by this much.
 CLOCKS_NS = 2_000_000_000
@@ -23,16 +24,23 @@ Key = tuple[str, str]
 
 
 class Traits(t.NamedTuple):
-    """What a configuration says about merges. `merged`: the time of the last one. `mergeable`: one is possible."""
+    """What a configuration says about merges and restores.
+
+    `merged`: the time of the last merge by an earlier release. `mergeable`: one is possible. `single`: the stream has
+    one replica. `restoring`: see `being_restored`.
+    """
 
     merged: int = 0
     mergeable: bool = True
     queue: bool = False
+    single: bool = False
+    restoring: str = ""
 
 
 def traits_of(config: Json) -> Traits:
     """A mirror must have the sequences of its origin, and a sealed stream must not change."""
-    return Traits(merged_at(config), not (config.get("mirror") or config.get("sealed")), is_queue(config))
+    mergeable, single = not (config.get("mirror") or config.get("sealed")), config.get("num_replicas") == 1
+    return Traits(merged_at(config), mergeable, is_queue(config), single, being_restored(config))
 
 
 @dataclasses.dataclass(frozen=True)
@@ -94,8 +102,22 @@ def of_backup(
 
 
 def is_merged(now: State, before: State) -> bool:
-    """Whether a backup was merged into the stream since its state `before`."""
+    """Whether an earlier release has noted a merge into the stream since its state `before`."""
     return now.traits.merged > before.traits.merged
+
+
+def gained_older(now: State, before: State, taken_ns: int) -> bool:
+    """Whether a stream has old messages that it lacked in its state `before`, and ends no earlier.
+
+    A merge does that. So does a rollback that new messages have covered up: only the messages tell these apart.
+    """
+    if not now.messages or now.last_seq < before.last_seq or 0 < now.last_ts < before.last_ts:
+        return False
+    if not before.messages:
+        return 0 < now.first_ts <= (before.last_ts or taken_ns)
+    if (now.first_seq, now.first_ts) == (before.first_seq, before.first_ts):
+        return now.messages - before.messages > now.last_seq - before.last_seq
+    return 0 < now.first_ts < before.first_ts
 
 
 def is_recreated(now: State, before: State) -> bool:
@@ -116,8 +138,6 @@ def on_conflict_for(now: State, backup: State | None = None) -> str:
     """How a stream that lost messages gets them back: `merge` keeps its newer ones, `replace` is for the others."""
     if not (now.last_seq and now.traits.mergeable):
         return "replace"
-    if backup is None:
-        return "merge"
-    # It went back to a life before that of the backup. A merge refuses these as different streams.
-    earlier = now.messages and now.first_seq == backup.first_seq and now.first_ts < backup.first_ts
-    return "replace" if earlier or 0 < now.last_ts <= backup.last_ts else "merge"
+    if backup is None or (now.messages and now.first_seq >= backup.first_seq and now.first_ts < backup.first_ts):
+        return "merge"  # with a backup: the stream has messages from before that backup's stream was created
+    return "replace" if 0 < now.last_ts <= backup.last_ts else "merge"

@@ -15,7 +15,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.shapes imp
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import count, listing
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.values import entries
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.commands import PLAYBOOK, run
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.commands import PLAYBOOK, finish, run
 from ansible_collections.natsops.jetstream.plugins.module_utils._render.overview import TRENDS
 from ansible_collections.natsops.jetstream.plugins.module_utils._render.report import NO_OBJECT
 
@@ -455,6 +455,9 @@ def _next(facts: Facts, found: t.Sequence[Finding], picture: Picture) -> list[st
         if one["id"] == "member_dead":
             commands += _before_repair(facts, picture)
             commands += [run("node_loss", {"node_loss_server": name}) for name in cluster.dead_members(picture)]
+        elif one["id"] == "restore_unfinished":
+            account, _arrow, stream = one["objects"][0].rpartition(" > ")
+            commands.insert(0, finish(account, stream))
         elif one["id"] == "stream_missing" and picture.get("scope") == "cluster":
             commands.append(f"# Start a server that fits the placement of {one['objects'][0]}, then: {PLAYBOOK}assess")
         elif known and one["severity"] != "info":

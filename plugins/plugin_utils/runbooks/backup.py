@@ -37,7 +37,18 @@ from .shared import comparison, loss, strays, verdict
 from .shared.facts import BaseDecision, BaseFacts
 from .shared.modules import BACKUP_INFO, CLUSTER_INFO, Ask, has_failed, loop_item, ran
 from .shared.repository import account_names, full_backups, listed_name, sets_for_names
-from .shared.results import AccountBackup, BackedUpStream, Backups, BackupSet, Copy, Picture, Prune, Result, StrayCopy
+from .shared.results import (
+    AccountBackup,
+    BackedUpStream,
+    Backups,
+    BackupSet,
+    Copy,
+    Picture,
+    Prune,
+    Result,
+    StrayCopy,
+    Vanished,
+)
 from .shared.runbook import Runbook
 from .shared.variables import BaseVariables
 
@@ -399,7 +410,7 @@ def _draft(facts: Facts) -> Draft:
     warnings: Warnings = []
     evidence: list[str] = []
     bad: list[str] = []
-    gone: dict[str, str] = {}
+    gone: dict[str, list[str]] = {}
     # Those of them that exist, each with the value of on_conflict for its restore.
     back: dict[str, str] = {}
     changed = False
@@ -407,7 +418,7 @@ def _draft(facts: Facts) -> Draft:
         name, done, pruned = run["account"], run["backup"], ran(run.get("pruned"))
         changed |= bool(done.get("changed")) or bool(pruned.get("changed"))
         for one in done.get("vanished") or ():
-            gone[f"{name} > {one['stream']}"] = f"{done['path']}/{one['set']}/{one['stream']}"
+            gone[f"{name} > {one['stream']}"] = _protected(done["path"], one)
             if one.get("exists"):
                 back[f"{name} > {one['stream']}"] = one.get("on_conflict", "replace")
         failed = [one for one in done.get("streams") or () if one["status"] == "failed"]
@@ -436,9 +447,9 @@ def _draft(facts: Facts) -> Draft:
     at_places: list[CopyRun | PruneRun] = [*sent, *old]
     warnings += [warning for one in sent for warning in module_warnings(one["result"])]
     warnings += [warning for one in old for warning in module_warnings(one["result"], one["account"])]
-    for label, path, how in _inherited(sent):
+    for label, paths, how in _inherited(sent):
         back.update({label: how} if how and label not in gone else {})
-        gone.setdefault(label, path)
+        gone.setdefault(label, paths)
     results += [*_copy_results(sent, check=check), *_old_copy_results(old, check=check)]
     seen = [one for each in (facts.get("seen") or {}).get("results") or () for one in each.get("sets") or ()]
     newest = [one for one in seen if one.get("newest")]
@@ -497,10 +508,18 @@ def _of_sets(newest: t.Sequence[BackupSet], runs: t.Sequence[AccountRun]) -> Jso
     }
 
 
-def _after_loss(gone: t.Mapping[str, str], back: t.Mapping[str, str]) -> list[str]:
-    """The commands that restore streams, and the one that gives them up. `gone`: the last backup of each."""
+def _protected(account: str, gone: Vanished) -> list[str]:
+    """The backups with a stream's lost messages. A stream that cannot be merged can take only one of them."""
+    others = () if gone.get("on_conflict") == "replace" else gone.get("others") or ()
+    return [f"{account}/{name}/{gone['stream']}" for name in (gone["set"], *others)]
+
+
+def _after_loss(gone: t.Mapping[str, list[str]], back: t.Mapping[str, str]) -> list[str]:
+    """The commands that restore streams, and the one that gives them up. `gone`: the backups of each."""
     again = commands.run("backup", {"backup_given_up": list(gone)})
-    restores = commands.restore_from({path: back.get(label, "") for label, path in gone.items()})
+    restores = commands.restore_from(
+        {path: "merge" if len(paths) > 1 else back.get(label, "") for label, paths in gone.items() for path in paths}
+    )
     return [*restores, f"# If that was done on purpose: {again}"] if gone else []
 
 
@@ -584,14 +603,13 @@ def _copy_results(copies: t.Iterable[CopyRun], *, check: bool) -> list[ResultEnt
     return steps
 
 
-def _inherited(copies: t.Iterable[CopyRun]) -> t.Iterator[tuple[str, str, str]]:
-    """The streams that only sets of an earlier host have in full: label, backup, on_conflict if it exists."""
+def _inherited(copies: t.Iterable[CopyRun]) -> t.Iterator[tuple[str, list[str], str]]:
+    """The streams that only sets of an earlier host have in full: label, backups, on_conflict if it exists."""
     for one in copies:
         for account in one["result"].get("accounts") or ():
             for gone in account.get("vanished") or ():
-                path = f"{account['source']}/{gone['set']}/{gone['stream']}"
                 how = gone.get("on_conflict", "replace") if gone["exists"] else ""
-                yield f"{account['account']} > {gone['stream']}", path, how
+                yield f"{account['account']} > {gone['stream']}", _protected(account["source"], gone), how
 
 
 def _copied_sentence(copies: t.Sequence[CopyRun], *, check: bool) -> str:

@@ -171,6 +171,7 @@ def conclude(facts: Facts) -> Draft:
     if shown:
         backups = restoring.backups_of(facts, variable="restore_streams")
     report["streams"] = rows = restoring.rows_of(shown, backups)
+    report["lost"] = restoring.lost_before_merges(shown)
     report["details"] = {"sources": decision.get("sources") or [], "restored": restoring.restored(rows)}
     report["changed"] = any(run["result"].get("changed") for run in runs) or (check and bool(plan))
     failures = restoring.failures_of(runs)

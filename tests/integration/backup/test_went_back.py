@@ -108,7 +108,9 @@ def test_what_is_restored_is_not_missed_any_more(make_server: MakeServer, tmp_pa
     newest = rounds.restore_account(server, place, set="latest", check=True, on_conflict="replace")
     assert f"which were lost before it. They are in {found[0]['set']}" in str(newest["warnings"])
     rounds.restore_account(server, place, set=found[0]["set"], on_conflict="replace")
-    assert rounds.backup_account(server, place, sets=True)["vanished"] == []
+    (lost,) = rounds.backup_account(server, place, sets=True)["vanished"]
+    assert (lost["set"], lost["others"]) == (found[1]["set"], [found[2]["set"]])
+    assert rounds.backup_account(server, place, sets=True, given_up=["ORDERS"])["vanished"] == []
 
     # Somebody restores an older set. Then new messages get the sequences of those that are missing.
     def night() -> list[str]:

@@ -212,7 +212,7 @@ def test_a_running_archive_goes_on(account, accident):
 
 @SLOW
 @BOTH
-def test_the_note_of_a_merge_is_no_part_of_the_desired_state(account):
+def test_a_merge_does_not_change_the_desired_state(account):
     def exported():
         return works("jetstream_account_export", account.endpoint.connection())["declared"]
 
@@ -226,7 +226,7 @@ def test_the_note_of_a_merge_is_no_part_of_the_desired_state(account):
     declared = {**account.endpoint.connection(), "name": "S", "subjects": ["S.>"], "metadata": {"team": "a"}}
     assert not works("jetstream_stream", declared)["changed"]
     assert works("jetstream_stream", {**declared, "metadata": {"team": "b"}})["changed"]
-    assert "natsops.merged" in oracle.stream_info(account.endpoint, "S")["config"]["metadata"]
+    assert "natsops.merged" not in oracle.stream_info(account.endpoint, "S")["config"]["metadata"]
 
 
 @SLOW

@@ -64,6 +64,7 @@ class Scene:
         with untouched(self.home, endpoint=self.endpoint):
             plan = works(RESTORE, self.args(name, **more), check=True)
         done = works(RESTORE, self.args(name, **more))
+        assert "natsops." not in str(oracle.stream_info(self.endpoint, name)["config"].get("metadata"))
         assert (plan["status"], done["status"]) == ("would_merge", "merged")
         same = ("history", "returned", "sequences", "kept", "removed", "replaced", "jobs_again", "renumbered")
         assert [plan["merge"].get(key) for key in same] == [done["merge"].get(key) for key in same]

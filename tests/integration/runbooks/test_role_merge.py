@@ -9,8 +9,10 @@ import shlex
 
 import pytest
 
+from chaos.driver import kill_at
 from integration import rounds
 from integration.restore.test_merge import Scene, moved
+from integration.restore.test_merge_incidents import KILLS
 from integration.runbook import Runbooks
 from integration.runbooks.test_losses import lost
 from servers import nats_cli, oracle
@@ -178,3 +180,51 @@ def test_the_deprecated_playbook_merges(scene, books):
     ran = books.run("account_restore", natsops_on_conflict="merge", natsops_redeliver=True, **given)
     assert ran.code == 0, ran.output
     assert scene.drain("W") == [1, 2, 3, 4]
+
+
+@pytest.mark.parametrize("adviser", ["backup", "assess"])
+def test_the_advice_after_two_losses_restores_everything(scene, books, adviser):
+    messages = []
+    for count in (30, 20, 5):
+        (scene.recreate if messages else scene.create)()
+        scene.send(count)
+        messages += moved(scene.messages(), len(messages))
+        ended(books.run("backup"), "done")
+    assert len(pasted(books, books.run(adviser))) == 2
+    assert scene.messages() == messages
+    assert lost(books.run("assess")) == {}
+    assert books.run("backup").report["next"] == []
+
+
+def test_a_merge_in_two_parts_reports_what_is_lost_and_skipped(scene, books):
+    scene.create()
+    rounds.create_consumers(scene.endpoint, "S", ["W"])
+    scene.send(6)
+    scene.take("W", 2)
+    ended(books.run("backup"), "done")
+    scene.send(2)
+    scene.purge()
+    one = {**MERGE, "restore_streams": ["S"]}
+    ended(books.run("restore", **one, restore_options={"until": 2}), "done")
+    report = ended(books.run("restore", **one, restore_options={"since": 4}), "done")
+    assert [(entry["stream"], entry["messages"]) for entry in report["lost"]] == [("S", 2)]
+    assert "Consumers of APP > S skip returned messages" in report["sentence"]
+    ended(books.run("restore", **one, restore_options={"since": 4, "redeliver": True}), "done")
+    assert ([message.seq for message in scene.messages()], scene.drain("W")) == ([1, 2, 4, 5, 6], [4, 5, 6])
+
+
+@pytest.mark.parametrize("then", ["advice", "merge", "fail"])
+def test_any_restore_reopens_the_stream_of_a_killed_merge(scene, books, then):
+    scene.create()
+    scene.send(4)
+    scene.back_up()
+    scene.purge()
+    scene.send(2)
+    kill_at("stream_restore", scene.args(), KILLS["reserved"])
+    ended(books.run("backup"), "done")
+    if then == "advice":
+        pasted(books, books.run("assess"))
+    else:
+        ended(books.run("restore", restore_on_conflict=then), "done")
+    scene.send(1)
+    assert (oracle.stream_names(scene.endpoint), len(scene.messages())) == (["S"], 3)

@@ -84,7 +84,7 @@ def test_a_restore_does_not_confirm_a_later_loss() -> None:
         (now(messages=40, last_seq=40, last_ts=190 * SECOND), "replace"),
         (now(messages=0, first_seq=0, last_seq=0, first_ts=0, last_ts=0), "replace"),
         (now(first_ts=900 * SECOND, last_ts=950 * SECOND, traits=Traits(mergeable=False)), "replace"),
-        (now(first_ts=50 * SECOND, last_ts=950 * SECOND), "replace"),
+        (now(first_ts=50 * SECOND, last_ts=950 * SECOND), "merge"),
     ],
 )
 def test_newer_messages_are_kept_where_that_is_possible(live: State, how: str) -> None:

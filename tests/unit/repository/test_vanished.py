@@ -68,7 +68,13 @@ def test_a_second_loss_keeps_a_second_set(digest: str, others: tuple[str, ...]) 
 
 def test_a_stream_that_has_its_messages_again_is_no_loss() -> None:
     first, second = a_set(ONE, {"A": Member("current", "d")}), a_set(TWO, {}, {"A": Vanished(ONE, AT)})
-    assert vanished_streams([first, second], second, {"A": {}}, (), recovered={"A"}) == {}
+    assert vanished_streams([first, second], second, {"A": {}}, (), recovered={("A", ONE)}) == {}
+
+
+def test_each_protected_set_is_released_separately() -> None:
+    sets = [a_set(ONE, {"A": Member("current", "d")}), a_set(TWO, {}, {"A": Vanished(ONE, AT, others=(TWO,))})]
+    for released, left in ((ONE, TWO), (TWO, ONE)):
+        assert vanished_streams(sets, sets[1], {"A": {}}, (), recovered={("A", released)})["A"].sets == (left,)
 
 
 def test_warnings_name_the_sets_with_the_lost_messages() -> None:

@@ -39,7 +39,9 @@ from ..._nats.model import StreamState
 from ..._nats.options import Options, make_options
 from ..._repository.checks.files import find_data, read_backup_json
 from ..._repository.errors import InvalidBackupError, PathError
+from ..._repository.local import merge_log
 from ..._repository.local.directory import looks_like_backup, normal_path, os_errors
+from ..._repository.local.merge_log import Merges
 from ..._repository.local.sets import LATEST, BackupSet, sets_of
 from ..._repository.manifest import Manifest, load_manifest
 from ..._snapshot.states import Key, State, of_backup
@@ -253,14 +255,14 @@ def _places(path: str, account: str, depth: int) -> t.Iterator[tuple[str, str]]:
             yield from _places(directory, account, depth - 1)
 
 
-def _known(path: str, account: str) -> tuple[KnownBackup | None, str]:
+def _known(path: str, account: str, merges: Merges | None = None) -> tuple[KnownBackup | None, str]:
     """What the backup in a directory shows, or the reason why it cannot be used."""
     try:
         manifest = load_manifest(path)
     except InvalidBackupError as exc:
         return None, exc.message
     if manifest is not None:
-        return of_manifest(manifest, path, account), ""
+        return of_manifest(manifest, path, account, merges), ""
     content, problems = read_backup_json(path)
     config, state = content.get("config") or {}, StreamState(content.get("state") or {})
     stream = str(config.get("name") or "")
@@ -274,8 +276,8 @@ def _known(path: str, account: str) -> tuple[KnownBackup | None, str]:
     return KnownBackup(account, stream, path, taken, replicas, last_seq, state=was), ""
 
 
-def of_manifest(manifest: Manifest, path: str, account: str) -> KnownBackup:
-    """What a manifest shows. `account` counts if it names none."""
+def of_manifest(manifest: Manifest, path: str, account: str, merges: Merges | None = None) -> KnownBackup:
+    """What a manifest shows. `account` counts if it names none. `merges`: given for the backup of lost messages."""
     account, stream = manifest.account or account, manifest.stream
     durable = [one for one in manifest.consumers if one.config.get("durable_name")]
     floors = {one.name: int(one.ack_floor.get("stream_seq") or 0) for one in durable}
@@ -290,6 +292,7 @@ def of_manifest(manifest: Manifest, path: str, account: str) -> KnownBackup:
         consumers,
         frozenset(consumers.keys() - floors.keys()),
         of_backup(account, stream, manifest.state, floors, manifest.created, manifest.config),
+        protected=merges is not None and not any(one.completes(manifest) for one in merges),
     )
 
 
@@ -317,10 +320,11 @@ def vanished(context: Context, accounts: t.Mapping[str, str]) -> Vanished:
                     account = accounts.get(about.account, about.account_name or about.account)
                     given_up.append(Accepted(account, stream, until=parse_ns(gone.given_up) / 1e9))
                     continue
-                directory = os.path.join(os.path.dirname(sets[0].path), gone.set, stream)
-                one, why = _known(directory, name)
-                known.extend([one] if one else [])
-                warnings += _unusable(directory, why)
+                for lost in gone.sets:
+                    directory = os.path.join(os.path.dirname(sets[0].path), lost, stream)
+                    one, why = _known(directory, name, merge_log.load_if_possible(merge_log.log_path(directory)))
+                    known.extend([one] if one else [])
+                    warnings += _unusable(directory, why)
     return Vanished(tuple(known), tuple(given_up), tuple(warnings))
 
 

@@ -8,11 +8,13 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
+import functools
 import os
 import typing as t
 
 from ..._base.threads import in_thread
 from ..._repository.local.sets import LATEST
+from ..._repository.remote import merge_logs
 from ..._repository.remote.download import Prefetcher, parts_of
 from ..._repository.remote.marks import using
 from ..._restore.account import AccountRestoreOptions
@@ -39,7 +41,11 @@ async def restore_from(context: Context, options: AccountRestoreOptions, restore
                 if not context.check_mode:
                     marks.enter_context(using(store, account, required=False))
                 left = frozenset(name for name in selector.names if name not in selector)
-                return dataclasses.replace(options, arrivals=Prefetcher(path, parts), not_fetched=left)
+                if options.stream.on_conflict == "merge":
+                    merge_logs.download(store, account, path)
+                upload = functools.partial(merge_logs.upload, store, account, path)
+                stream = dataclasses.replace(options.stream, upload_log=upload)
+                return dataclasses.replace(options, stream=stream, arrivals=Prefetcher(path, parts), not_fetched=left)
 
             supplied = await in_thread(look)
             return await restore(dataclasses.replace(context, params=params), supplied, path)

@@ -15,6 +15,9 @@ from ..._base.times import parse_ns
 from ..._cluster.findings.losses import Accepted, Earlier
 from ..._cluster.picture.inventory import KnownBackup
 from ..._repository.errors import BackupError
+from ..._repository.local.merge_log import Merges
+from ..._repository.manifest import Manifest
+from ..._repository.remote import merge_logs
 from ..._repository.remote.layout import read_set
 from ..._repository.remote.sets import Documents, Source, documents
 from ..._snapshot.states import Key, State
@@ -34,19 +37,21 @@ class RemoteSets:
         self._heads, self._keys = dict(accounts), keys(params)
         opened = {directory: self._open(directory, heads[-1].name) for directory, heads in accounts}
         self._about = {directory: one.about for directory, one in opened.items()}
-        self._sets = {
-            (directory, heads[-1].name): _known(directory, opened[directory]) for directory, heads in accounts
-        }
-        self.newest = [one for backups in self._sets.values() for one in backups.values()]
+        self._sets = {(directory, heads[-1].name): _by_stream(opened[directory]) for directory, heads in accounts}
+        self.newest = [
+            of_manifest(manifest, path, account_of(directory))
+            for directory, one in opened.items()
+            for path, manifest in one.manifests.items()
+        ]
         self.warnings: list[Note] = []
 
     def _open(self, directory: str, name: str) -> Documents:
         return documents(Source(self._store, directory, read_set(self._store, directory, name), self._keys))
 
-    def _backup(self, directory: str, name: str, stream: str) -> KnownBackup | None:
+    def _backup(self, directory: str, name: str, stream: str, merges: Merges | None = None) -> KnownBackup | None:
         if (directory, name) not in self._sets:
             try:
-                self._sets[directory, name] = _known(directory, self._open(directory, name))
+                self._sets[directory, name] = _by_stream(self._open(directory, name))
             except (StoreError, BackupError) as exc:
                 self._sets[directory, name] = {}
                 self.warnings.append(
@@ -56,7 +61,8 @@ class RemoteSets:
                         cause="set_unusable",
                     )
                 )
-        return self._sets[directory, name].get(stream)
+        found = self._sets[directory, name].get(stream)
+        return of_manifest(*found, account_of(directory), merges) if found else None
 
     def vanished(self, accounts: t.Mapping[str, str]) -> Vanished:
         """The streams that the newest sets list as vanished. `accounts` maps ids to names."""
@@ -68,8 +74,8 @@ class RemoteSets:
                     account = accounts.get(about.account, about.account_name or about.account)
                     given_up.append(Accepted(account, stream, until=parse_ns(gone.given_up) / 1e9))
                     continue
-                one = self._backup(directory, gone.set, stream)
-                known.extend([one] if one else [])
+                merges = merge_logs.load_if_possible(self._store, directory, stream)
+                known.extend(filter(None, (self._backup(directory, name, stream, merges) for name in gone.sets)))
         return Vanished(tuple(known), tuple(given_up), ())
 
     def older(
@@ -90,6 +96,5 @@ class RemoteSets:
         return None
 
 
-def _known(directory: str, opened: Documents) -> dict[str, KnownBackup]:
-    account = account_of(directory)
-    return {one.stream: of_manifest(one, path, account) for path, one in opened.manifests.items()}
+def _by_stream(opened: Documents) -> dict[str, tuple[Manifest, str]]:
+    return {one.stream: (one, path) for path, one in opened.manifests.items()}

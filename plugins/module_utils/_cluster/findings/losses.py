@@ -16,7 +16,7 @@ import typing as t
 
 from ..._base.paths import is_transient
 from ..._base.text import count
-from ..._snapshot.states import Key, State, is_merged, is_recreated, on_conflict_for
+from ..._snapshot.states import Key, State, gained_older, is_merged, is_recreated, on_conflict_for
 from .. import commands
 from ..picture.holdings import moment
 from .finding import CRITICAL, WARNING, Finding
@@ -29,12 +29,14 @@ class Earlier:
     """A stream as a source has it: the backup in `path`, or the last picture if `path` is empty.
 
     `taken`: seconds since the epoch. `proves`: it is a picture, and the backups before it showed no loss then.
+    `protected`: a later backup found its messages missing, and no merge has returned them all.
     """
 
     state: State
     taken: float
     path: str = ""
     proves: bool = False
+    protected: bool = False
 
     @property
     def source(self) -> str:
@@ -96,7 +98,8 @@ def find_losses(
         sources.setdefault(one.state.key, []).append(one)
     confirmed = list(accepted)
     compared = any(one.path for earlier in sources.values() for one in earlier)
-    found: list[Finding] = []
+    unfinished = {(one.account, one.traits.restoring) for one in present.values() if one.traits.restoring}
+    found = [_unfinished(key) for key in sorted(unfinished)]
     for key, earlier in sorted(sources.items()):
         now = present.get(key)
         if is_transient(key[1]) or (now is None and key in known_elsewhere):
@@ -106,14 +109,55 @@ def find_losses(
             losses = _before_newest(now, earlier, older)
         losses = [loss for loss in losses if not any(_covers(one, loss, now) for one in confirmed)]
         if losses:
-            wanted = max((loss.earlier.state for loss in losses), key=lambda one: one.last_seq)
-            helps = functools.partial(_helps, now=now, wanted=wanted)
-            backups_of_it = [one for one in earlier if one.path and helps(one.state)]
-            backup = max(backups_of_it, key=lambda one: one.state.last_seq, default=None) or older(key, helps)
-            found.append(_finding(now, losses, backup, unlisted, compared=compared))
+            groups = _by_incarnation(losses) if now is None or now.traits.mergeable else [losses]
+            # A replacement would undo the restore before it, or discard what an interrupted merge has saved.
+            merges = len(groups) > 1 or key in unfinished
+            for group in groups:
+                backup = _best_backup(now, group, earlier, older)
+                found.append(_finding(now, group, backup, unlisted, compared=compared, merges=merges))
         elif now is not None:
             found.extend(_consumers(now, earlier))
     return found
+
+
+def _unfinished(key: Key) -> Finding:
+    detail = "A restore or merge of it is running or was interrupted. Publishers can be refused until it is finished."
+    remedy = f"If that run has ended, repeat it on the same host. To only reopen the stream: {commands.finish(*key)}."
+    return Finding("restore_unfinished", CRITICAL, (State(*key).label,), detail, remedy)
+
+
+def _by_incarnation(losses: list[_Loss]) -> list[list[_Loss]]:
+    """The losses, newest first, in groups that each need their own backup."""
+    groups: list[list[_Loss]] = []
+    for one in sorted(losses, key=lambda one: -one.earlier.taken):
+        if not groups or any(_ended_before(one.earlier, other.earlier) for other in groups[-1]):
+            groups.append([])
+        groups[-1].append(one)
+    return [[one for one in losses if one in group] for group in groups]
+
+
+def _ended_before(backup: Earlier, later: Earlier) -> bool:
+    """Whether the stream lost the messages of a backup before it got those of a later one."""
+    if not (backup.protected and later.path and later.state.messages) or later.state == backup.state:
+        return False
+    return later.protected or is_recreated(later.state, backup.state) or later.state.last_seq < backup.state.last_seq
+
+
+def _best_backup(now: State | None, losses: list[_Loss], earlier: list[Earlier], older: Older) -> Earlier | None:
+    wanted = max((loss.earlier.state for loss in losses), key=lambda one: one.last_seq)
+    helps = functools.partial(_helps, now=now, wanted=wanted)
+    found = [one for one in earlier if one.path and helps(one.state)]
+    own = [loss.earlier for loss in losses]
+    return max(found, key=lambda one: (one in own, one.state.last_seq), default=None) or older(wanted.key, helps)
+
+
+def _may_be_merged(now: State, earlier: Earlier) -> bool:
+    """Whether a merge explains the old messages that a stream has gained. The next backup checks its messages.
+
+    A replicated stream gets a new creation time from a merge. With the same one, an outdated replica has taken over.
+    """
+    restored = now.traits.single or now.created != earlier.state.created
+    return restored and not earlier.protected and gained_older(now, earlier.state, int(earlier.taken * 1e9))
 
 
 def _before_newest(now: State, earlier: list[Earlier], older: Older) -> list[_Loss]:
@@ -124,7 +168,7 @@ def _before_newest(now: State, earlier: list[Earlier], older: Older) -> list[_Lo
 
     def lost(before: State) -> bool:
         same = before.created != 0 and before.created == now.created
-        return same and _loss(now, Earlier(before, 0.0)) is not None
+        return same and _loss(now, Earlier(before, max(one.taken for one in earlier))) is not None
 
     found = older(now.key, lost, max((one.taken for one in earlier if one.proves), default=0.0))
     loss = _loss(now, found) if found else None
@@ -169,7 +213,7 @@ def _loss(now: State | None, earlier: Earlier) -> _Loss | None:
     before = earlier.state
     if now is None:
         return _Loss("stream_lost", earlier, before.messages, "No live server has it.")
-    if is_recreated(now, before):
+    if is_recreated(now, before) and not _may_be_merged(now, earlier):
         detail = (
             f"Its messages up to sequence {before.last_seq} are not the ones that it had. It was created again, empty,"
             " or rolled back, and then used."
@@ -183,7 +227,7 @@ def _loss(now: State | None, earlier: Earlier) -> _Loss | None:
 
 
 def _finding(
-    now: State | None, losses: list[_Loss], backup: Earlier | None, unlisted: str, *, compared: bool
+    now: State | None, losses: list[_Loss], backup: Earlier | None, unlisted: str, *, compared: bool, merges: bool
 ) -> Finding:
     """One finding for a stream: its most serious loss, where its messages are, and the command that restores them."""
     worst = min(losses, key=lambda one: (_GRAVITY.index(one.word), -one.affected))
@@ -200,7 +244,7 @@ def _finding(
     detail += f" The backup {backup.path} has it up to sequence {backup.state.last_seq}."
     if end > backup.state.last_seq:
         detail += f" No backup has sequences {backup.state.last_seq + 1} to {end}, which came after it."
-    how, there = on_conflict_for(now, backup.state) if now else "", ""
+    how, there = "merge" if merges else on_conflict_for(now, backup.state) if now else "", ""
     if now and now.messages:
         there = (
             f" This {'keeps' if how == 'merge' else 'replaces'} the {count(now.messages, 'message')} that it has now."
@@ -225,7 +269,7 @@ def _consumers(now: State, earlier: t.Iterable[Earlier]) -> t.Iterator[Finding]:
         for name, floor in one.state.consumers.items():
             if name not in now.consumers:
                 back.setdefault(name, f"{name} is gone; {one.source} has it, acknowledged up to {floor}")
-            elif now.consumers[name] < floor and not is_merged(now, one.state):
+            elif now.consumers[name] < floor and not (is_merged(now, one.state) or _may_be_merged(now, one)):
                 text = f"{name} has acknowledged up to {now.consumers[name]}; in {one.source} it was {floor}"
                 back.setdefault(name, text)
     if back:

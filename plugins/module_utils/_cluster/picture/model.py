@@ -238,5 +238,6 @@ def of_entry(stream: t.Mapping[str, t.Any]) -> State:
         consumers={
             one["consumer"]: int(one.get("ack_floor") or 0) for one in stream["consumers"] if one.get("durable", True)
         },
+        created=time_ns(stream.get("created")),
         traits=Traits(time_ns(stream.get("merged_at"))),
     )

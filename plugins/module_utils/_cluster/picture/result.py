@@ -128,6 +128,7 @@ def _stream(picture: Picture, stream: Stream) -> Json:
         "last_seq": stream.last_seq,
         "first_ts": stream.first_ts,
         "last_ts": stream.last_ts,
+        "created": stream.created,
         **({"merged_at": format_ns(stream.traits.merged)} if stream.traits.merged else {}),
         **_with_counts(_group(picture, stream.group), stream),
         "consumers": [_consumer(picture, consumer) for consumer in stream.consumers],

@@ -16,7 +16,7 @@ from ..._nats.api import JetStream
 from ..._nats.errors import NatsError
 from ..._nats.known_fields import unsupported_stream_fields
 from ..._nats.model import Json, StreamInfo
-from ..._restore.live.fence import with_own_subjects
+from ..._nats.unfinished import unfenced
 from ..buckets import KV, BucketKind, bucket_changes, declared_stream, in_bucket_words, option_of, why_no_bucket
 from .model import Applied, ApplyError, Rules, StreamPlan
 from .stream import carry_out_stream, plan_stream
@@ -37,7 +37,7 @@ async def plan_bucket(
     name = kind.stream(bucket)
     with speaking_of(kind, bucket):
         live = await js.find_stream(name)
-        config = (with_own_subjects(live.config) or live.config) if live else None
+        config = unfenced(live.config) if live else None
         if live is not None:
             try:
                 require_whole(live)

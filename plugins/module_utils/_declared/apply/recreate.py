@@ -26,6 +26,7 @@ from ..._nats.model import ConsumerInfo, Json, Listing, StreamInfo, StreamState
 from ..._nats.normal import Change, normal_consumer
 from ..._nats.session import Session
 from ..._nats.subscriptions import TO_CHANGE_STREAMS
+from ..._nats.unfinished import with_own_subjects
 from ..._repository.checks import compare
 from ..._repository.checks.backup import Backup, inspect
 from ..._repository.errors import BackupError
@@ -33,7 +34,7 @@ from ..._repository.local import safety
 from ..._repository.local.safety import SafetyDirectory
 from ..._repository.results import RestoreResult
 from ..._restore.live.delete import delete_if_there
-from ..._restore.live.fence import give_subjects_back, take_subjects, wait_until_quiet, with_own_subjects
+from ..._restore.live.fence import give_subjects_back, take_subjects, wait_until_quiet
 from ..._restore.live.marker import RestoreLock
 from ..._restore.live.reservation import Reservation, has_room, reserved_for
 from ..._restore.model import RestoreOptions

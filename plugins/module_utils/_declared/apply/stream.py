@@ -24,10 +24,11 @@ from ..._nats.metadata import SETTLING, has_note, with_note, with_notes, without
 from ..._nats.model import Json, StoredMessage, StreamInfo
 from ..._nats.normal import Change, changes, normal_stream
 from ..._nats.subjects import check_stream_name
+from ..._nats.unfinished import with_own_subjects
 from ..._repository.checks.backup import Backup
 from ..._repository.errors import VerificationError
 from ..._repository.manifest import source_key
-from ..._restore.live.fence import give_subjects_back, with_own_subjects
+from ..._restore.live.fence import give_subjects_back
 from ..._restore.live.marker import RestoreLock, marker_of
 from ..._restore.live.position import last_before
 from ..declaration import request, with_live_starts

@@ -9,10 +9,9 @@ from __future__ import annotations
 import typing as t
 
 from ..._nats import metadata
-from ..._nats.metadata import merged_at
 from ..._nats.model import ConsumerInfo, Json, StreamInfo, StreamState
 from ..._nats.normal import EMPTY, Change, consumer_changes, stream_changes
-from ..._snapshot.states import is_recreated, of_backup, on_conflict_for
+from ..._snapshot.states import is_recreated, of_backup, on_conflict_for, traits_of
 from ..manifest import ConsumerRecord, Manifest, sequences
 
 _STATE = ("messages", "first_seq", "last_seq", "first_ts", "last_ts", "bytes")
@@ -101,13 +100,13 @@ def went_back(manifest: Manifest, state: StreamState, config: Json | None = None
     return bool(before.messages) and (now.last_seq < before.last_seq or is_recreated(now, before))
 
 
-def merged_since(manifest: Manifest, config: Json) -> bool:
-    """Whether a stream with this configuration has had a merge since its backup."""
-    return merged_at(config) > merged_at(manifest.config)
+def advised(state: StreamState, config: Json, backup: Manifest | None = None, *, several: bool = False) -> str:
+    """The value of on_conflict that brings back what a stream with this state and configuration has lost.
 
-
-def advised(state: StreamState, config: Json, backup: Manifest | None = None) -> str:
-    """The value of on_conflict that brings back what a stream with this state and configuration has lost."""
+    `several`: that needs several backups, and one replacement would undo the other.
+    """
+    if several and traits_of(config).mergeable:
+        return "merge"
     before = of_backup("", "", backup.state, {}) if backup else None
     return on_conflict_for(of_backup("", "", state, {}, config=config), before)
 

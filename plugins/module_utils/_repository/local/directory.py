@@ -37,6 +37,7 @@ BACKUP_JSON = "backup.json"
 MANIFEST = "manifest.json"
 CHECKED = "checked.json"
 DRILLED = "drill.json"
+MERGES = "merges.json"
 DATA_V1 = "stream.tar.s2"
 DATA_V2 = "stream.arc.s2"
 #: In a directory with increments: the backup.json of the backup that they follow. Under this name, the nats command
@@ -44,7 +45,7 @@ DATA_V2 = "stream.arc.s2"
 BASE_JSON = "base.json"
 #: The files with increments, in order.
 TAILS = tuple(f"tail-{number:02}.s2" for number in range(MOST_FILES))
-STREAM_FILES = frozenset((BACKUP_JSON, BASE_JSON, MANIFEST, CHECKED, DRILLED, DATA_V1, DATA_V2, *TAILS))
+STREAM_FILES = frozenset((BACKUP_JSON, BASE_JSON, MANIFEST, CHECKED, DRILLED, MERGES, DATA_V1, DATA_V2, *TAILS))
 
 _TAG = "natsops"
 # The names of the hidden directories are longer, and a name has at most 255 bytes.

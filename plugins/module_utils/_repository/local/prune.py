@@ -153,7 +153,7 @@ def needed_by_streams(whole: t.Sequence[BackupSet], asked: t.Sequence[BackupSet]
         found.setdefault(name, f"it has the newest backup of {listing(streams, 5)} that is not suspect")
     last_of: dict[str, list[str]] = {}
     for stream, gone in sorted(unconfirmed(newest(whole)).items()):
-        for name in (gone.set, *gone.others):
+        for name in gone.sets:
             last_of.setdefault(name, []).append(stream)
     for name, streams in last_of.items():
         found.setdefault(name, f"it has messages of {listing(streams, 5)} that the account no longer has")

@@ -17,6 +17,7 @@ import hashlib
 import json
 import os
 import re
+import time
 import typing as t
 
 from ..._base import files, paths
@@ -25,6 +26,7 @@ from ..._base.files import SIDE_FILE, UnreadableError, make_directories, read_op
 from ..._base.homes import require_private, state_directory
 from ..._base.lookup import entries, exists, is_dir, names_in
 from ..._base.shapes import stamped
+from ..._base.times import format_ns
 from ..._nats.model import Json
 from ..errors import BackupError, LockedError, PathError
 from ..formats import require_known
@@ -105,6 +107,8 @@ class Note:
     created: str
     cluster: str
     lost: Json
+    #: When this phase began; empty in the notes of earlier releases.
+    at: str = ""
 
 
 class SafetyDirectory:
@@ -142,7 +146,9 @@ class SafetyDirectory:
 
     def note(self, path: str, phase: str, created: str, cluster: str, lost: Json) -> None:
         """Write down how far the replacement came. Raises PathError."""
-        content = stamped({"phase": phase, "created": created, "cluster": cluster, "lost": lost})
+        content = stamped(
+            {"phase": phase, "created": created, "cluster": cluster, "lost": lost, "at": format_ns(time.time_ns())}
+        )
         with os_errors(path):
             files.replace_file(f"{path}.json", json.dumps(content, indent=1).encode() + b"\n")
 
@@ -154,10 +160,14 @@ class SafetyDirectory:
                 return note if note.phase == DELETING else None
         return None
 
-    def merges(self) -> list[Note]:
-        """The merges that were neither finished nor undone, the newest first. Raises NewerVersionError."""
+    def notes(self, *phases: str) -> list[Note]:
+        """The notes in one of these phases, the newest first. Raises NewerVersionError."""
         notes = map(self._read, reversed(self.paths()))
-        return [note for note in notes if note is not None and note.phase in (MERGING, ARRIVED)]
+        return [note for note in notes if note is not None and note.phase in phases]
+
+    def merges(self) -> list[Note]:
+        """The merges that were neither finished nor undone."""
+        return self.notes(MERGING, ARRIVED)
 
     def end(self, note: Note, phase: str) -> None:
         """Write down how a replacement or a merge ended. Raises PathError."""
@@ -169,7 +179,14 @@ class SafetyDirectory:
             content = json.loads(read_optional(f"{path}.json", SIDE_FILE))
             require_known(content, f"{path}.json")
             lost = content["lost"] if isinstance(content["lost"], dict) else {}
-            return Note(path, str(content["phase"]), str(content["created"]), str(content["cluster"]), lost)
+            return Note(
+                path,
+                str(content["phase"]),
+                str(content["created"]),
+                str(content["cluster"]),
+                lost,
+                str(content.get("at") or ""),
+            )
         except (ValueError, TypeError, KeyError, RecursionError):
             return None
 

@@ -64,6 +64,16 @@ class Vanished:
     exists: bool = False
     others: tuple[str, ...] = ()
 
+    @property
+    def sets(self) -> tuple[str, ...]:
+        """All protected sets, the oldest first."""
+        return (self.set, *self.others)
+
+    def without(self, released: t.Container[str]) -> Vanished | None:
+        """The entry without these sets; `None` if no set is left."""
+        left = [name for name in self.sets if name not in released]
+        return dataclasses.replace(self, set=left[0], others=tuple(left[1:])) if left else None
+
 
 @dataclasses.dataclass(frozen=True)
 class SetFile:

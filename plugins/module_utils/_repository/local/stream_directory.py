@@ -14,7 +14,7 @@ from ..._base.paths import NameRefusedError, alike, child, tells_case, wrong_in_
 from ..._nats.model import Listing, StreamInfo
 from ..errors import BackupError, PathError
 from ..results import StreamResult, failed
-from .directory import CHECKED, DRILLED, STREAM_FILES
+from .directory import CHECKED, DRILLED, MERGES, STREAM_FILES
 
 
 def directory_of(directory: str, name: str, *, ours: bool = False) -> str:
@@ -31,7 +31,7 @@ def directory_of(directory: str, name: str, *, ours: bool = False) -> str:
 
 def foreign_entries(path: str) -> list[str]:
     """Files in a stream's directory that do not belong to a backup. Leftovers of killed runs do not count."""
-    notes = (CHECKED, DRILLED)
+    notes = (CHECKED, DRILLED, MERGES)
     return sorted(
         entry
         for entry in os.listdir(path)

@@ -27,14 +27,14 @@ def vanished_streams(
     previous: BackupSet | None,
     live: t.Mapping[str, StreamState | None],
     given_up: t.Sequence[str],
-    recovered: t.Container[str] = (),
+    recovered: t.Container[tuple[str, str]] = (),
     configs: t.Mapping[str, Json] | None = None,
 ) -> dict[str, Vanished]:
     """The vanished streams to note in the next set, after the set `previous`.
 
-    `live`: the states of the account's streams; `None` for one that did not answer. `recovered`: streams that have
-    their lost messages again, so their entries go. `given_up`: globs of losses that a person confirmed; their entries
-    go with the last set that has their backup. Until then, old pictures of the cluster can still name them.
+    `live`: the states of the account's streams; `None` for one that did not answer. `recovered`: streams, each with
+    a set whose messages it has again. `given_up`: globs of losses that a person confirmed; their entries go with the
+    last set that has their backup. Until then, old pictures of the cluster can still name them.
     `configs`: the configurations of the streams in `live`.
     """
     if previous is None or previous.about is None:
@@ -44,16 +44,18 @@ def vanished_streams(
     found: dict[str, Vanished] = {}
     for name in {*previous.about.vanished, *kept}:
         was, state, exists = previous.about.vanished.get(name), live.get(name), name in live
-        if was and state is not None and (was.set not in there or name in recovered):
-            continue
+        if was and state is not None:
+            was = was.without([one for one in was.sets if one not in there or (name, one) in recovered])
         if was:
             found[name] = dataclasses.replace(was, exists=exists)
         config = (configs or {}).get(name)
         if name not in kept or (exists and (state is None or not _lacks(previous, name, state, config))):
             continue
+        if (name, previous.name) in recovered:
+            continue
         if was is None or was.given_up:
             found[name] = Vanished(previous.name, moment, exists=exists)
-        elif kept[name] != _digest(there.get(was.set), name):
+        elif all(kept[name] != _digest(there.get(one), name) for one in was.sets):
             # It lost messages again, which came after the first loss.
             others = dict.fromkeys((*was.others, previous.name))
             found[name] = dataclasses.replace(found[name], others=tuple(others))

@@ -17,18 +17,19 @@ import typing as t
 from ..._base.notes import Note
 from ..._base.times import now
 from ..._nats.metadata import merged_at
-from ..._nats.model import Json, StreamState, is_queue
+from ..._nats.model import Json, StreamInfo, StreamState, is_queue
 from ..._snapshot.states import time_ns
 from ..._store.place import StoreError
 from ..._store.store import Store
 from ..checks.compare import advised, went_back
 from ..errors import BackupError, InvalidBackupError
+from ..local.merge_log import in_effect
 from ..local.set_file import Vanished
 from ..local.sets import BackupSet
 from ..local.stream_directory import directory_of
 from ..manifest import Manifest, load_manifest
 from ..selection import Shard, selected
-from . import layout
+from . import layout, merge_logs
 from .last_copy import last_copy, remember
 from .listing import StoredData
 from .ownership import readable_set
@@ -49,6 +50,8 @@ class Heir:
     keys: t.Callable[[], list[t.Any]] = list
     given_up: t.Sequence[str] = ()
     vanished: dict[str, Vanished] = dataclasses.field(default_factory=dict)
+    #: Streams, each with a set whose messages were found in the live stream.
+    recovered: t.Container[tuple[str, str]] = ()
     #: For those of them that exist: the value of on_conflict that brings their messages back.
     advice: dict[str, str] = dataclasses.field(default_factory=dict)
     notes: list[Note] = dataclasses.field(default_factory=list)
@@ -119,12 +122,19 @@ class Heir:
             before = {one.stream: one for one in opened.manifests.values() if not shard or shard.has(one.stream)}
             asked = [one for one in (lost if known else before) if one in before and not self.confirmed(one)]
             lost = [one for one in asked if not continues(before[one], newest.get(one), proven=bool(known))]
+            merged = {
+                one
+                for one in lost
+                if one in newest and not newest[one].suspect
+                if (one, name) in self.recovered or _merged(store, account, before[one], newest[one])
+            }
+            lost = [one for one in lost if one not in merged]
         # A suspect backup has a warning of its own.
         for stream in (one for one in lost if not (one in newest and newest[one].suspect)):
             was = self.vanished.get(stream)
             gone = Vanished(name, now(), exists=stream in newest)
             if stream in newest:
-                self.advice[stream] = advised(newest[stream].state, newest[stream].config)
+                self.advice[stream] = advised(newest[stream].state, newest[stream].config, several=bool(was))
             self.vanished[stream] = dataclasses.replace(was, others=(*was.others, name)) if was else gone
         return lost
 
@@ -145,6 +155,13 @@ class Heir:
         return free
 
 
+def _merged(store: Store, account: str, before: Manifest, after: Manifest) -> bool:
+    """Whether the merge log shows that the later backup follows a complete merge of the earlier one."""
+    info = StreamInfo(after.config, after.state, after.created)
+    log = merge_logs.load_if_possible(store, account, before.stream)
+    return any(one.completes(before) and one in in_effect(log, one.target, info) for one in log)
+
+
 def continues(before: Manifest, after: Manifest | None, *, proven: bool = False) -> bool:
     """Whether a later backup can stand for an earlier one of its stream.
 
@@ -158,7 +175,7 @@ def continues(before: Manifest, after: Manifest | None, *, proven: bool = False)
 def reaches_back(state: StreamState, config: Json, before: Manifest) -> bool:
     """Whether the oldest message of a stream is not younger than the last one of a backup.
 
-    A queue deletes the jobs that a merge has returned. Then only the note of that merge shows it.
+    A queue deletes the jobs that a merge has returned. Earlier releases noted that in its configuration.
     """
     if is_queue(config) and merged_at(config) > time_ns(before.started_at):
         return True

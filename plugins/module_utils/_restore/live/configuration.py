@@ -22,7 +22,7 @@ from ..._nats.normal import stream_changes
 from ..._nats.space import STALE_STATS, is_stale
 from ..._repository.checks.compare import MARKER
 from ..._repository.errors import RestoreError
-from ..origins.wait import wait_for_replicas
+from ..origins.wait import wait_for_data, wait_for_replicas
 from .consumers import wait_for_consumers
 
 _ATTEMPTS = 4
@@ -38,13 +38,15 @@ async def restore_config(
     messages for it. Raises RestoreError if the server refuses every update.
     """
     replicas = int(wanted.get("num_replicas") or 1)
-    if replicas > 1 and info.config.get("retention") != wanted.get("retention"):
+    # With allow_direct, every replica answers readers, also one that has no data yet.
+    opens = wanted.get("allow_direct") and not info.config.get("allow_direct")
+    if replicas > 1 and (opens or info.config.get("retention") != wanted.get("retention")):
         if info.config.get("num_replicas") != replicas:
             try:
                 info = await _update(js, {**info.config, "num_replicas": replicas})
             except ApiError:
                 return await _one_by_one(js, info, wanted)
-        await wait_for_replicas(js, info, timeout)
+        await (wait_for_data if opens else wait_for_replicas)(js, info, timeout)
         await wait_for_consumers(js, info.name, (), timeout)
     try:
         return await _update(js, wanted), []

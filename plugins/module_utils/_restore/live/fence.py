@@ -17,22 +17,23 @@ import contextlib
 from ..._base.waiting import Deadline
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, NatsError, PermissionDeniedError
-from ..._nats.model import Json, StreamInfo
-from ..._nats.subjects import Fence
+from ..._nats.metadata import with_note
+from ..._nats.model import StreamInfo
+from ..._nats.unfinished import MERGING_SET, REPLACING, with_own_subjects
 from ..recover.recreated import HOLD
 
-_REPLACING = Fence("natsops.replacing", HOLD.prefix)
 _PATIENCE = 5.0
 _ATTEMPTS = 5
 
 
-async def take_subjects(js: JetStream, info: StreamInfo) -> bool:
+async def take_subjects(js: JetStream, info: StreamInfo, merging_set: str = "") -> bool:
     """Take the subjects away. Returns false if the stream has none of its own, or if the server refuses."""
     config = info.config
     if not config.get("subjects") or config.get("sealed") or HOLD.key in (config.get("metadata") or {}):
         return False
+    fenced = REPLACING.close(config)
     try:
-        await js.update_stream(_REPLACING.close(config))
+        await js.update_stream(with_note(fenced, MERGING_SET, merging_set) if merging_set else fenced)
     except (ApiError, PermissionDeniedError):
         return False
     except BaseException:
@@ -40,12 +41,6 @@ async def take_subjects(js: JetStream, info: StreamInfo) -> bool:
         await asyncio.shield(give_subjects_back(js, info))
         raise
     return True
-
-
-def with_own_subjects(config: Json) -> Json | None:
-    """The configuration with its own subjects, or `None` if no replacement took them away."""
-    subjects = _REPLACING.note(config)
-    return _REPLACING.lift(config, subjects=subjects) if isinstance(subjects, list) else None
 
 
 async def give_subjects_back(js: JetStream, info: StreamInfo) -> bool:

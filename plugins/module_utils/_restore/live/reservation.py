@@ -17,12 +17,11 @@ from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, PermissionDeniedError, RequestTimeoutError
 from ..._nats.model import Json, StreamInfo
 from ..._nats.pages import read_names
+from ..._nats.unfinished import RESERVED
 from ..preflight.relax import probe_name
 from ..preflight.trial import require_leader
 from ..recover.recreated import released_config
 
-#: Metadata of a reservation: the name of the stream that it is for.
-RESERVED = "natsops.reserved"
 _TOKEN = "natsops-reserved"  # noqa: S105  a token of a subject
 _WANTS_MAX_BYTES = 10113
 # So many streams are replaced at once, at least and at most.

@@ -20,6 +20,7 @@ from ..._nats.model import Json
 from ..._nats.subjects import filters_of, overlaps, takes
 from ..._repository.checks.compare import keeps_position
 from ..._repository.local.consumer_states import standing_at
+from ..._repository.local.merge_log import Merges
 from ..._snapshot.ranges import HIGHEST, Ranges
 from ..._snapshot.reader import Consumer
 from ..._snapshot.states import time_ns
@@ -56,6 +57,15 @@ class Due:
     count: int = 0
     first: list[int] = dataclasses.field(default_factory=list)
     finished: int = 0
+    last: int = 0
+
+
+class Span(t.NamedTuple):
+    """Up to so many messages between two sequences."""
+
+    first: int
+    last: int
+    messages: int
 
 
 @dataclasses.dataclass(frozen=True)
@@ -63,20 +73,33 @@ class Placed:
     """A consumer of the merged stream. `gets`: returning messages that it is sent although it had passed them.
 
     `repeats`: up to so many finished ones come again too. `lost`: the live stream did not have the consumer.
+    `skipped`, `unproven`: returning messages that it had not finished in the backup, and does not get. The former were
+    never delivered to it. It may have finished the latter.
     """
 
     consumer: Consumer
     gets: int = 0
     repeats: int = 0
     lost: bool = False
+    skipped: Span | None = None
+    unproven: Span | None = None
 
 
 class Consumers:
-    """The consumers of one merge. `config`: of the stream. `redeliver`: all returning messages are due."""
+    """The consumers of one merge. `config`: of the stream. `redeliver`: all returning messages are due.
 
-    def __init__(self, stored: Stored, history: History, config: Json, *, redeliver: bool) -> None:
-        self._stored, self._history, self._redeliver = stored, history, redeliver
+    `recreated`: the live consumers have never seen the backup's messages. That holds for each part of a merge.
+    """
+
+    def __init__(self, stored: Stored, history: History, config: Json, merges: Merges, *, redeliver: bool) -> None:
+        self._stored, self._history, self.redeliver = stored, history, redeliver
         self._retention = config.get("retention") or "limits"
+        own = [one for one in merges if one.backup == stored.id]
+        self.recreated = history.kind is not Kind.SAME or (
+            any(one.recreated for one in own) and not any(one.complete_until for one in own)
+        )
+        self._stay = not (redeliver or self.recreated) and self._retention == "limits"
+        self._merged_before = any(one.backup for one in merges)
         self._backed_up = {one.name: one for one in stored.consumers}
         self._returning = Ranges()
         self._dues: dict[str, tuple[Claim, Due]] = {}
@@ -117,10 +140,8 @@ class Consumers:
         possible = Ranges(((int(config.get("opt_start_seq") or 1), HIGHEST),))
         if _feeds_copy(config) or not (queue or keeps_position(config)):
             return Claim(config, Ranges())
-        if self._redeliver:
+        if self.redeliver:
             return Claim(config, possible)
-        if self._history.kind is Kind.SAME and not queue:
-            return Claim(config, Ranges())
         if before is not None:
             return Claim(config, _unfinished(before).common(possible))
         reads_old = config.get("deliver_policy", "all") in ("all", "by_start_sequence", "by_start_time")
@@ -141,9 +162,10 @@ class Consumers:
         `shown`: how far the API says that each has delivered.
         """
         history, lost = self._history, self.lost(live)
-        self._count((*live, *lost) if self._redeliver else live, returning, stop)
+        self._count((*live, *lost) if self.redeliver else live, returning, stop)
         moved = history.sequences(held)
         everything, start = moved.joined(returning), held.first - 1 if held else end
+        others = moved.without(returning)
         placed, room = list[Placed](), _MOST_OF_ALL
         for one in (*live, *lost):
             is_lost = len(placed) >= len(live)
@@ -151,7 +173,7 @@ class Consumers:
             passed = min(start, shown.get(one.name, start)) if history.kind is Kind.SAME else start
             own = _without_gone(one if is_lost else _renumbered(one, history, passed, end), everything)
             due = self._dues[one.name][1] if one.name in self._dues else Due()
-            found = self._with_due(own, due, moved, now, room)
+            found = self._staying(own, due, others) if self._stay else self._with_due(own, due, others, now, room)
             room -= len(found.consumer.state.get("pending") or ())
             placed.append(dataclasses.replace(found, lost=is_lost))
         return placed
@@ -175,7 +197,7 @@ class Consumers:
                 unknown.append((claim, due))
             elif some:
                 first = list(itertools.islice(some.each(), _MOST_PENDING + 1))
-                due = Due(some.count, first, returning.after(some.first - 1).count - some.count)
+                due = Due(some.count, first, returning.after(some.first - 1).count - some.count, some.last)
             self._dues[one.name] = claim, due
         readers = functools.lru_cache(_MOST_KNOWN)(lambda name: [one for one in unknown if takes(one[0].config, name)])
         for message in self._stored.messages(stop, among=returning if unknown else Ranges()):
@@ -183,9 +205,30 @@ class Consumers:
                 if not claim.covers(message):
                     due.finished += bool(due.count)
                     continue
-                due.count += 1
+                due.count, due.last = due.count + 1, message.sequence
                 if due.count <= _MOST_PENDING + 1:
                     due.first.append(message.sequence)
+
+    def _staying(self, consumer: Consumer, due: Due, live: Ranges) -> Placed:
+        """A consumer that keeps its position, with the returning messages that it has passed."""
+        position, before = consumer.state["delivered"], self._backed_up.get(consumer.name)
+        # Beyond the listed ones, messages of other subjects count too.
+        unlisted = self._returning.between(due.first[-1] + 1, due.last) if due.count else Ranges()
+        passed = Ranges.of(due.first).joined(unlisted).between(1, position["stream_seq"]).without(_pending(consumer))
+        if not passed:
+            return Placed(consumer)
+        # Messages are delivered in order, so the deliveries since the backup show how far it can have come.
+        was = before.state["delivered"] if before else {"consumer_seq": 0, "stream_seq": 0}
+        deliveries = position["consumer_seq"] - was["consumer_seq"]
+        if filters_of(consumer.config) == (">",):
+            deliveries -= live.between(max(was["stream_seq"], passed.last) + 1, position["stream_seq"]).count
+        reached = itertools.islice(passed.after(was["stream_seq"]).each(), max(deliveries, 0), None)
+        skipped = passed.after(next(reached, passed.last + 1) - 1)
+        spans = [
+            Span(one.first, one.last, min(one.count, due.count)) if one else None
+            for one in (skipped, passed.without(skipped))
+        ]
+        return Placed(consumer, skipped=spans[0], unproven=spans[1])
 
     def _with_due(self, consumer: Consumer, due: Due, live: Ranges, now: int, room: int) -> Placed:
         state, config = consumer.state, consumer.config
@@ -194,11 +237,13 @@ class Consumers:
         if not passed:
             return Placed(consumer)
         gets = due.count if len(passed) == len(due.first) else len(passed)
-        # What it has skipped at its start counts as finished. A work queue no longer has what was finished.
-        skipped = config.get("deliver_policy", "all") not in ("all", "by_start_sequence")
+        # What it has skipped at its start or in a merge counts as finished. A work queue has no finished messages.
+        skipped = self._merged_before or config.get("deliver_policy", "all") not in ("all", "by_start_sequence")
         worked = (state["delivered"]["consumer_seq"] or skipped) and self._retention != "workqueue"
-        finished = live.between(passed[0], delivered).count - len(state.get("pending") or ()) if worked else 0
-        repeats = max(finished, 0) + due.finished
+        pending = _pending(consumer)
+        first = min(passed[0], pending.first) if pending else passed[0]
+        finished = live.between(first, delivered).without(pending).count if worked else 0
+        repeats = finished + due.finished + self._returning.between(first, passed[0] - 1).count
         most = _MOST_PENDING
         if config.get("deliver_subject") and int(config.get("max_ack_pending") or 0) > 0:
             most = min(most, int(config["max_ack_pending"]))  # the server would push them all at once
@@ -209,6 +254,10 @@ class Consumers:
         if repeats and lists and gets <= min(most, room):
             return Placed(_with_pending(consumer, passed, now), gets)
         return Placed(standing_at(consumer, min(passed[0] - 1, state["ack_floor"]["stream_seq"])), gets, repeats)
+
+
+def _pending(consumer: Consumer) -> Ranges:
+    return Ranges.of(sorted(map(int, consumer.state.get("pending") or ())))
 
 
 def _feeds_copy(config: Json) -> bool:

@@ -13,15 +13,16 @@ from __future__ import annotations
 import contextlib
 import dataclasses
 import functools
+import os
 import time
 import typing as t
 
 from ..._base.files import DATA, file_size
 from ..._base.progress import meter
 from ..._base.threads import to_its_end
+from ..._base.times import format_ns
 from ..._nats.account_limits import tiers_of
 from ..._nats.api import JetStream
-from ..._nats.metadata import MergeNote, merged_at, with_merge
 from ..._nats.model import StreamInfo
 from ..._repository.checks.backup import Backup
 from ..._repository.results import RestoreResult
@@ -36,12 +37,13 @@ from ..origins.followers import wait_until_deletable
 from ..preflight.consumers import with_fitting_replicas
 from ..preflight.requests import choose_requests
 from ..selective import path_of, scratch
-from . import guards, result
+from . import guards, log, result
 from .choice import choose_messages, has_limits
 from .history import Kind
 from .live import MergedStream
 from .output import Output
 from .plan import Live, MergePlan, held_now
+from .resume import set_of
 from .stored import Stored, reading
 
 # With more new messages, the safety backup gets them before publishers are held.
@@ -94,9 +96,8 @@ class MergeExecution(_Merging):
         self._existing: StreamInfo = t.cast("StreamInfo", plan.existing)
         self._result = RestoreResult(plan.name, "", "")
         self.sending: RestoreJob | None = None
-        if merge.history.kind is Kind.SAME and not merged_at(self._existing.config):
-            # If it is put back, it has a new time of creation. This note then says that it is still the same stream.
-            self.live.config = with_merge(self._existing.config, MergeNote(time.time_ns(), "unfinished"))
+        if backup_set := set_of(job.backup):
+            self.live.merging_set = f"{os.path.basename(backup_set)} {format_ns(time.time_ns())}"
 
     async def prepare(self) -> None:
         """Write the merged snapshot, as far as that is possible while publishers go on."""
@@ -130,6 +131,7 @@ class MergeExecution(_Merging):
         first, *later = again.ways[0 if again.proven else min(skipped, len(again.fallbacks)) :]
         self.choice = Choice(first, tuple(later), again.proven)
         await self.live.require_saved(self._js)
+        self.live.record = self._merge.record(log.target(self._js, self._job))
         self.live.note_deletion(self._js, sending)
         self.sending = self._job = sending
 
@@ -160,7 +162,10 @@ class MergeExecution(_Merging):
     def _created(self) -> str:
         """The time of creation for a V1 snapshot: that of the stream whose sequences go on."""
         manifest = self._job.backup.manifest
-        if self._merge.history.kind is Kind.SAME:
+        if self._js.clustered or self._js.line.source_identity:
+            # A cluster sets a new one in any case, and sourcing streams expect one unless the plan keeps the old.
+            return self._merge.question.info.answered_at or format_ns(time.time_ns())
+        if self._merge.history.kind is Kind.SAME or self._merge.question.stored.shift:
             return self._merge.question.info.created
         return manifest.created if manifest else ""
 

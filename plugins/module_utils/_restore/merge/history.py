@@ -12,7 +12,9 @@ from __future__ import annotations
 
 import dataclasses
 import enum
+import os
 
+from ..._backup.continuity import around
 from ..._base.threads import in_thread
 from ..._base.times import format_ns, parse_ns
 from ..._nats.api import JetStream
@@ -21,9 +23,14 @@ from ..._nats.model import StreamInfo
 from ..._nats.subjects import overlaps
 from ..._repository.checks.backup import Backup
 from ..._repository.errors import RestoreError
+from ..._repository.local.merge_log import Merges
+from ..._repository.local.sets import listed_sets
+from ..._repository.local.sets import newest as newest_set
+from ..._repository.local.vanished import unconfirmed
 from ..._snapshot.ranges import Ranges
 from ..._snapshot.states import CLOCKS_NS, time_ns
 from ..recover.recreated import same_birth
+from .resume import set_of
 from .stored import Stop, Stored
 
 
@@ -64,8 +71,65 @@ class History:
         return live.after(self.fork)
 
 
-async def find_history(js: JetStream, stored: Stored, info: StreamInfo, held: Ranges) -> History:
-    """`held`: the sequences of the live stream `info`. Raises RestoreError if the backup is of another stream."""
+async def find_history(
+    js: JetStream, stored: Stored, info: StreamInfo, held: Ranges, merges: Merges
+) -> tuple[Stored, History]:
+    """`held`: the sequences of the live stream `info`. `merges`: its earlier ones.
+
+    Also returns the backup in the sequences of the merged stream. Raises RestoreError if it is of another stream.
+    """
+    try:
+        return stored, await _compare(js, stored, info, held, merges)
+    except RestoreError:
+        found = await _among_incarnations(js, stored, info, held, merges)
+        if found is None:
+            raise
+        return found
+
+
+async def _among_incarnations(
+    js: JetStream, stored: Stored, info: StreamInfo, held: Ranges, merges: Merges
+) -> tuple[Stored, History] | None:
+    """After several losses, an earlier incarnation of the stream can have come back first, and has the low sequences.
+
+    The messages of this backup belong behind it, or are there already.
+    """
+    backup, newest = stored.backup, _newest(stored.backup)
+    if not held or info.config.get("mirror") or backup.stream != info.name:
+        return None
+    last, later = await around(js, info.name, newest, held.first, held.last)
+    if last is None:
+        return None
+    time, subject = parse_ns(last.time), last.subject
+    twin = await in_thread(
+        lambda stop: next((one for one in stored.messages(stop) if (one.time_ns, one.subject) == (time, subject)), None)
+    )
+    shift = last.sequence - (twin.sequence if twin else 0)
+    # A namesake elsewhere has older messages too. But this stream was restored after the backup was taken.
+    restored = max(time_ns(info.created), merged_at(info.config), *(one.at for one in merges)) > newest
+    follows = time < time_ns(backup.state.first_ts) and (restored or _was_lost(backup))
+    if shift <= 0 or not (twin or follows):
+        return None
+    end = backup.up_to + shift
+    has_room = (later.sequence - 1 if later else info.last_seq) >= end
+    kind = Kind.SAME if twin and has_room else Kind.CREATED_AGAIN
+    history = History(kind, end) if has_room else History(kind, last.sequence, end - last.sequence)
+    shifted = stored.shifted(shift)
+    # A stream that was set back shares its first messages with the earlier incarnation. These have not moved.
+    first = history.shared(held).after(shifted.backup.state.first_seq - 1)
+    if twin and await _ends_alike(js, shifted, info, first.between(1, first.first)) is False:
+        return None
+    return shifted, history
+
+
+def _was_lost(backup: Backup) -> bool:
+    """Whether the repository protects this backup, because a later one found its messages missing."""
+    account, name = os.path.split(set_of(backup))
+    gone = unconfirmed(newest_set(listed_sets(account))).get(backup.stream) if name else None
+    return gone is not None and name in gone.sets
+
+
+async def _compare(js: JetStream, stored: Stored, info: StreamInfo, held: Ranges, merges: Merges) -> History:
     backup = stored.backup
     last, newest = backup.up_to, _newest(backup)
     low = held.between(1, last)
@@ -77,9 +141,12 @@ async def find_history(js: JetStream, stored: Stored, info: StreamInfo, held: Ra
     if stepped or 0 < top <= newest:
         fork, younger = low.last, False
     elif low and not younger:
-        fork, younger = await _last_older(js, info, low, newest)
+        older, later = await around(js, info.name, newest, low.first, low.last)
+        fork, younger = older.sequence if older else 0, later is not None
     proven = await _ends_alike(js, stored, info, low.between(1, fork)) if fork else None
-    if proven is False:
+    # Streams with gaps need not have a sequence in common. Then the order of the times decides.
+    overlap = proven is None and fork >= backup.state.first_seq and backup.state.messages
+    if proven is False or (overlap and 0 < await _time_of(js, info, fork) < time_ns(backup.state.first_ts)):
         raise _other_stream(backup, info, "they have different messages at the same sequences")
     forked = younger or info.last_seq < last
     born = same_birth(backup.manifest.created if backup.manifest else "", info.created)
@@ -89,7 +156,9 @@ async def find_history(js: JetStream, stored: Stored, info: StreamInfo, held: Ra
         return History(Kind.SET_BACK if fork else Kind.CREATED_AGAIN, fork, last - fork)
     # A mirror that was created again has the same messages, but its consumers have not seen the earlier ones.
     continues = proven and not info.config.get("mirror")
-    if continues or born or time_ns(info.created) <= newest or merged_at(info.config) > newest:
+    # A merge or its rollback gives the same stream a new creation time.
+    old = min([time_ns(info.created), *(one.previous for one in merges)]) <= newest
+    if continues or born or old or any(one.backup == stored.id for one in merges) or merged_at(info.config) > newest:
         return History(Kind.SAME, last)
     return History(Kind.UNKNOWN, last)
 
@@ -103,24 +172,6 @@ async def _time_of(js: JetStream, info: StreamInfo, sequence: int) -> int:
     """The time of a live message; 0 if it has gone meanwhile."""
     message = await js.message(info.name, sequence, payload=False)
     return parse_ns(message.time) if message else 0
-
-
-async def _last_older(js: JetStream, info: StreamInfo, among: Ranges, newest: int) -> tuple[int, bool]:
-    """The last of these messages that is not younger than a time, and whether one is.
-
-    Workers and limits remove messages meanwhile. So only those count that are seen.
-    """
-    low, high, older, younger = among.first, among.last, 0, False
-    while low <= high:
-        middle = (low + high) // 2
-        message = await js.message(info.name, middle, next_of=">", payload=False)
-        if message is None or not middle <= message.sequence <= high:
-            high = middle - 1
-        elif parse_ns(message.time) > newest:
-            high, younger = middle - 1, True
-        else:
-            low, older = message.sequence + 1, message.sequence
-    return older, younger
 
 
 async def _ends_alike(js: JetStream, stored: Stored, info: StreamInfo, live: Ranges) -> bool | None:
@@ -157,7 +208,6 @@ def _other_stream(backup: Backup, info: StreamInfo, why: str) -> RestoreError:
     of = "another stream" if backup.stream == info.name else f"another stream, {backup.stream}"
     return RestoreError(
         f"stream {info.name}: the backup {backup.path} is of {of}: {why}. Nothing was changed. Use a backup"
-        " of this stream. If a merge has given it new sequences, use one from before its loss, or from after that"
-        " merge. Or restore this one under another name.",
+        " of this stream, or restore this one under another name.",
         error="other_stream",
     )

@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import dataclasses
 import socket
 import time
 import typing as t
@@ -16,31 +17,34 @@ from ..._base.threads import in_thread
 from ..._nats.api import JetStream
 from ..._nats.errors import ConnectionLostError, NatsError
 from ..._nats.model import Json, StreamInfo
+from ..._nats.unfinished import unfenced
 from ..._repository.checks import compare
 from ..._repository.checks.backup import Backup, inspect
 from ..._repository.errors import BackupError, ConflictError, RestoreError
-from ..._repository.local import safety
+from ..._repository.local import merge_log, safety
+from ..._repository.local.directory import os_errors
+from ..._repository.local.merge_log import MergeRecord, place_of
 from ..._snapshot.errors import FormatError
+from ..._snapshot.states import time_ns
 from ..job import RestoreJob
-from ..live.fence import with_own_subjects
 from ..recover.recreated import held_subjects
 from ..safety_backup import ReplacedStream
 from ..verify.counts import adds_itself, takes_publishers
-from .resume import MERGING, place_of
+from .resume import MERGING
 
 # Bytes. A smaller stream gets a whole snapshot again, because only that says which messages are pending.
 _SMALL = 8 << 20
 
 
 class MergedStream(ReplacedStream):
-    """`saved`: the safety backup. `config`: is saved there in place of the stream's own.
+    """`saved`: the safety backup. `record`: for the merge log, still without its time.
 
     `closed_at`: since when nobody can publish, on the monotonic clock.
     """
 
     merges = True
     saved: Backup | None = None
-    config: Json | None = None
+    record: MergeRecord
     closed_at = 0.0
 
     def _cluster(self, js: JetStream) -> str:
@@ -50,9 +54,7 @@ class MergedStream(ReplacedStream):
         """Make the safety backup, or add what has come since."""
         path = self.path
         mode = "incremental" if path and info.bytes > _SMALL else "full"
-        options = BackupOptions(
-            config=self.config or (self.old or info).config, reads_memory=True, mode=mode, replaces=False
-        )
+        options = BackupOptions(config=(self.old or info).config, reads_memory=True, mode=mode, replaces=False)
         try:
             if not path:
                 self.directory.prepare()
@@ -73,7 +75,7 @@ class MergedStream(ReplacedStream):
     async def catch_up(self, js: JetStream, info: StreamInfo) -> bool:
         """Bring the safety backup up to date. Returns false if it was."""
         consumers = (await js.consumers(self.stream)).items if info.state.consumer_count else ()
-        own = StreamInfo(with_own_subjects(info.config) or info.config, info.state, info.created)
+        own = StreamInfo(unfenced(info.config), info.state, info.created)
         saved = self.saved
         if saved and saved.manifest and saved.exact and compare.unchanged_since(saved.manifest, own, consumers):
             return False
@@ -104,7 +106,7 @@ class MergedStream(ReplacedStream):
         if opened or (info.last_seq > saved.state.last_seq and not adds_itself(info.config)):
             raise self._busy("it takes messages although this run took its subjects away", "Stop what updates it")
         old = t.cast("StreamInfo", self.old).config
-        if compare.config_differences(old, with_own_subjects(info.config) or info.config):
+        if compare.config_differences(old, unfenced(info.config)):
             raise RestoreError(
                 f"stream {self.stream} is not merged: somebody changed its configuration meanwhile. The stream is"
                 " untouched. Run again.",
@@ -126,8 +128,11 @@ class MergedStream(ReplacedStream):
         self.lost = {"messages": state.messages, "last_seq": state.last_seq, "merged_seq": merged.up_to}
         self._note(js, safety.MERGING)
 
-    def note_arrival(self, js: JetStream) -> None:
+    def note_arrival(self, js: JetStream, info: StreamInfo) -> None:
         """Without this note, a later run would take the merged stream for another one. Raises PathError."""
+        at = max(time_ns(info.answered_at) or time.time_ns(), time_ns(info.created))
+        with os_errors(self.path):
+            merge_log.add(merge_log.log_path(self.path), [dataclasses.replace(self.record, at=at)])
         self._note(js, safety.ARRIVED)
         self.arrived = True
 

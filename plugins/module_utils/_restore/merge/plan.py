@@ -8,22 +8,26 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
+import functools
 import hashlib
 import time
+import typing as t
 
+from ..._backup.continuity import removes_messages
 from ..._base.threads import in_thread
 from ..._base.times import format_ns
 from ..._nats.api import JetStream
 from ..._nats.errors import RequestTimeoutError
 from ..._nats.listing import is_only_a_name
-from ..._nats.metadata import MergeNote, last_merge, merged_at, without_note
+from ..._nats.metadata import last_merge, merged_at, without_note
 from ..._nats.model import ConsumerInfo, Json, StreamInfo, StreamState, is_queue
 from ..._repository.checks.backup import Backup
 from ..._repository.checks.compare import DIFFERED
 from ..._repository.errors import RestoreError
 from ..._repository.local.chain import chained, summed
+from ..._repository.local.merge_log import MergeRecord
 from ..._repository.manifest import ConsumerRecord, SourceRecord, sequences
-from ..._snapshot.ranges import Ranges
+from ..._snapshot.ranges import HIGHEST, Ranges
 from ..._snapshot.reader import Consumer
 from ..._snapshot.report import SnapshotConsumer, SnapshotReport
 from ..._snapshot.states import time_ns
@@ -32,9 +36,10 @@ from ..live.consumers import wait_for_consumers
 from ..model import wanted_config
 from ..preflight.checks import check_shape
 from ..verify.missing import live_sequences
-from .choice import Choice, Question, Tally, choose_messages
+from .choice import Choice, Question, choose_messages
 from .consumers import Consumers, Placed
 from .history import History, Kind, find_history
+from .log import earlier_merges
 from .recopied import read_copies
 from .stored import Stored
 
@@ -61,8 +66,8 @@ class Live:
 class MergePlan:
     """What a merge does. `question`: what `choice` answers. `listed`: the live consumers when the run began.
 
-    `mark` names the backup and its part. `repeated`: a queue has had this merge before. `first_seq`: of the live
-    configuration.
+    `repeated`: jobs that an earlier merge returned to this queue, and that are gone again. `first_seq`: of the live
+    configuration. `redelivered`: messages that an earlier merge returned without `redeliver`, and that are due now.
     """
 
     question: Question
@@ -71,9 +76,9 @@ class MergePlan:
     consumers: Consumers
     placed: tuple[Placed, ...]
     listed: tuple[ConsumerInfo, ...]
-    mark: str
-    repeated: bool = False
-    first_seq: int = 0
+    repeated: Ranges
+    first_seq: int
+    redelivered: Ranges
 
     @property
     def config(self) -> Json:
@@ -94,26 +99,47 @@ class MergePlan:
     @property
     def rewrites(self) -> bool:
         """Whether the stream has to be sent again. With new sequences, a lost consumer cannot simply be created."""
-        return bool(self.returning) or bool(self.history.offset and self.lost)
+        return bool(self.returning or (self.history.offset and self.lost) or any(one.gets for one in self.placed))
 
     @property
     def lost(self) -> list[ConsumerRecord]:
         """The consumers of the backup that the live stream lacks."""
         return [_record(one.consumer) for one in self.placed if one.lost]
 
-    def note(self) -> MergeNote:
-        """For the metadata of the merged stream."""
+    @property
+    def unrecoverable(self) -> Ranges:
+        """The sequences after the backup that the stream has used, and that the accident may have removed too."""
+        if not self.returning or self.consumers.recreated:
+            return Ranges()
+        live, end = self.live, self.question.stored.snapshot.state.last_seq
+        # Where messages go away by themselves, only the gap before the first live one points to a purge.
+        last = live.held.first - 1 if live.held and removes_messages(self.config) else live.last_seq
+        return Ranges(((1, HIGHEST),)).between(max(end, self.choice.held.last) + 1, last).without(live.held)
+
+    def record(self, target: str) -> MergeRecord:
+        """For the merge log. It has no time yet."""
         stored = self.question.stored
-        whole = self.choice.selected == self.choice.held.count and not self.choice.removed
-        end = time_ns(stored.snapshot.state.last_ts) or stored.backup.newest
-        return MergeNote(time.time_ns(), self.mark, end if whole else 0)
+        complete = self.choice.selected == self.choice.held.count and not self.choice.removed
+        redelivered = self.returning.joined(self.redelivered) if self.consumers.redeliver else Ranges()
+        return MergeRecord(
+            target,
+            at=0,
+            previous=time_ns(self.question.info.created),
+            last_seq=self.live.last_seq + self.history.offset,
+            backup=stored.id,
+            recreated=self.consumers.recreated,
+            returned=self.returning.moved(-stored.shift),
+            redelivered=redelivered.moved(-stored.shift),
+            complete_until=(time_ns(stored.snapshot.state.last_ts) or stored.backup.newest) if complete else 0,
+        )
 
     async def with_live(self, live: Live) -> MergePlan:
         """The plan for a later moment of the live stream."""
         shown = {one.name: int(one.delivered["stream_seq"]) for one in live.records}
+        due = self.returning.joined(self.redelivered.common(live.held))
         placed = await in_thread(
             lambda stop: self.consumers.place(
-                live.consumers, shown, live.held, live.last_seq, self.returning, time.time_ns(), stop
+                live.consumers, shown, live.held, live.last_seq, due, time.time_ns(), stop
             )
         )
         return dataclasses.replace(self, live=live, placed=tuple(placed))
@@ -167,29 +193,48 @@ async def plan_merge(js: JetStream, job: RestoreJob, stored: Stored, info: Strea
     listed = await _all_consumers(js, info)
     config = wanted_config(dataclasses.replace(job.backup, config=_own(info.config)), job.options)
     check_shape(config)
-    history = await find_history(js, stored, *await held_now(js, info))
+    merges = earlier_merges(js, job, info)
+    stored, history = await find_history(js, stored, *await held_now(js, info), merges)
     # Once more: a message that went away meanwhile has shown nothing, and is missing now.
     info, held = await held_now(js, await js.stream_info(info.name))
     records = tuple(ConsumerRecord.of(one, in_archive=True) for one in listed)
     live = Live(info.state, held, tuple(map(_standing, records)), records)
-    consumers = Consumers(stored, history, config, redeliver=job.options.redeliver)
+    consumers = Consumers(stored, history, config, merges, redeliver=job.options.redeliver)
     question = Question(
         stored, history, dataclasses.replace(info, config=config), held, consumers.wanted(live.consumers)
     )
-    if config.get("sources") and (history.kind is not Kind.SAME or merged_at(config)):
+    if config.get("sources") and (history.kind is not Kind.SAME or merges or _was_restored(stored, info)):
         question = dataclasses.replace(question, recopied=await read_copies(js, info, history.fork, job.target.changed))
-    choice, mark = await choose_messages(js, question), _mark(job)
-    # A queue deletes the jobs that have returned, so nothing but the note shows that they did.
-    repeated = is_queue(config) and not history.offset and last_merge(config).mark == mark
-    if repeated:
-        repeated = bool(choice.returning.sequences)
-        choice = dataclasses.replace(choice, returning=Tally(), removed={})
+    own = [one for one in merges if one.backup == stored.id]
+    returned = _union(one.returned for one in own).moved(stored.shift)
+    choice, repeated, redelivered = await choose_messages(js, question), Ranges(), Ranges()
+    if is_queue(config):
+        # A queue deletes the jobs that have returned, so only the merge log, or an earlier release's note, shows them.
+        noted = not history.offset and last_merge(info.config).mark == _mark(job)
+        returned = choice.held if noted else returned
+        repeated = returned.common(choice.returning.sequences)
+        if repeated or (returned and choice.removed):
+            choice = await choose_messages(js, dataclasses.replace(question, within=choice.held.without(returned)))
+    elif job.options.redeliver:
+        waiting = returned.without(_union(one.redelivered for one in own).moved(stored.shift))
+        redelivered = await in_thread(functools.partial(stored.selected, waiting.common(history.shared(held))))
     first_seq, returning = int(config.get("first_seq") or 0), choice.returning.sequences
     if returning and returning.first < first_seq:
         # Servers delete the messages before it whenever they load the stream.
         info = dataclasses.replace(info, config={key: value for key, value in config.items() if key != "first_seq"})
         question = dataclasses.replace(question, info=info)
-    return await MergePlan(question, choice, live, consumers, (), listed, mark, repeated, first_seq).with_live(live)
+    return await MergePlan(question, choice, live, consumers, (), listed, repeated, first_seq, redelivered).with_live(
+        live
+    )
+
+
+def _union(parts: t.Iterable[Ranges]) -> Ranges:
+    return functools.reduce(Ranges.joined, parts, Ranges())
+
+
+def _was_restored(stored: Stored, info: StreamInfo) -> bool:
+    """Whether the stream may have had a merge that no log shows."""
+    return bool(merged_at(info.config)) or time_ns(info.created) > stored.backup.newest
 
 
 def _own(config: Json) -> Json:
@@ -242,7 +287,7 @@ def _standing(record: ConsumerRecord) -> Consumer:
 
 
 def _mark(job: RestoreJob) -> str:
-    """A moment of a backup with increments stays the same when more of them follow."""
+    """How the notes of earlier releases name a backup and its selected part."""
     backup, selection = job.backup, job.options.selection
     end = () if chained(backup) and selection.until_ns else (backup.up_to, backup.newest, backup.state.messages)
     return hashlib.sha256(repr((*end, *dataclasses.astuple(selection))).encode()).hexdigest()[:16]

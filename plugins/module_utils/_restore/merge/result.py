@@ -10,13 +10,15 @@ import dataclasses
 import itertools
 import typing as t
 
+from ..._backup.continuity import removes_messages
 from ..._base import text
+from ..._base.notes import Kind as NoteKind
 from ..._base.notes import Note
-from ..._base.text import count, listing
-from ..._nats.metadata import MERGED
-from ..._nats.model import Json, is_queue
+from ..._base.text import count
+from ..._nats.model import BUCKETS, Json, is_queue
 from ..._repository.results import RestoreResult
 from ..._snapshot.ranges import Ranges
+from .consumers import Span
 from .history import Kind
 from .plan import MergePlan
 
@@ -26,7 +28,7 @@ _LISTED = 100
 
 def summary(plan: MergePlan) -> Json:
     """The value `merge` of a result."""
-    history, live, returning = plan.history, plan.live, plan.returning
+    history, live, returning, lost = plan.history, plan.live, plan.returning, plan.unrecoverable
     found = {
         "history": history.kind.value,
         "returned": returning.count,
@@ -35,6 +37,9 @@ def summary(plan: MergePlan) -> Json:
         "removed": dict(plan.choice.removed),
         "replaced": plan.choice.replaced,
         "jobs_again": returning.count if is_queue(plan.config) else 0,
+        "redelivered": plan.redelivered.count if plan.rewrites else 0,
+        "lost": lost.count,
+        "lost_sequences": [list(pair) for pair in itertools.islice(lost, _LISTED)],
         "consumers": list(itertools.islice(_consumers(plan), _LISTED)),
     }
     if plan.rewrites and history.offset and (own := history.own(live.held)):
@@ -79,7 +84,7 @@ def _finished_unlisted(plan: MergePlan) -> dict[str, int]:
     """For each consumer of the backup: up to how many messages it had finished beyond its stored state."""
     stored, found = plan.question.stored, {}
     records = {one.name: one for one in stored.backup.consumers}
-    for one in stored.consumers if plan.history.kind is not Kind.SAME or is_queue(plan.config) else ():
+    for one in stored.consumers if plan.consumers.recreated or is_queue(plan.config) else ():
         if record := records.get(one.name):
             beyond = plan.choice.held.between(one.state["delivered"]["stream_seq"] + 1, record.delivered["stream_seq"])
             deliveries = record.delivered["consumer_seq"] - record.ack_floor["consumer_seq"]
@@ -105,97 +110,149 @@ def reason(plan: MergePlan) -> str:
     return f"{said}; the live sequences {old} become {new}"
 
 
+def _about(plan: MergePlan, kind: NoteKind, cause: str, said: str, affected: Ranges | None = None) -> Note:
+    """A warning about the stream."""
+    sequences, messages = ((affected.first, affected.last), affected.count) if affected else (None, None)
+    return Note(
+        kind, f"stream {plan.name}: {said}", cause=cause, stream=plan.name, sequences=sequences, messages=messages
+    )
+
+
+def _consumer_note(plan: MergePlan, name: str, kind: NoteKind, cause: str, said: str, **figures: t.Any) -> Note:
+    return Note(kind, f"consumer {plan.name} > {name}: {said}", cause=cause, stream=plan.name, consumer=name, **figures)
+
+
 def notes_on(plan: MergePlan) -> list[Note]:
     """All warnings."""
-    begin, notes = f"stream {plan.name}:", []
+    notes = []
     if plan.repeated:
         said = (
-            f"{begin} these messages were merged into it before, and some are gone again. Consumers acknowledged them,"
-            f" or somebody purged them. To merge them once more, remove {MERGED} from its metadata."
+            f"an earlier merge returned {text.sequences(plan.repeated)}, and consumers or a purge have removed them"
+            " again. To return them once more, delete its merge logs (see docs/restore.md)."
         )
-        notes.append(Note("messages_gone", said))
-    if plan.choice.removed:
-        notes.append(
-            Note("limit_exceeded", f"{begin} {removed_text(plan)}. To have them back, raise the limit and merge again.")
+        notes.append(_about(plan, "messages_gone", "merged_before", said, plan.repeated))
+    if removed := sum(plan.choice.removed.values()):
+        said = f"stream {plan.name}: {removed_text(plan)}. To have them back, raise the limit and merge again."
+        notes.append(Note("limit_exceeded", said, cause="merge", stream=plan.name, messages=removed))
+    return [*notes, *_on_messages(plan), *_on_positions(plan), *_on_workers(plan)] if plan.rewrites else notes
+
+
+def notes_on_readers(plan: MergePlan, form: str) -> list[Note]:
+    """A warning if readers of a bucket can get a wrong response during its merge. `form`: of the snapshot."""
+    if not plan.name.startswith(BUCKETS) or (form == "V1" and plan.config.get("allow_direct")):
+        return []
+    if form == "V1":
+        cause, why = "no_direct_get", 'without allow_direct, some clients report "key not found" while it is deleted'
+    else:
+        cause = "partial_bucket"
+        why = (
+            "the server shows the bucket while it is still incomplete. Watchers, clients that open it meanwhile, and"
+            ' all readers of a bucket without allow_direct can get stale values or "key not found"'
         )
-    for one in plan.placed if plan.rewrites else ():
-        if one.lost:
-            said = (
-                f"consumer {plan.name} > {one.consumer.name}: the live stream lacks it. It is restored from the backup."
-            )
-            notes.append(Note("consumer_changed", said))
-    return [*notes, *_on_messages(plan), *_on_consumers(plan)] if plan.rewrites else notes
+    return [_about(plan, "reads_unreliable", cause, f"during the merge, {why}. Stop its readers first.")]
 
 
 def _on_messages(plan: MergePlan) -> t.Iterator[Note]:
-    begin, returning, history = f"stream {plan.name}:", plan.returning, plan.history
+    returning, history = plan.returning, plan.history
     if returning:
-        yield Note(
-            "deleted_messages_back",
-            f"{begin} the merge returns {count(returning.count, 'message')} ({text.sequences(returning)}). That"
-            " includes any that somebody deleted or erased on purpose. Leave those out with exclude_subjects, since or"
-            " until.",
+        said = (
+            f"the merge returns {count(returning.count, 'message')} ({text.sequences(returning)}). That includes any"
+            " that somebody deleted or erased on purpose. Leave those out with exclude_subjects, since or until."
         )
+        yield _about(plan, "deleted_messages_back", "merge", said, returning)
+    if lost := plan.unrecoverable:
+        usual = " Consumers or limits may have removed some of them in the usual way." * removes_messages(plan.config)
+        said = (
+            f"the merge cannot return {count(lost.count, 'message')} ({text.sequences(lost)}) that arrived after the"
+            f" backup and are gone.{usual} If a later backup has them, merge that one too."
+        )
+        yield _about(plan, "messages_gone", "after_backup", said, lost)
     if returning and is_queue(plan.config):
-        yield Note(
-            "messages_redelivered",
-            f"{begin} up to {count(returning.count, 'finished job')} may come again. Nothing shows which of the"
-            " returning messages were acknowledged after the backup.",
+        said = (
+            f"up to {count(returning.count, 'finished job')} may come again. Nothing shows which of the returning"
+            " messages were acknowledged after the backup."
         )
-    if history.offset and history.own(plan.live.held):
+        yield _about(plan, "messages_redelivered", "jobs_again", said, returning)
+    if history.offset and (own := history.own(plan.live.held)):
         counters = " Its counters keep their live values, without what the backup had counted." * bool(
             plan.config.get("allow_msg_counter")
         )
-        yield Note(
-            "restart_needed",
-            f"{begin} it began again after the backup, so the sequences of its live messages become higher by"
-            f" {history.offset}. Restart applications that remember a sequence or a revision, such as key-value"
-            f" watchers.{counters}",
+        said = (
+            f"it began again after the backup, so the sequences of its live messages become higher by {history.offset}."
+            f" Restart applications that remember a sequence or a revision, such as key-value watchers.{counters}"
         )
+        yield _about(plan, "restart_needed", "renumbered", said, own)
     if plan.first_seq and not plan.config.get("first_seq"):
-        yield Note(
-            "configuration_changed",
-            f"{begin} first_seq ({plan.first_seq}) is removed from its configuration. Servers would delete the"
-            " returning messages.",
+        said = (
+            f"first_seq ({plan.first_seq}) is removed from its configuration, because servers would delete the"
+            " returning messages. The application's declaration will fail until you remove it there too."
         )
-    if plan.question.recopied is not None and plan.question.recopied.coming:
-        yield Note(
-            "duplicates_possible",
-            f"{begin} it is behind its sources, and may yet copy returning messages a second time. To avoid that, merge"
-            " it after its sources, when it has caught up.",
+        yield _about(plan, "configuration_changed", "declaration_fails", said)
+    if coming := plan.question.recopied.coming if plan.question.recopied else 0:
+        said = (
+            f"stream {plan.name}: it is behind its sources, and may yet copy returning messages a second time. To avoid"
+            " that, merge it after its sources, when it has caught up."
         )
+        yield Note("duplicates_possible", said, cause="behind_sources", stream=plan.name, messages=coming)
 
 
-def _on_consumers(plan: MergePlan) -> t.Iterator[Note]:
-    begin, changed = f"stream {plan.name}:", list(_consumers(plan))
-    getting = [one["name"] for one in changed if one["returned"]]
-    if getting and plan.history.kind is Kind.UNKNOWN and not is_queue(plan.config):
-        yield Note(
-            "position_unproven",
-            f"{begin} it was restored or created again after the backup, and no message shows which. So these consumers"
-            f" get what they had not finished in the backup: {listing(getting, 5)}.",
-        )
-    repeating = [f"{one['name']} (up to {one['repeated']:,})" for one in changed if one["repeated"]]
-    if repeating:
-        yield Note(
-            "messages_redelivered", f"{begin} these consumers get finished messages again: {listing(repeating, 5)}."
-        )
-    pulling = [one.name for one in plan.listed if one.num_waiting]
-    if pulling:
-        yield Note(
-            "restart_needed",
-            f"{begin} workers wait for messages of {listing(pulling, 5)}. They are told that their consumer was"
-            " deleted, and some clients stop at that. The consumers come back. Check that their workers go on.",
-        )
+def _on_positions(plan: MergePlan) -> t.Iterator[Note]:
+    for one in plan.placed:
+        name = one.consumer.name
+        if one.lost:
+            said = "the live stream lacks it. It is restored from the backup."
+            yield _consumer_note(plan, name, "consumer_changed", "restored", said)
+        if one.skipped:
+            yield _on_passed(plan, name, one.skipped, proven=True)
+        if one.unproven:
+            yield _on_passed(plan, name, one.unproven, proven=False)
+        if one.gets and plan.history.kind is Kind.UNKNOWN and not is_queue(plan.config):
+            said = (
+                "its stream was restored or created again after the backup, and no message shows which. So it gets what"
+                " it had not finished in the backup."
+            )
+            yield _consumer_note(plan, name, "position_unproven", "history_unknown", said, messages=one.gets)
+    for changed in _consumers(plan):
+        if number := changed["repeated"]:
+            said = f"it gets up to {count(number, 'finished message')} again."
+            yield _consumer_note(plan, changed["name"], "messages_redelivered", "finished_again", said, messages=number)
+
+
+def _on_passed(plan: MergePlan, name: str, span: Span, *, proven: bool) -> Note:
+    said = (
+        f"consumer {plan.name} > {name}: it {'never got' if proven else 'may not have finished'}"
+        f" {count(span.messages, 'returning message')} ({text.sequences([span[:2]])}), and has passed them. To deliver"
+        " them, merge with redeliver: true. That also works after this merge, and"
+        f" since: {span.first - plan.question.stored.shift} then leaves out the earlier ones."
+    )
+    return Note(
+        "messages_skipped" if proven else "position_unproven",
+        said,
+        cause="never_delivered" if proven else "maybe_skipped",
+        stream=plan.name,
+        consumer=name,
+        sequences=span[:2],
+        messages=span.messages,
+    )
+
+
+def _on_workers(plan: MergePlan) -> t.Iterator[Note]:
+    for one in plan.listed:
+        if one.num_waiting:
+            said = (
+                "its waiting workers are told that it was deleted, and some clients stop at that. The consumer comes"
+                " back. Check that its workers go on."
+            )
+            yield _consumer_note(plan, one.name, "restart_needed", "workers_waiting", said)
     for record in plan.live.records if plan.history.offset else ():
         # An acknowledgement names a sequence. If it comes after the merge, it means the backup's message there.
         first, last = record.ack_floor["stream_seq"] + 1, record.delivered["stream_seq"]
         out = plan.history.own(Ranges(((first, last),) if record.num_ack_pending and first <= last else ()))
-        at_risk = plan.consumers.due_among(record.name, out)
-        if at_risk:
-            yield Note(
-                "position_unproven",
-                f"consumer {plan.name} > {record.name}: it waits for acknowledgements of live messages. One that comes"
-                f" after the merge ends the returning message with the old sequence ({text.sequences(at_risk)}). Stop"
-                " workers that take so long before you merge.",
+        if at_risk := plan.consumers.due_among(record.name, out):
+            said = (
+                "it waits for acknowledgements of live messages. One that comes after the merge ends the returning"
+                f" message with the old sequence ({text.sequences(at_risk)}). Stop workers that take so long before you"
+                " merge."
             )
+            figures = {"sequences": (at_risk.first, at_risk.last), "messages": at_risk.count}
+            yield _consumer_note(plan, record.name, "position_unproven", "late_ack", said, **figures)

@@ -11,12 +11,20 @@ from __future__ import annotations
 
 import os
 
+from ..._base.lookup import is_dir
+from ..._base.threads import in_thread
 from ..._nats.api import JetStream
 from ..._nats.model import StreamInfo
+from ..._nats.unfinished import MERGING_SET
+from ..._repository.checks.backup import Backup, inspect
 from ..._repository.checks.compare import DIFFERED
 from ..._repository.errors import RestoreError
 from ..._repository.local import safety
+from ..._repository.local.merge_log import place_of
 from ..._repository.local.safety import SafetyDirectory
+from ..._repository.local.sets import is_set_name
+from ..._snapshot.states import time_ns
+from ..job import RestoreJob
 from ..live.marker import RestoreLock, marker_of
 from ..model import Target
 from ..preflight.relax import probe_name
@@ -25,13 +33,27 @@ from ..preflight.relax import probe_name
 MERGING = "natsops.merging"
 
 
-def place_of(js: JetStream) -> str:
-    """Names the JetStream that a note is about. A server without a name gets a new one at each start."""
-    info = js.connection.info
-    named = info.get("server_name") if info.get("server_name") != info.get("server_id") else None
-    return js.domain or str(
-        info.get("domain") or info.get("cluster") or named or js.connection.options.safe_servers()[0]
-    )
+async def interrupted_backup(job: RestoreJob) -> Backup | None:
+    """The backup of a merge that was killed behind its fence, if the job's backup was taken since.
+
+    A scheduled backup then became `latest`. It has only what the fenced stream has, so the rerun means the earlier one.
+    """
+    live = job.listed
+    if live is None or job.options.on_conflict != "merge" or job.backup.state.last_seq != live.last_seq:
+        return None
+    name, _space, since = str((live.config.get("metadata") or {}).get(MERGING_SET) or "").partition(" ")
+    own, manifest = set_of(job.backup), job.backup.manifest
+    if not (own and manifest and is_set_name(name) and 0 < time_ns(since) < time_ns(manifest.started_at)):
+        return None
+    path = os.path.join(os.path.dirname(own), name, job.backup.stream)
+    found = await in_thread(lambda stop: inspect(path, job.options.verify, stop)) if is_dir(path) else None
+    return found if found is not None and found.valid else None
+
+
+def set_of(backup: Backup) -> str:
+    """The directory of the backup set that has this backup; empty without one."""
+    path = os.path.dirname(os.path.realpath(backup.path))
+    return path if is_set_name(os.path.basename(path)) else ""
 
 
 async def unfinished_merges(

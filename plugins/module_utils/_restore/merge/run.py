@@ -15,8 +15,8 @@ from ..._base.progress import meter
 from ..._base.threads import to_its_end
 from ..._nats.account_limits import tiers_of
 from ..._nats.api import JetStream
-from ..._nats.metadata import with_merge
-from ..._nats.model import StreamInfo
+from ..._nats.model import BUCKETS, StreamInfo
+from ..._nats.unfinished import unfenced
 from ..._repository.checks.backup import warnings_of
 from ..._repository.errors import RestoreError
 from ..._repository.local.chain import chained, lies_between
@@ -24,9 +24,8 @@ from ..._repository.local.open_data import lasting_path, open_data, require_dige
 from ..._repository.results import RestoreResult
 from ..errors import require_selected
 from ..job import RestoreJob
-from ..live.fence import with_own_subjects
 from ..model import Action, Choice, Plan
-from ..origins.identity import creation_to_keep, sourcing_streams, with_followers
+from ..origins.identity import creation_to_keep, fits_v1, sourcing_streams, with_followers
 from ..outcome import application_notes, check_warnings
 from ..plan import preflight
 from ..preflight.consumers import with_fitting_replicas
@@ -51,7 +50,7 @@ async def plan_as_merge(
     backup = job.backup
     backup.require_valid()
     await require_digest(backup)
-    info = dataclasses.replace(info, config=with_own_subjects(info.config) or info.config)
+    info = dataclasses.replace(info, config=unfenced(info.config))
     data = lasting_path(files.enter_context(open_data(backup)), backup.data)
     with reading(backup), meter.waiting(f"Comparing {info.name} with its backup"):
         renaming = renaming_of(backup.config, info.name, {"mirror": None, **info.config})
@@ -84,7 +83,9 @@ async def _with_sending(js: JetStream, job: RestoreJob, plan: Plan, merge: Merge
     expected = merge.as_backup("V2", job.backup.data, 0)
     followers = [guards.renumbered(merge, one) for one in await sourcing_streams(js, job)]
     live = "" if merge.history.offset else info.created
-    if created := creation_to_keep(js, job, expected, merge.config, followers, live):
+    created = creation_to_keep(js, job, expected, merge.config, followers, live)
+    # Readers of a bucket must not see it incomplete. From V2, servers show a stream while it fills.
+    if created or (merge.name.startswith(BUCKETS) and fits_v1(expected, merge.config)):
         with contextlib.suppress(RestoreError):  # V1 needs more space
             plan = await _as_format(js, job, dataclasses.replace(plan, created=created), merge, "V1")
     if not plan.sends:
@@ -92,6 +93,7 @@ async def _with_sending(js: JetStream, job: RestoreJob, plan: Plan, merge: Merge
     plan, expected = await with_followers(js, job, plan, followers), plan.backup
     return plan.with_result(
         *await guards.notes_on_followers(js, job, merge),
+        *result.notes_on_readers(merge, str(expected.format)),
         *application_notes(info, expected),
         status="would_merge",
         backup_state=expected.state,
@@ -102,7 +104,7 @@ async def _with_sending(js: JetStream, job: RestoreJob, plan: Plan, merge: Merge
 async def _as_format(js: JetStream, job: RestoreJob, plan: Plan, merge: MergePlan, form: str) -> Plan:
     expected = merge.as_backup(form, job.backup.data, 0)
     expected, notes = with_fitting_replicas(expected, merge.config, tiers_of(job.target.account))
-    choice = Choice(plain_requests(js, with_merge(merge.config, merge.note()), expected))
+    choice = Choice(plain_requests(js, merge.config, expected))
     plan = dataclasses.replace(plan, action=Action.MERGE, backup=expected, choice=choice, status="merged")
     return await preflight(js, job, plan.with_result(*notes))
 

@@ -7,10 +7,12 @@
 from __future__ import annotations
 
 import contextlib
+import copy
 import dataclasses
 import typing as t
 
 from ..._base.files import UnreadableError
+from ..._nats.model import Json, StreamState
 from ..._repository.checks.backup import Backup
 from ..._repository.errors import InvalidBackupError, RestoreError
 from ..._repository.local.chain import chained, open_backup, selection_in
@@ -23,6 +25,7 @@ from ..._snapshot.rewrite.selection import Selection
 from ..._snapshot.v2.reader import Message
 from ..renamed_bucket import Renaming
 from ..verify.missing import stated_sequences
+from .log import id_of
 
 Stop = t.Callable[[], bool]
 
@@ -33,12 +36,14 @@ class Stored:
     `data`: the path of its data file. `whole`: no option selects a part.
     `consumers`: all, with their whole states. `stated`: the sequences of its
     messages, if they are known without reading these. `renaming`: the live stream is this bucket under another name.
+    `shift`: see `shifted`. `id`: names the backup in the merge log.
     """
 
     def __init__(
         self, backup: Backup, data: str, selection: Selection, stop: Stop, *, renaming: Renaming | None = None
     ) -> None:
         self.backup, self.whole = backup, selection.everything
+        self.id, self.shift = id_of(backup), 0
         self._given, self._renaming = selection, renaming
         self.stated: Ranges | None = None
         self.snapshot: Snapshot
@@ -63,6 +68,50 @@ class Stored:
         if renaming:
             self.snapshot, self.selection = renaming.snapshot(self.snapshot), renaming.selection(self.selection)
             self.consumers = renaming.consumers(self.consumers)
+
+    def shifted(self, shift: int) -> Stored:
+        """The backup with higher sequences, because messages of an even earlier stream have taken its own."""
+        made, inner, backup = copy.copy(self), self.snapshot.edit, self.backup
+
+        def edit(message: Message) -> Message:
+            return (inner(message) if inner else message)._replace(sequence=message.sequence + shift)
+
+        def moved(state: StreamState) -> StreamState:
+            return state.replace(first_seq=state.first_seq + shift, last_seq=state.last_seq + shift)
+
+        def position(pair: Json) -> Json:
+            return {**pair, "stream_seq": int(pair["stream_seq"]) + shift}
+
+        def consumer(one: Consumer) -> Consumer:
+            state = {name: position(one.state[name]) for name in ("delivered", "ack_floor")}
+            for name in ("pending", "redelivered"):
+                state[name] = {str(int(key) + shift): value for key, value in (one.state.get(name) or {}).items()}
+            return dataclasses.replace(one, state=state)
+
+        records = tuple(
+            dataclasses.replace(one, delivered=position(one.delivered), ack_floor=position(one.ack_floor))
+            for one in backup.consumers
+        )
+        since, until = (one and one + shift for one in (self.selection.since_seq, self.selection.until_seq))
+        made.shift, made.whole, made.stated = shift, False, None
+        made.backup = dataclasses.replace(
+            backup, state=moved(backup.state.replace(last_seq=backup.up_to)), fitted=records
+        )
+        made.snapshot = dataclasses.replace(self.snapshot, state=moved(self.snapshot.state), edit=edit)
+        made.selection = dataclasses.replace(self.selection, since_seq=since, until_seq=until)
+        made.consumers = tuple(map(consumer, self.consumers))
+        return made
+
+    def selected(self, among: Ranges, stop: Stop) -> Ranges:
+        """Those of these sequences that the options select."""
+        wanted = self.selection
+        if wanted.everything:
+            return among
+        return Ranges.of(
+            one.sequence
+            for one in self.messages(stop, among=among)
+            if wanted.after_begin(one) and wanted.before_end(one) and wanted.takes(one.subject)
+        )
 
     def as_given(self, filters: frozenset[str]) -> frozenset[str]:
         """These filters of `selection` as the user wrote them."""

@@ -32,6 +32,12 @@ async def sourcing_streams(js: JetStream, job: RestoreJob) -> list[Follower]:
     return [one for one in await followers_of(js, job.name, job.target) if one.keys]
 
 
+def fits_v1(sent: Backup, config: Json) -> bool:
+    """Whether a V1 snapshot loses nothing. It holds neither a stream nor a consumer in memory."""
+    in_memory = any(one.config.get("mem_storage") and keeps_position(one.config) for one in sent.consumers)
+    return config.get("storage") != "memory" and not in_memory
+
+
 def creation_to_keep(
     js: JetStream, job: RestoreJob, sent: Backup, config: Json, followers: t.Sequence[Follower], live: str
 ) -> str:
@@ -39,10 +45,9 @@ def creation_to_keep(
 
     `live`: that of the live stream, if all its sequences keep their meaning.
     """
-    # V1 holds neither a stream nor a consumer in memory. On a queue, the consumer of a follower keeps its position.
-    in_memory = any(one.config.get("mem_storage") and keeps_position(one.config) for one in sent.consumers)
+    # On a queue, the consumer of a follower keeps its position.
     single = js.line.source_identity and not (js.clustered or js.linked)
-    if not single or config.get("storage") == "memory" or in_memory or is_queue(config):
+    if not single or not fits_v1(sent, config) or is_queue(config):
         return ""
     if any(one.last > sent.up_to for one in followers):
         return ""  # only a new identity makes a follower go back

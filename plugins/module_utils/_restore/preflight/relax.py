@@ -12,7 +12,7 @@ import hashlib
 from ..._nats.account_limits import Need, replicas_of, reserved_by
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError
-from ..._nats.model import Json, Listing, StreamInfo
+from ..._nats.model import BUCKETS, Json, Listing, StreamInfo
 from ..._nats.release_lines import Line, ServerText
 from ..._nats.subjects import overlaps
 from ..._repository.checks.backup import Backup
@@ -127,6 +127,18 @@ def keep_publishers_out(requests: Requests) -> Requests:
     if not requests.restore.get("subjects") or _may_be_refused(requests.restore):
         return requests
     return _without_subjects(requests)
+
+
+def keep_readers_out(requests: Requests, *, in_use: bool) -> Requests:
+    """Restore without direct gets. Servers would answer them from the part that they have: with stale values, or none.
+
+    A replicated stream can then open only when its replicas have caught up. Only a bucket `in_use` is worth that wait.
+    """
+    config = requests.final
+    worth = replicas_of(config) == 1 or (in_use and config["name"].startswith(BUCKETS))
+    if not (config.get("allow_direct") and worth):
+        return requests
+    return dataclasses.replace(requests, restore={**requests.restore, "allow_direct": False})
 
 
 def _without_subjects(requests: Requests) -> Requests:

@@ -22,7 +22,7 @@ from ..job import RestoreJob
 from ..model import Action, Choice, Plan
 from ..selective import accepts_v2
 from .capacity import Capacity, Load, NoSpaceError
-from .relax import Requests, keep_publishers_out, relax
+from .relax import Requests, keep_publishers_out, keep_readers_out, relax
 from .sizing import written
 from .trial import can_place
 
@@ -53,7 +53,8 @@ async def choose_requests(js: JetStream, job: RestoreJob, plan: Plan) -> Choice:
     backup, config, capacity = plan.backup, plan.config, capacity_for(js, job, plan.existing)
     # Otherwise there is nothing to choose and nothing to lose, and the server says itself what does not fit.
     asks = job.check or job.rolls_back or job.replaced.gone or plan.existing is not None or reserved_by(config) > 0
-    base = plain_requests(js, config, backup)
+    in_use = job.rolls_back or job.replaced.gone or plan.existing is not None
+    base = keep_readers_out(plain_requests(js, config, backup), in_use=in_use)
     if backup.format == "V1" and (asks or capacity.allowance(config).is_limited):
         base = dataclasses.replace(base, need=await _files_of(backup, config))
     forms = ["V2"] * accepts_v2(js, job.backup, job.options) + ["V1"] if can_rewrite(job, plan) else []

@@ -13,6 +13,7 @@ import glob
 import os
 import typing as t
 
+from ..._backup.continuity import merged_since
 from ..._base.notes import Note
 from ..._base.waiting import until
 from ..._nats.api import JetStream
@@ -20,10 +21,12 @@ from ..._nats.errors import ApiError, NatsError, RequestTimeoutError
 from ..._nats.model import ConsumerInfo, Json, StreamInfo
 from ..._nats.pages import read_names
 from ..._nats.session import Session
-from ..._repository.checks.compare import DIFFERED, MARKER, advised, merged_since, recovery_unfinished, went_back
+from ..._repository.checks.compare import DIFFERED, MARKER, advised, recovery_unfinished, went_back
 from ..._repository.errors import BackupError
+from ..._repository.local import merge_log
 from ..._repository.local.held import CHANGED, DELETED, LEFT, RESTORED, Entry, Record, with_phase
 from ..._repository.manifest import ConsumerRecord, Manifest
+from ..._snapshot.states import time_ns
 from ..account import AccountRestore, AccountRestoreOptions
 from ..live.consumers import behind_floor
 from ..live.marker import marker_of
@@ -100,6 +103,8 @@ class Recovery:
         self._check = check
         self._record = record
         self._recorded = HeldStreams(record, placement, check=check)
+        #: Streams that a merge has rewritten since their backups.
+        self._merged: set[str] = set()
         self._verdicts: dict[str, Decision] = {}
         #: What the restores mean for other streams, and for the declarations of applications.
         self.warnings: list[Note] = []
@@ -128,7 +133,7 @@ class Recovery:
         moved = []
         for name, manifest in self._known.items():
             # A merge has placed the consumers itself, and the backup's positions can mean other messages now.
-            same = name in live and not merged_since(manifest, live[name].config)
+            same = name in live and name not in self._merged
             if same and name not in empty and recreated.same_birth(manifest.created, live[name].created):
                 moved += await move_consumers(self._session.js, manifest, live[name], check=self._check)
         return sorted(results, key=lambda one: one.stream), moved
@@ -149,7 +154,7 @@ class Recovery:
         for name, manifest in self._known.items():
             if name in self._verdicts and self._verdicts[name].act != "none":
                 continue
-            judged = recreated.compare_with_backup(manifest, live.get(name))
+            judged = await self._compare(name, live.get(name))
             if name in silent:
                 why = await servers.silence(manifest.config.get("placement"))
                 results.append(self._of(name, "unreachable", live, reason=why))
@@ -158,6 +163,19 @@ class Recovery:
             elif judged != recreated.INTACT:
                 results.append(self._left(name, judged, live))
         return results, empty
+
+    async def _compare(self, name: str, info: StreamInfo | None) -> str:
+        if info is None:
+            return recreated.ABSENT
+        session, manifest, path = self._session, self._known[name], os.path.join(self._directory(name), name)
+        if await merged_since(session, manifest, info, path):
+            self._merged.add(name)
+            return recreated.INTACT
+        log = merge_log.load_if_possible(merge_log.log_path(path))
+        merges = merge_log.lineage(log, merge_log.target_of(session.js, session.account, name), info.created)
+        if any(one.at > time_ns(manifest.started_at) for one in merges):
+            self._merged.add(name)
+        return recreated.compare_with_backup(manifest, info, merged=bool(merges))
 
     def _left(self, name: str, status: str, live: t.Mapping[str, StreamInfo]) -> Recovered:
         """The result for a stream that a person has to decide about."""

@@ -17,13 +17,14 @@ from ..._base.times import parse_ns
 from ..._nats.metadata import merged_at
 from ..._nats.model import ConsumerInfo, Json, StreamInfo
 from ..._nats.subjects import Fence
+from ..._nats.unfinished import REPLACING
 from ..._repository.checks.compare import HELD, went_back
 from ..._repository.manifest import ConsumerRecord, Manifest
 
 #: A stream since its backup. RECREATED: created again, and still empty. BEHIND: recreated or set back, and written to
 #: since. INTACT: not behind its backup. OTHER: another stream of that name. ABSENT: it does not exist.
 RECREATED, BEHIND, INTACT, OTHER, ABSENT = "recreated", "behind", "intact", "other", "absent"
-HOLD = Fence(HELD, "$NATSOPS.HELD")
+HOLD = Fence(HELD, REPLACING.prefix)
 
 
 def same_birth(left: str, right: str) -> bool:
@@ -34,12 +35,12 @@ def same_birth(left: str, right: str) -> bool:
         return False
 
 
-def compare_with_backup(manifest: Manifest, live: StreamInfo | None) -> str:
-    """What happened to a stream since its backup: one of the words above."""
+def compare_with_backup(manifest: Manifest, live: StreamInfo | None, *, merged: bool = False) -> str:
+    """What happened to a stream since its backup: one of the words above. `merged`: a merge has created it."""
     if live is None:
         return ABSENT
-    # The time of creation does not outlast a merge, but the merge's note shows that it is the same stream.
-    merged = merged_at(live.config) >= max(merged_at(manifest.config), 1)
+    # The time of creation does not outlast a merge, and earlier releases noted theirs in the stream.
+    merged |= merged_at(live.config) >= max(merged_at(manifest.config), 1)
     if not (merged or same_birth(manifest.created, live.created)):
         return OTHER
     if live.state.last_seq >= manifest.state.last_seq and not went_back(manifest, live.state, live.config):

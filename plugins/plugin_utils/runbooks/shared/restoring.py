@@ -19,6 +19,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sele
 from ..report import (
     Draft,
     Json,
+    Loss,
     ResultEntry,
     Step,
     Warnings,
@@ -458,6 +459,8 @@ def _merge_effect(merge: Merge, *, done: bool) -> str:
     if moved := merge.get("renumbered"):
         old, new = (f"{moved[f'{word}first_seq']} to {moved[f'{word}last_seq']}" for word in ("", "new_"))
         parts.append(f"the live sequences {old} {'are now' if done else 'become'} {new}")
+    if merge.get("redelivered"):
+        parts.append(f"consumers get {text.count(merge['redelivered'], 'message')} of an earlier merge")
     if merge["jobs_again"]:
         parts.append(f"up to {text.count(merge['jobs_again'], 'finished job')} may come again")
     parts += [f"{limit} keeps {text.count(number, 'message')} out" for limit, number in merge["removed"].items()]
@@ -470,6 +473,23 @@ def merges_of(runs: t.Sequence[RestoreRun]) -> dict[str, Merge]:
     """The merges that are planned or done, by their streams."""
     found = ((run, one) for run in runs for one in streams_of(run))
     return {label(run, one): one["merge"] for run, one in found if one["status"] in ("merged", "would_merge")}
+
+
+def lost_before_merges(runs: t.Sequence[RestoreRun]) -> list[Loss]:
+    """The messages that arrived after the backup of a merge, and that the stream no longer has."""
+    return [
+        {
+            "account": run["source"]["into"],
+            "stream": one["stream"],
+            "consumer": None,
+            "since": None,
+            "messages": one["merge"]["lost"],
+            "reason": f"removed, and newer than the backup: {text.sequences(one['merge']['lost_sequences'])}",
+        }
+        for run in runs
+        for one in streams_of(run)
+        if one.get("merge", {}).get("lost")
+    ]
 
 
 def describe_merges(runs: t.Sequence[RestoreRun]) -> str:
@@ -493,6 +513,12 @@ def describe_merges(runs: t.Sequence[RestoreRun]) -> str:
         said += f" The live messages of {text.listing(moved, 4)} {'have' if held else 'get'} new sequences."
     said += f" Up to {text.count(jobs, 'finished job')} may come again." if jobs else ""
     said += f" Limits keep {text.count(out, 'message')} out." if out else ""
+    if lost := sum(one.get("lost", 0) for one in merges.values()):
+        said += f" {text.count(lost, 'removed message')} came after the backup, and cannot return."
+    skipping = [
+        label(run, one) for run in runs for one in streams_of(run) if "messages_skipped" in one.get("warning_kinds", ())
+    ]
+    said += f" Consumers of {text.listing(skipping, 4)} skip returned messages: see the warnings." if skipping else ""
     return said + (f" Publishers were held for at most {max(held):.1f} s." if held else "")
 
 

@@ -384,6 +384,9 @@ class Merge(t.TypedDict, total=False):
     renumbered: dict[str, int]
     removed: dict[str, int]
     jobs_again: int
+    lost: int
+    lost_sequences: list[list[int]]
+    redelivered: int
     held_seconds: float
 
 
@@ -436,6 +439,7 @@ class BackedUpStream(Transfer, total=False):
 class Vanished(t.TypedDict, total=False):
     stream: str
     set: str
+    others: list[str]
     exists: bool
     on_conflict: str
 

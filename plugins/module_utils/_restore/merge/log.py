@@ -1,0 +1,69 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Reads and writes the records of merges.
+
+A record is first written into the safety backup, before applications get the merged stream. It counts unless that merge
+is rolled back. Afterwards it is copied to the repository, where backups and runs on other hosts find it.
+"""
+
+from __future__ import annotations
+
+from ..._base.notes import Note
+from ..._base.threads import in_thread
+from ..._nats.api import JetStream
+from ..._nats.errors import NatsError
+from ..._nats.model import StreamInfo
+from ..._repository.checks.backup import Backup
+from ..._repository.local import merge_log, safety
+from ..._repository.local.merge_log import MergeRecord, Merges
+from ..._snapshot.states import time_ns
+from ..._store.place import StoreError
+from ..job import RestoreJob
+
+
+def id_of(backup: Backup) -> str:
+    """`backup_id`, also for a backup of the `nats` CLI."""
+    return merge_log.backup_id(backup.manifest) if backup.manifest else f"{backup.up_to}-{backup.newest}-{backup.size}"
+
+
+def target(js: JetStream, job: RestoreJob) -> str:
+    return merge_log.target_of(js, job.replaced.session.account, job.name)
+
+
+def _on_this_host(job: RestoreJob) -> list[MergeRecord]:
+    notes = job.replaced.directory.notes(safety.ARRIVED, safety.REPLACED)
+    return [record for note in notes for record in merge_log.load(merge_log.log_path(note.path))]
+
+
+def earlier_merges(js: JetStream, job: RestoreJob, info: StreamInfo) -> Merges:
+    """The merges and rollbacks that made the live stream, newest first. Raises BackupError and UnreadableError."""
+    own = target(js, job)
+    rollbacks = [
+        MergeRecord(own, time_ns(note.at), time_ns(note.created), int(note.lost.get("last_seq") or 0))
+        for note in job.replaced.directory.notes(safety.PUT_BACK)
+        if note.cluster == merge_log.place_of(js)
+    ]
+    stored = merge_log.load(merge_log.log_path(job.backup.path))
+    return merge_log.in_effect((*_on_this_host(job), *rollbacks, *stored), own, info)
+
+
+async def publish(job: RestoreJob) -> list[Note]:
+    """Copy the records of this host to the repository. Returns a warning if that fails: it may be read-only."""
+
+    def write(_stop: object) -> None:
+        own = [one for one in _on_this_host(job) if one.backup == id_of(job.backup)]
+        if merge_log.add(merge_log.log_path(job.backup.path), own) and job.options.upload_log:
+            job.options.upload_log(job.backup.stream)
+
+    try:
+        await in_thread(write)
+    except (OSError, NatsError, StoreError) as exc:
+        text = (
+            f"stream {job.name}: its merge is recorded only in {job.replaced.directory.directory}, not in the"
+            f" repository: {str(exc).rstrip('.')}. Use the same safety_path for further merges of this backup, or run"
+            " again with write access."
+        )
+        return [Note("merge_not_logged", text, stream=job.name)]
+    return []

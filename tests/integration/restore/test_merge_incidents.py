@@ -1,0 +1,136 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Merges among scheduled backups: after several losses, and after a kill."""
+
+from __future__ import annotations
+
+import pytest
+
+from chaos.driver import kill_at
+from integration import rounds
+from integration.cluster import kit
+from integration.expect import works
+from integration.restore.test_after_merge import BOTH, account  # noqa: F401  a fixture
+from integration.restore.test_merge import RESTORE, moved
+from servers import oracle
+
+# ruff: noqa: F811
+
+KILLS = {
+    "fenced": "take_subjects:STREAM.UPDATE.answer#1",
+    "reserved": "make:STREAM.CREATE.answer#1",
+    "deleted": "delete_if_there:STREAM.DELETE.answer#1",
+    "sent": "end:STREAM.DELETE#1",
+}
+
+
+def protected(night):
+    return [name for one in night["vanished"] for name in (one["set"], *one["others"])]
+
+
+def three_incarnations(account, **config):
+    """Each has a worker that has finished two messages. Returns their backup sets and their messages."""
+    sets, messages = [], []
+    for count in (30, 20, 5):
+        (account.recreate if sets else account.create)(**config)
+        rounds.create_consumers(account.endpoint, "S", ["W"])
+        account.send(count, word=f"of {count} ")
+        messages += moved(account.messages(), len(messages))
+        account.take("W", 2)
+        sets.append(account.night()["set"])
+    return sets, messages
+
+
+@BOTH
+@pytest.mark.parametrize("retention", ["limits", "workqueue"])
+@pytest.mark.parametrize("order", [1, -1], ids=["oldest first", "newest first"])
+def test_two_losses_before_a_repair(account, order, retention):
+    sets, messages = three_incarnations(account, retention=retention)
+    repository, (first, second) = account.home / "repository" / "APP", sets[:2][::order]
+
+    def advice():
+        return sorted((one["backup"].split("/")[-2], one["on_conflict"]) for one in account.losses())
+
+    assert advice() == [(sets[0], "merge"), (sets[1], "merge")]
+    account.merge_set(first)
+    assert advice() == [(second, "merge")]
+    assert kit.run("cluster_info", account.endpoint, backups=[str(repository)])["streams"][0]["merged_at"]
+    assert protected(account.night()) == [second]
+    works("jetstream_backup_prune", {"path": str(repository), "keep_last": 1})
+    account.merge_set(second)
+
+    unfinished = [*range(3, 31), *range(33, 51), *range(53, 56)]
+    assert account.messages() == [one for one in messages if retention == "limits" or one.seq in unfinished]
+    assert account.losses() == []
+    assert account.drain("W") == unfinished
+    account.assert_unchanged(path=str(repository / second / "S"))
+    assert protected(account.night()) == []
+
+
+@BOTH
+def test_the_messages_alone_release_the_sets(account):
+    sets, messages = three_incarnations(account)
+    repository = account.home / "repository" / "APP"
+    for name in sets[1::-1]:
+        account.merge_set(name)
+    for log in (*repository.glob(".natsops-merges/*"), *account.home.glob("safety/*/*/*/merges.json")):
+        log.unlink()
+    for name in sets:
+        account.assert_unchanged(path=str(repository / name / "S"))
+    assert account.messages() == messages
+    assert (protected(account.night()), account.losses()) == ([], [])
+
+
+@BOTH
+@pytest.mark.parametrize("accident", ["purge", "again"])
+def test_a_rollback_that_new_messages_cover_is_not_taken_for_a_merge(account, accident):
+    account.create()
+    account.send(10)
+    account.back_up()
+    account.suffer(accident)
+    account.send(5, word="lost")
+    lost = account.night()["set"]
+    works(RESTORE, account.args(on_conflict="replace"))
+    account.send(20, word="new")
+    assert protected(account.night()) == protected(account.night()) == [lost]
+    assert [one["on_conflict"] for one in account.losses()] == ["merge"]
+    account.merge_set(lost)
+    assert (len(account.messages()), protected(account.night())) == (35, [])
+
+
+@BOTH
+@pytest.mark.parametrize("on_conflict", ["merge", "skip"])
+@pytest.mark.parametrize("point", KILLS)
+def test_a_scheduled_backup_follows_a_killed_merge(account, point, on_conflict):
+    def unfinished(user):
+        findings = kit.run("cluster_info", account.endpoint, user, sample_interval=0)["findings"]
+        return [one["objects"] for one in findings if one["id"] == "restore_unfinished"]
+
+    account.create(allow_direct=True)
+    config, repository = oracle.stream_info(account.endpoint, "S")["config"], account.home / "repository" / "APP"
+    rounds.create_consumers(account.endpoint, "S", ["W"])
+    account.send(4)
+    old = account.messages()
+    account.night()
+    account.purge()
+    account.send(3, word="new")
+    new, options = account.messages(), account.args(path=str(repository), set="latest")
+    kill_at("account_restore", options, KILLS[point])
+
+    assert protected(account.night(mode="incremental")) == []
+    (stored,) = works("jetstream_backup_info", {"path": str(repository), "set": "latest"})["backups"]
+    assert (stored["config"]["subjects"], stored["config"]["allow_direct"]) == (["S.>"], True)
+    assert "natsops." not in str(stored["config"])
+    assert unfinished("sys") == unfinished("app") == [["APP > S"]]
+
+    options["on_conflict"] = on_conflict
+    assert works("jetstream_account_restore", options, check=True)["changed"]
+    done = works("jetstream_account_restore", options)
+    assert (done["changed"], "resumed" in done["warning_kinds"]) == (True, True)
+    assert account.messages() == (old + new if on_conflict == "merge" else new)
+    assert ("messages_skipped" in done["warning_kinds"]) == (on_conflict == "merge")
+    assert oracle.stream_info(account.endpoint, "S")["config"] == config
+    assert (oracle.stream_names(account.endpoint), unfinished("sys")) == (["S"], [])
+    assert not works("jetstream_account_restore", options)["changed"]
