@@ -10,3 +10,9 @@ bugfixes:
   - >-
     Restores no longer warn about a mirror that the same run replaces, or about a de-duplication window that the server
     rebuilds.
+  - >-
+    A file-backed consumer that a V1 snapshot lacks keeps its deliver policy in a restore. Where a restore, a recovery or
+    a declaration must change a deliver policy, it warns that the application's declaration will fail.
+  - >-
+    In a cluster of nats-server 2.10, a restored consumer with the deliver policy ``new`` no longer skips the messages
+    that waited for its first delivery.

@@ -9,7 +9,7 @@ from __future__ import annotations
 import typing as t
 
 from .._base.text import count, listing
-from .._declared.apply.consumer import carry_out_consumer, plan_consumer
+from .._declared.apply.consumer import carry_out_consumer, plan_consumer, unplanned_warnings
 from .._declared.apply.model import ConsumerPlan, Rules, lost_json
 from .._declared.declaration import parsed, wanted_consumer
 from .._declared.pasted import consumer_options
@@ -119,7 +119,11 @@ def _outcome(plan: ConsumerPlan, found: ConsumerInfo | None, start: int, *, chec
         changed=plan.action != "none",
         values=values,
         diff=_diff(plan, plan.name, defaults),
-        warnings=(*plan.warnings, *(plan.repeated if plan.repeats > plan.again else ())),
+        warnings=(
+            *plan.warnings,
+            *unplanned_warnings(plan, found),
+            *(plan.repeated if plan.repeats > plan.again else ()),
+        ),
         sentence=_sentence(plan, start, check=check) + _lost(plan, check=check),
     )
 

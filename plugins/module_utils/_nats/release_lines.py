@@ -183,6 +183,11 @@ class Line:
         return self.version >= (2, 14, 0)
 
     @property
+    def drops_empty_states(self) -> bool:
+        """A cluster chooses the start of a restored consumer again if its state is all zeros (seen on 2.10.29)."""
+        return self.version < (2, 11, 0)
+
+    @property
     def pauses_consumers(self) -> bool:
         """A consumer can be paused."""
         return self.version >= (2, 11, 0)

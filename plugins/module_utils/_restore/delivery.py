@@ -38,6 +38,7 @@ from .._snapshot.rewrite.selection import Selection
 from .._snapshot.rewrite.stream_meta import StreamMeta
 from .._snapshot.states import time_ns
 from .._snapshot.v2.reader import Message
+from .live.consumers import expected_consumers, is_movable, own_config, recreated_warnings
 from .origins import positions as holders
 from .origins.followers import UNSEEN, Fate, Owner, move_own_consumer
 from .origins.positions import Position, api_of, find_positions, pass_copied, read_traces
@@ -67,6 +68,8 @@ class Delivery:
         self._positions: list[Position] = []
         self._through_consumers: list[Position] = []
         self.backup, self.config = backup, config
+        #: The consumers that only the manifest has, and that go into the snapshot.
+        self.added: list[str] = []
         self.starts: list[str] = []
         self.temporary: set[str] = set()
         self._headers: dict[int, bytes] = {}
@@ -76,12 +79,19 @@ class Delivery:
         self.notes: list[Note] = []
 
     async def prepare(
-        self, fates: t.Mapping[str, Fate], temp_path: str, *, sources: bool = True, merged: bool = False
+        self,
+        fates: t.Mapping[str, Fate],
+        temp_path: str,
+        *,
+        sources: bool = True,
+        sends: bool = True,
+        merged: bool = False,
     ) -> None:
         """Read what is needed. Changes nothing. Raises InvalidBackupError and NatsError.
 
         `fates`: of the consumers of other streams. `sources`: set their positions too. `merged`: the snapshot has
-        the live consumers and positions, and only the identities of its origins can be outdated.
+        the live consumers and positions, and only the identities of its origins can be outdated. `sends`: false if
+        the stream has its data already.
         """
         backup, sources = self.backup, sources and bool(self.config.get("sources"))
         if sources or self.config.get("mirror"):
@@ -90,7 +100,8 @@ class Delivery:
         if merged and not (sources and await self._has_younger_origin()):
             return
         changes_retention = self.config.get("retention") != backup.config.get("retention")
-        if not (fates or sources or (changes_retention and backup.consumers) or states.is_incomplete(backup)):
+        added = self._unmovable() if sends and not merged else {}
+        if not (fates or sources or added or (changes_retention and backup.consumers) or states.is_incomplete(backup)):
             return
         path = lasting_path(self._descriptor, backup.data)
         try:
@@ -105,7 +116,7 @@ class Delivery:
         try:
             self._consumers = snapshot.consumers
             if not merged:
-                await in_thread(lambda stop: self._place_consumers(snapshot, fates, stop))
+                await in_thread(lambda stop: self._place_consumers(snapshot, fates, added, stop))
             if sources:
                 await self._place_sources(snapshot, temp_path, merged=merged)
             if self._edits is None and (self._headers or self._consumers != snapshot.consumers):
@@ -203,12 +214,25 @@ class Delivery:
                 # The consumer was restored with its origin, and a copy acknowledges late.
                 self.notes += _notes_on_position(self._name, dataclasses.replace(one, seq=one.certain, known=False))
 
-    def _place_consumers(self, snapshot: Snapshot, fates: t.Mapping[str, Fate], stop: Stop) -> None:
+    def _unmovable(self) -> dict[str, Json]:
+        """The consumers that the snapshot lacks and can take, if they would otherwise need another deliver policy."""
+        return {
+            one.name: own_config(one)
+            for one in expected_consumers(self.backup, self._js)
+            if not (one.in_archive or is_movable(self._js, one.config) or self.config.get("retention") == "workqueue")
+            and (self.backup.format == "V2" or not one.config.get("mem_storage"))
+        }
+
+    def _place_consumers(
+        self, snapshot: Snapshot, fates: t.Mapping[str, Fate], added: t.Mapping[str, Json], stop: Stop
+    ) -> None:
         inside, outside = states.completed(snapshot, self.backup, stop)
         self.notes += notes_on_doubts(self._name, (*inside, *outside))
         first_seq = snapshot.state.first_seq
         if self._js.line.writes_v2:
             inside = tuple(states.from_first(one, first_seq) for one in inside)
+        if self._js.clustered and self._js.line.drops_empty_states and snapshot.state.messages:
+            inside = tuple(map(states.begun, inside))
         if is_queue(self.config):
             everyone = (*inside, *outside)
             inside = tuple(self._keeping(one, marks=self._marks(snapshot, one, everyone, stop)) for one in inside)
@@ -228,6 +252,12 @@ class Delivery:
         for one in outside:
             pair = sequences(one.state["delivered"])
             records[one.name] = dataclasses.replace(records[one.name], delivered=pair, ack_floor=pair)
+            if one.name in added:
+                self.added.append(one.name)
+                self.notes += recreated_warnings(records[one.name], self._name, None)
+                records[one.name] = dataclasses.replace(records[one.name], in_archive=True)
+                whole = Consumer(one.name, added[one.name], {"delivered": pair, "ack_floor": pair})
+                self._consumers += (states.begun(whole),)
         if outside:
             self.backup = dataclasses.replace(self.backup, fitted=tuple(records.values()))
 

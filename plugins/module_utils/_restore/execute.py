@@ -178,7 +178,9 @@ class Execution:
         self._info = finished.info
         self._warnings += [*self._notes_on_identity(), *delivery.notes, *finished.warnings]
         self._result = dataclasses.replace(
-            self._result, consumers_created=finished.created, relaxed=(*self._result.relaxed, *finished.relaxed)
+            self._result,
+            consumers_created=tuple(sorted({*delivery.added, *finished.created})),
+            relaxed=(*self._result.relaxed, *finished.relaxed),
         )
 
     async def verify(self) -> RestoreResult:
@@ -236,7 +238,7 @@ class Execution:
         # The same decisions as in that run tell which starts of its sources were temporary.
         started = self._is_marked and same_but_starts(self.plan.config, self._arrived.config) != self.plan.config
         if self.plan.absent or started:
-            await self._delivery.prepare({}, self._job.options.temp_path, sources=started)
+            await self._delivery.prepare({}, self._job.options.temp_path, sources=started, sends=False)
         self._followers = await self._find_followers() if self._is_marked else []
 
     async def _find_followers(self) -> list[Follower]:

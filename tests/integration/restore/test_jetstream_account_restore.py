@@ -87,8 +87,7 @@ def test_origins_come_first_and_nothing_is_copied_twice(server: Server, tmp_path
         assert len(messages) == count
         was = before[name]["messages"]
         assert oracle.compare(*map(rounds.without_identities, (was, messages[: len(was)]))) == []
-    if server.line >= (2, 15):
-        assert any("B_SUM" in line and "opt_start_seq" in line for line in rounds.warnings(result))
+    assert not [line for line in rounds.warnings(result) if "opt_start_seq" in line]
     assert not rounds.restore_account(server, tmp_path / "APP", streams=["B_SUM"])["changed"]
 
 

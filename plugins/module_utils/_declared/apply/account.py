@@ -25,7 +25,7 @@ from ..buckets import in_bucket_words
 from ..declaration import request, wanted_stream
 from ..live import LiveAccount, LiveStream
 from .claims import Claim
-from .consumer import apply_consumer, plan_step
+from .consumer import apply_consumer, plan_step, unplanned_warnings
 from .consumer_checks import require_still_safe
 from .consumer_record import Record, bridge_name, remove_consumer, stand_in
 from .model import Applied, ConsumerPlan, Rules, StreamPlan
@@ -275,8 +275,8 @@ class _Work:
             plan = await plan_step(
                 js, await js.stream_info(unit.name), step.name, entry.declared if entry else None, rules
             )
-        await apply_consumer(js, plan, unit.rules)
-        return Applied(None, warnings=() if step.repeats else plan.repeated)
+        made = await apply_consumer(js, plan, unit.rules)
+        return Applied(None, warnings=(*(() if step.repeats else plan.repeated), *unplanned_warnings(plan, made)))
 
     async def _end_bridges(self, _again: bool) -> Applied:
         for name in sorted({*self._unit.bridges, *(bridge_name(one.name) for one in self._unit.gaps)}):

@@ -16,12 +16,12 @@ from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, ConnectionLostError, NatsError, PermissionDeniedError, RequestTimeoutError
 from ..._nats.fields import CONSUMER_FIELDS
 from ..._nats.listing import subject_pages
-from ..._nats.metadata import SETTLING, has_note, live_start, starting_at, with_note, with_notes, without_note
+from ..._nats.metadata import SETTLING, START, has_note, live_start, starting_at, with_note, with_notes, without_note
 from ..._nats.model import ConsumerInfo, Json, StreamInfo, is_queue
 from ..._nats.normal import changes, normal_consumer
 from ..._nats.subjects import check_consumer_name, filters_of
 from ..._repository.errors import LockedError
-from ..._restore.live.consumers import create_at
+from ..._restore.live.consumers import create_at, created_in_place, is_movable, note_on_policy, starts_there
 from ..._restore.live.marker import RestoreLock
 from ..._restore.live.position import position
 from ..declaration import consumer_request
@@ -60,12 +60,11 @@ __all__ = [
     "carry_out_consumer",
     "find_consumer",
     "plan_consumer",
+    "unplanned_warnings",
 ]
 # In a cluster, a consumer shows a changed pause some milliseconds after the answer.
 _PATIENCE = 5.0
 _LARGEST = (1 << 31) - 2
-# CONSUMER.RESET refuses the others.
-_MOVABLE = ("all", "by_start_sequence", "by_start_time")
 # In a cluster, servers can still have the old consumer for a moment after its deletion.
 _STILL_THERE = (10012, 10013, 10105, 10148)
 # Seconds in which another run answers that began at the same moment.
@@ -114,6 +113,13 @@ async def carry_out_consumer(js: JetStream, plan: ConsumerPlan, rules: Rules) ->
         await wait_for_consumer(js, plan.stream, name, rules.wait_timeout)
         made = await js.create_consumer(stream, without_note(made.config, SETTLING))
     return made, start
+
+
+def unplanned_warnings(plan: ConsumerPlan, made: ConsumerInfo | None) -> tuple[Note, ...]:
+    """The warning about a consumer that could not be moved as planned."""
+    note = note_on_policy(plan.stream.name, plan.name)
+    changed = plan.action == "recreate" and made is not None and made is not plan.live and has_note(made.config, START)
+    return (note,) if changed and note not in plan.warnings else ()
 
 
 async def _send(js: JetStream, plan: ConsumerPlan, wanted: Json) -> ConsumerInfo:
@@ -268,6 +274,10 @@ async def _plan_again(js: JetStream, plan: ConsumerPlan) -> ConsumerPlan:
     if record is None and interest:
         why = " It has to take one more for a moment, which keeps the messages meanwhile."
         require_room(stream, plan.name, await js.call("INFO", what="JetStream account info"), why=why)
+    wanted = plan.wanted or {}
+    movable = is_movable(js, wanted) and start >= int(wanted.get("opt_start_seq") or 0)
+    if start and stream.config.get("retention") != "workqueue" and not (movable or starts_there(stream, wanted, start)):
+        plan = dataclasses.replace(plan, warnings=(*plan.warnings, note_on_policy(stream.name, plan.name)))
     return dataclasses.replace(plan, action="recreate", start=start, again=found.num_ack_pending if found else 0)
 
 
@@ -361,7 +371,7 @@ async def _create(js: JetStream, stream: StreamInfo, config: Json, start: int) -
     policy = config.get("deliver_policy", "all")
     if not start or (start == 1 and policy == "all"):
         return await _patiently(js, stream.name, config)
-    if js.line.resets_consumers and policy in _MOVABLE:
+    if is_movable(js, config):
         try:
             differs = await create_at(js, stream.name, config, start)
             found = await find_consumer(js, stream.name, config["name"])
@@ -370,6 +380,9 @@ async def _create(js: JetStream, stream: StreamInfo, config: Json, start: int) -
         except (ApiError, PermissionDeniedError, RequestTimeoutError):
             pass  # it gets a deliver policy that starts there
         await remove_consumer(js, stream.name, config["name"])
+    with contextlib.suppress(ApiError):
+        if await created_in_place(js, stream, config, start):
+            return await js.consumer_info(stream.name, config["name"])
     return await _patiently(js, stream.name, starting_at(config, start))
 
 

@@ -160,11 +160,11 @@ def as_recorded(snapshot: Snapshot, records: t.Sequence[ConsumerRecord], *, queu
         consumer = standing_at(Consumer(record.name, record.config, state), record.position["stream_seq"])
         everyone.append(_Candidate(consumer, record, whole=False, merged=False))
     _find_starts(snapshot, [one for one in everyone if one.start_unknown], None)
-    consumers = [_begun(one.result()) for one in everyone]
+    consumers = [begun(one.result()) for one in everyone]
     return [keeping_given_up(one, marks=True) for one in consumers] if queue else consumers
 
 
-def _begun(consumer: Consumer) -> Consumer:
+def begun(consumer: Consumer) -> Consumer:
     """Servers take a state of zeros for none. They would choose the start again, which can be the stream's end."""
     if consumer.state["delivered"]["stream_seq"] or consumer.config.get("deliver_policy", "all") == "all":
         return consumer

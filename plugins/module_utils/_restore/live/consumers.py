@@ -131,7 +131,7 @@ async def finish_consumers(
             )
             continue
         created.append(record.name)
-        warnings.append(recreated_warning(record, stream, difference))
+        warnings += recreated_warnings(record, stream, difference)
     present = {*silent, *found}
     warnings += ephemeral_left_out(stream, backup.consumers, [record.name for record in records], present)
     if js.clustered and int(info.config.get("num_replicas") or 1) > 1:
@@ -221,6 +221,8 @@ async def recreate_consumer(
         await js.create_consumer(stream, own_config(record))
         return None
     why = _why_not(js, record, info)
+    if why and await created_in_place(js, info, own_config(record), floor + 1):
+        return None
     if not why:
         try:
             return await create_at(js, stream, own_config(record), floor + 1)
@@ -235,6 +237,31 @@ async def recreate_consumer(
                 return Difference(Change.OWN_START, f"{why}, nor deleted ({exc})")
     await js.create_consumer(stream, behind_floor(record, retention))
     return Difference(Change.DELIVER_POLICY, why, floor + 1)
+
+
+def is_movable(js: JetStream, config: Json) -> bool:
+    """Whether CONSUMER.RESET can move a consumer with this configuration."""
+    return js.line.resets_consumers and config.get("deliver_policy") not in _NO_POSITION
+
+
+def starts_there(info: StreamInfo, config: Json, sequence: int) -> bool:
+    """Whether a new consumer would start at this sequence by its own deliver policy."""
+    policy, first = config.get("deliver_policy", "all"), info.state.first_seq
+    own = {"all": 1, "by_start_sequence": config.get("opt_start_seq"), "new": info.last_seq + 1}.get(policy)
+    if policy == "new" and info.config.get("retention") == "interest":
+        return False  # if a message arrives meanwhile, the deletion of the consumer could drop it
+    return own is not None and max(own, first) == max(sequence, first)
+
+
+async def created_in_place(js: JetStream, info: StreamInfo, config: Json, sequence: int) -> bool:
+    """Create a consumer with its own configuration if it then starts at the sequence. Raises NatsError."""
+    if not starts_there(info, config, sequence):
+        return False
+    await js.create_consumer(info.name, config)
+    if config.get("deliver_policy") != "new" or starts_there(await js.stream_info(info.name), config, sequence):
+        return True
+    await js.delete_consumer(info.name, config["name"])  # it may have passed a message that has just arrived
+    return False
 
 
 def _why_not(js: JetStream, record: ConsumerRecord, info: StreamInfo) -> str:
@@ -275,8 +302,21 @@ def _why_absent(record: ConsumerRecord) -> str:
     return "was missing" if record.in_archive else "was not in the archive"
 
 
-def recreated_warning(record: ConsumerRecord, stream: str, difference: Difference | None) -> Note:
-    """The warning about a consumer that was created again."""
+def note_on_policy(stream: str, name: str) -> Note:
+    """The warning about a consumer that keeps its position only by another deliver policy."""
+    return Note(
+        "consumer_changed",
+        f"consumer {stream} > {name}: it keeps its position only with the deliver policy by_start_sequence. An"
+        " application that creates or updates it with its own configuration will fail. Let the application bind to it"
+        " by name, or delete it to start again by its own policy.",
+        cause="declaration_fails",
+        stream=stream,
+        consumer=name,
+    )
+
+
+def recreated_warnings(record: ConsumerRecord, stream: str, difference: Difference | None) -> list[Note]:
+    """The warnings about a consumer that was created again."""
     floor = int(record.ack_floor["stream_seq"])
     start = f"from sequence {floor + 1}" if floor else "from its own start"
     pending = f"; {record.num_ack_pending} pending acknowledgements are lost" if record.num_ack_pending else ""
@@ -287,7 +327,9 @@ def recreated_warning(record: ConsumerRecord, stream: str, difference: Differenc
         more = f": {difference}." if difference else "."
         cause, first, text = "recreated", floor + 1, f"{text} and delivers {start}{pending}{more}"
     again = (first, int(record.delivered["stream_seq"]))
-    return Note("consumer_changed", text, cause=cause, stream=stream, consumer=record.name, sequences=again)
+    note = Note("consumer_changed", text, cause=cause, stream=stream, consumer=record.name, sequences=again)
+    changed = difference is not None and difference.change is Change.DELIVER_POLICY
+    return [note, note_on_policy(stream, record.name)] if changed else [note]
 
 
 def ephemeral_left_out(

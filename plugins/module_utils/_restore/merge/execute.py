@@ -31,7 +31,7 @@ from ..._snapshot.rewrite.stream_meta import StreamMeta
 from ..delivery import Delivery, notes_on_doubts
 from ..execute import Attempt, Execution
 from ..job import RestoreJob
-from ..live.consumers import recreate_consumer, recreated_warning
+from ..live.consumers import recreate_consumer, recreated_warnings
 from ..model import Choice, Plan
 from ..origins.followers import wait_until_deletable
 from ..preflight.consumers import with_fitting_replicas
@@ -70,7 +70,7 @@ class ConsumerMerge(_Merging):
         retention = str(merge.config.get("retention") or "limits")
         for one in merge.lost:
             difference = await recreate_consumer(self._js, one, merge.question.info, retention)
-            self._warnings.append(recreated_warning(one, merge.name, difference))
+            self._warnings += recreated_warnings(one, merge.name, difference)
 
     async def verify(self) -> RestoreResult:
         created = tuple(one.name for one in self._merge.lost)

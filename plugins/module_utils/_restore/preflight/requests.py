@@ -79,7 +79,11 @@ async def _files_of(backup: Backup, config: Json) -> Need:
     size = await in_thread(lambda _stop: files_size(backup.data))
     if backup.derived:
         return dataclasses.replace(estimate, tar=max(size, estimate.tar))
-    return dataclasses.replace(estimate, tar=size, sent=backup.size)
+    # Consumers that only the manifest has can be added to the snapshot.
+    archived = written("V1", config, backup.state, [one for one in backup.consumers if one.in_archive])
+    return dataclasses.replace(
+        estimate, tar=size + estimate.tar - archived.tar, sent=backup.size + estimate.sent - archived.sent
+    )
 
 
 async def plan_rollback(

@@ -28,7 +28,7 @@ from ..._repository.local.held import CHANGED, DELETED, LEFT, RESTORED, Entry, R
 from ..._repository.manifest import ConsumerRecord, Manifest
 from ..._snapshot.states import time_ns
 from ..account import AccountRestore, AccountRestoreOptions
-from ..live.consumers import behind_floor
+from ..live.consumers import behind_floor, created_in_place, is_movable, note_on_policy, own_config, starts_there
 from ..live.marker import marker_of
 from ..live.position import position
 from ..model import RestoreOptions
@@ -135,7 +135,7 @@ class Recovery:
             # A merge has placed the consumers itself, and the backup's positions can mean other messages now.
             same = name in live and name not in self._merged
             if same and name not in empty and recreated.same_birth(manifest.created, live[name].created):
-                moved += await move_consumers(self._session.js, manifest, live[name], check=self._check)
+                moved += await move_consumers(self._session.js, manifest, live[name], self.warnings, check=self._check)
         return sorted(results, key=lambda one: one.stream), moved
 
     async def _sorted(
@@ -449,8 +449,10 @@ class Moved:
     reason: str = ""
 
 
-async def move_consumers(js: JetStream, manifest: Manifest, info: StreamInfo, *, check: bool) -> list[Moved]:
-    """Move the recreated consumers of a stream to their positions in the backup."""
+async def move_consumers(
+    js: JetStream, manifest: Manifest, info: StreamInfo, warnings: list[Note], *, check: bool
+) -> list[Moved]:
+    """Move the recreated consumers of a stream to their positions in the backup. Adds to `warnings`."""
     records = {record.name: record for record in manifest.consumers}
     if not records:
         return []
@@ -458,11 +460,13 @@ async def move_consumers(js: JetStream, manifest: Manifest, info: StreamInfo, *,
     for consumer in (await js.consumers(info.name)).items:
         record = records.get(consumer.name)
         if record is not None and recreated.consumer_went_back(record, consumer):
-            moved.append(await _move(js, info, record, consumer, check=check))
+            moved.append(await _move(js, info, record, consumer, warnings, check=check))
     return moved
 
 
-async def _move(js: JetStream, info: StreamInfo, record: ConsumerRecord, live: ConsumerInfo, *, check: bool) -> Moved:
+async def _move(
+    js: JetStream, info: StreamInfo, record: ConsumerRecord, live: ConsumerInfo, warnings: list[Note], *, check: bool
+) -> Moved:
     seq = int(record.position["stream_seq"]) + 1
     retention = str(info.config.get("retention") or "limits")
     middle = record.config.get("deliver_policy", "all") != "all"
@@ -480,15 +484,18 @@ async def _move(js: JetStream, info: StreamInfo, record: ConsumerRecord, live: C
     if int(live.ack_floor.get("stream_seq") or 0) + 1 >= seq:
         return Moved(info.name, record.name, "left", reason="it is already at its old position")
     if check:
+        if not (is_movable(js, record.config) or starts_there(info, record.config, seq)):
+            warnings.append(note_on_policy(info.name, record.name))
         return Moved(info.name, record.name, "would_move", seq)
     try:
-        await _reset(js, info.name, record, retention, seq)
+        warnings += await _reset(js, info, record, retention, seq)
     except NatsError as exc:
         return Moved(info.name, record.name, "left", reason=f"it could not be moved: {exc.message}")
     return Moved(info.name, record.name, "moved", seq)
 
 
-async def _reset(js: JetStream, stream: str, record: ConsumerRecord, retention: str, seq: int) -> None:
+async def _reset(js: JetStream, info: StreamInfo, record: ConsumerRecord, retention: str, seq: int) -> list[Note]:
+    stream = info.name
     if js.line.resets_consumers:
         try:
             await js.reset_consumer(stream, record.name, seq)
@@ -496,7 +503,9 @@ async def _reset(js: JetStream, stream: str, record: ConsumerRecord, retention: 
             # Some deliver policies and older servers of a mixed cluster do not allow it.
             pass
         else:
-            return
-    config: Json = behind_floor(record, retention)
+            return []
     await js.delete_consumer(stream, record.name)
-    await js.create_consumer(stream, config)
+    if await created_in_place(js, info, own_config(record), seq):
+        return []
+    await js.create_consumer(stream, behind_floor(record, retention))
+    return [note_on_policy(stream, record.name)]

@@ -2,12 +2,13 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Give the consumers in a snapshot other states and configurations, leave some out, and replace message headers."""
+"""Give the consumers in a snapshot other states and configurations, add or drop some, and replace message headers."""
 
 from __future__ import annotations
 
 import json
 from collections.abc import Iterator, Mapping, Sequence
+from typing import Any
 
 from ..codec.s2 import decode_frame
 from ..reader import Consumer, Snapshot
@@ -25,7 +26,7 @@ def with_consumers(
     time_ns: int,
     headers: Mapping[int, bytes] | None = None,
 ) -> list[Edit]:
-    """Return the edits after which the snapshot in path has exactly these of its consumers.
+    """Return the edits after which the snapshot in path has exactly these consumers.
 
     headers: header blocks of the same size by sequence; V2 only, as V1 has checksums. Raises FormatError and OSError.
     """
@@ -63,20 +64,29 @@ def _v1(blocks: Blocks, snapshot: Snapshot, consumers: Sequence[Consumer], time_
         parts = member.split("/")
         return parts[1] if parts[0] == "obs" and len(parts) > 2 and parts[1] in changed else ""
 
+    def members(one: Consumer, own: dict[str, Any]) -> bytes:
+        key = f"{(snapshot.config or {}).get('name')}/{one.name}"
+        files = meta_members(f"obs/{one.name}/", key, {**own, **one.config})
+        files.append((f"obs/{one.name}/o.dat", encode_consumer_positions(one.state, time_ns)))
+        return b"".join(tar_member(at, len(text), time_ns) + text + bytes(-len(text) % TAR_BLOCK) for at, text in files)
+
+    archived = {one.name for one in snapshot.consumers}
+    added = b"".join(members(one, {"Name": one.name}) for one in consumers if one.name not in archived)
     walker = TarWalker(lambda name, size: size if owner(name) and name.endswith("/meta.inf") else 0)
     end = 0
     for frame in blocks:
+        if added and frame.raw_length:
+            # Servers accept the members in any order. An edit has to replace at least one byte.
+            yield Edit(0, 1, added + bytes(decode_frame(frame)[:1]))
+            added = b""
         for member in walker.feed(frame.raw_length, lambda frame=frame: decode_frame(frame)):  # type: ignore[misc]
             # A member with a long name has more than one header.
             begin, end = end, member.offset + member.size + -member.size % TAR_BLOCK
             name = owner(member.name)
             if not name:
                 continue
-            members = []
+            data = b""
             if member.head and name in wanted:
                 own = {key: value for key, value in decode_json(member.head).items() if key in ("Created", "Name")}
-                key, one = f"{(snapshot.config or {}).get('name')}/{name}", wanted[name]
-                members = meta_members(f"obs/{name}/", key, {**own, **one.config})
-                members.append((f"obs/{name}/o.dat", encode_consumer_positions(one.state, time_ns)))
-            data = (tar_member(at, len(text), time_ns) + text + bytes(-len(text) % TAR_BLOCK) for at, text in members)
-            yield Edit(begin, end - begin, b"".join(data))
+                data = members(wanted[name], own)
+            yield Edit(begin, end - begin, data)
