@@ -39,6 +39,7 @@ from .._repository.local.stream_directory import directory_of
 from .._repository.local.vanished import loss_notes, vanished_streams
 from .._repository.manifest import load_manifest
 from .._repository.results import StreamResult
+from .._snapshot.states import traits_of
 from .account import AccountBackup, AccountOptions
 from .continuity import has_recovered, merged_since
 from .order import left_behind
@@ -199,18 +200,23 @@ class SetBackup(AccountBackup):
         for name in self._vanished.keys() & listed.keys():
             for one in self._vanished[name].sets:
                 with contextlib.suppress(NatsError):  # in doubt, the set stays protected
-                    if await self._has_messages(name, one):
+                    if await self._may_release(name, one):
                         self._recovered.add((name, one))
         return self._note_deleted(listing, results) if self._recovered else notes
 
-    async def _has_messages(self, stream: str, name: str) -> bool:
+    async def _may_release(self, stream: str, name: str) -> bool:
         path = directory_of(os.path.join(self._path, name), stream)
         manifest = load_manifest(path)
         if manifest is None:
             return False
         noted = self._previous.about.vanished.get(stream) if self._previous and self._previous.about else None
-        test = has_recovered if noted and name in noted.sets else merged_since
-        return await test(self._session, manifest, await self._session.run(lambda js: js.stream_info(stream)), path)
+        earlier = noted.sets if noted else ()
+        info = await self._session.run(lambda js: js.stream_info(stream))
+        if name in earlier:
+            return await has_recovered(self._session, manifest, info, path)
+        # For a mirror or a sealed stream, the only repair is to replace what it had since the loss.
+        replaced = not traits_of(manifest.config).mergeable and any((stream, one) in self._recovered for one in earlier)
+        return replaced or await merged_since(self._session, manifest, info, path)
 
     def _listed(self, listing: Listing[StreamInfo]) -> dict[str, StreamInfo]:
         existing = self._existing(listing)
