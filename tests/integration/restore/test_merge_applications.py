@@ -99,12 +99,12 @@ def test_a_merge_in_two_parts_skips_no_work(scene, retention, works_between, ord
     scene.create(retention=retention)
     create_consumers(scene.endpoint, "S", ["W"])
     scene.send(10)
-    scene.take("W", 3)
+    assert scene.take("W", 3) == [1, 2, 3]
     scene.back_up()
     scene.recreate(retention=retention)
     create_consumers(scene.endpoint, "S", ["W"])
     scene.send(2, word="new")
-    scene.take("W", 1)
+    assert scene.take("W", 1) == [1]
     parts, got, repeated = [{"until": "5"}, {"since": "7"}][::order], [], 0
     for part in parts:
         repeated += sum(one["repeated"] for one in scene.merge(**part)["merge"]["consumers"])

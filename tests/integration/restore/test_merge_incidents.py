@@ -12,8 +12,8 @@ from chaos.driver import kill_at
 from integration import rounds
 from integration.cluster import kit
 from integration.expect import works
-from integration.restore.test_after_merge import BOTH, account  # noqa: F401  a fixture
-from integration.restore.test_merge import RESTORE, moved
+from integration.restore.test_after_merge import BOTH, Account, account  # noqa: F401  a fixture
+from integration.restore.test_merge import RESTORE, V1_LINE, moved
 from servers import oracle
 
 # ruff: noqa: F811
@@ -134,3 +134,39 @@ def test_a_scheduled_backup_follows_a_killed_merge(account, point, on_conflict):
     assert oracle.stream_info(account.endpoint, "S")["config"] == config
     assert (oracle.stream_names(account.endpoint), unfinished("sys")) == (["S"], [])
     assert not works("jetstream_account_restore", options)["changed"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("older", [False, True], ids=["V2", "V1"])
+def test_in_a_cluster(make_cluster, server_version, tmp_path, older):
+    cluster = make_cluster(version=V1_LINE if older else server_version)
+    test_two_losses_before_a_repair(Account(cluster, tmp_path / "losses"), 1, "workqueue")
+    rounds.delete_all(cluster)
+    test_a_scheduled_backup_follows_a_killed_merge(Account(cluster, tmp_path / "killed"), "sent", "merge")
+    rounds.delete_all(cluster)
+    account = Account(cluster, tmp_path / "purged")
+    account.create()
+    account.send(4)
+    first = account.night()["set"]
+    account.purge()
+    account.send(2)
+    account.night()
+    picture = account.picture()
+    account.merge_set(first)
+    account.send(2)
+    assert account.losses(last_picture=picture) == []
+    assert account.night(mode="incremental")["warning_kinds"] == []
+
+
+@BOTH
+@pytest.mark.parametrize("order", [1, -1], ids=["oldest first", "newest first"])
+def test_a_bucket_ends_with_the_newest_values_of_all_incarnations(account, order):
+    sets = []
+    for keys in ("abcaab", "bdcb", "c"):
+        (account.recreate if sets else account.create)(max_msgs_per_subject=1)
+        for key in keys:
+            account.send(1, f"S.{key}")
+        sets.append(account.night()["set"])
+    for name in sets[:2][::order]:
+        account.merge_set(name, allow_data_loss=True)
+    assert [one.subject for one in account.messages()] == ["S.a", "S.d", "S.b", "S.c"]
