@@ -21,7 +21,7 @@ from .._nats.model import ConsumerInfo, Json, StreamInfo, is_queue
 from .._nats.release_lines import Line
 from .._nats.replicas import group_view
 from .._nats.servers import PING
-from .._nats.unfinished import unfenced
+from .._nats.unfinished import open_config
 from .._repository.checks.compare import recovery_unfinished
 from .._repository.errors import BackupError, CriticalWarningError, SnapshotError
 from .._repository.manifest import SourceRecord, source_records
@@ -71,6 +71,7 @@ async def read_stream(
     `positions`: the consumers as they were earlier. The backup gets these.
     """
     _check_held(info)
+    info = dataclasses.replace(info, config=open_config(info.config))
     await check_empty_leader(js, info)
     retention = info.config.get("retention", "limits")
     if not consumers:
@@ -169,7 +170,7 @@ def stored_config(config: Json, instead: Json | None) -> Json:
     """The configuration for a backup, from the one that the server has sent with the data. Raises BackupError."""
     if instead is None and has_note(config, MARKER):
         raise restore_unfinished(config["name"])
-    return instead or unfenced(config)
+    return instead or open_config(config)
 
 
 def lacks_snapshots(js: JetStream, info: StreamInfo) -> bool:

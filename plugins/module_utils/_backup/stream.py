@@ -23,7 +23,6 @@ from .._nats.model import StreamInfo
 from .._nats.release_lines import ServerText
 from .._nats.session import Session
 from .._nats.subjects import check_stream_name
-from .._nats.unfinished import unfenced
 from .._repository.checks import compare
 from .._repository.checks.backup import Backup, inspect, survey
 from .._repository.checks.compare import consumers_back, unchanged_since, went_back
@@ -136,7 +135,6 @@ async def _decide(
     """
     if options.config is None and is_incomplete(info):
         raise restore_unfinished(info.name)
-    info = dataclasses.replace(info, config=unfenced(info.config))
 
     async def read(js: JetStream) -> Source:
         return await read_stream(js, info, session.account, consumers=options.consumers, positions=options.positions)
@@ -144,7 +142,7 @@ async def _decide(
     source: Source | None = None
     if known is not None:
         source = await session.run(read)
-        if unchanged_since(known, info, source.consumers):
+        if unchanged_since(known, source.info, source.consumers):
             return source, None, StreamResult(info.name, "unchanged", path, known, warnings=source.notes)
     # In a thread of its own: in the writer's, a large backup would hold up the chunks of other streams.
     level = "none" if only_glances(options) else options.verify

@@ -11,8 +11,10 @@ from .metadata import MARKER, MERGED, has_note, without_note
 from .model import Json
 from .subjects import Fence
 
+#: Keeps publishers out of a stream whose only replica was lost, until it is restored.
+HOLD = Fence("natsops.held", "$NATSOPS.HELD")
 #: Keeps publishers out between the safety backup of a stream and its deletion.
-REPLACING = Fence("natsops.replacing", "$NATSOPS.HELD")
+REPLACING = Fence("natsops.replacing", HOLD.prefix)
 #: Beside that fence: the name of the backup set that is being merged, and since when.
 MERGING_SET = "natsops.merging_set"
 #: Metadata of a reservation: the name of the stream that it is for.
@@ -30,8 +32,14 @@ def unfenced(config: Json) -> Json:
     return with_own_subjects(config) or config
 
 
+def open_config(config: Json) -> Json:
+    """The configuration without that fence and without a hold, as a backup stores it."""
+    subjects = HOLD.note(config)
+    return HOLD.lift(config, subjects=subjects) if isinstance(subjects, list) else unfenced(config)
+
+
 def application_config(config: Json) -> Json:
-    """Also without the merge note of earlier releases. Their backups can have both."""
+    """`unfenced`, and without the merge note of earlier releases. Their backups can have both."""
     return unfenced(without_note(config, MERGED) if has_note(config, MERGED) else config)
 
 

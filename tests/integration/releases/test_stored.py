@@ -279,11 +279,11 @@ def test_consistent_sets(stored, make_server):
 @each_release_with_merges
 @pytest.mark.min_server("2.15")
 def test_merge_notes(stored, make_server, tmp_path):
-    """Only the note shows that jobs which are gone again were merged before."""
+    """Only the note or the merge log shows that jobs which are gone again were merged before."""
     server, safety = make_server(version=LINES["v2"]), shutil.move(stored / "merge" / "safety", tmp_path / "safety")
     put_store(server, stored / "merge" / "store")
     merged = seen(stored, "merged")["JOBS"]
-    assert "natsops.merged" in merged["config"]["metadata"]
+    assert "natsops.merged" in merged["config"]["metadata"] or list(stored.glob("merge/APP/.natsops-merges/*"))
     oracle.ask(server, "STREAM.PURGE.JOBS", {"keep": 1})
     options = {"path": stored / "merge" / "APP" / "latest" / "JOBS", "on_conflict": "merge", "safety_path": safety}
     assert do("stream_restore", **server.connection(), **options)["status"] == "unchanged"

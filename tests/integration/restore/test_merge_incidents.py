@@ -14,6 +14,7 @@ from integration.cluster import kit
 from integration.expect import works
 from integration.restore.test_after_merge import BOTH, Account, account  # noqa: F401  a fixture
 from integration.restore.test_merge import RESTORE, V1_LINE, moved
+from integration.users import USER, give_to_user, home_of_user, run_as_user
 from servers import oracle
 
 # ruff: noqa: F811
@@ -170,3 +171,69 @@ def test_a_bucket_ends_with_the_newest_values_of_all_incarnations(account, order
     for name in sets[:2][::order]:
         account.merge_set(name, allow_data_loss=True)
     assert [one.subject for one in account.messages()] == ["S.a", "S.d", "S.b", "S.c"]
+
+
+@BOTH
+@pytest.mark.parametrize("point", ["deleted", "sent"])
+def test_a_backup_without_sets_keeps_what_the_killed_merge_needs(account, point):
+    account.create()
+    account.send(4)
+    old, path = account.messages(), account.home / "plain"
+    rounds.backup_account(account.endpoint, path)
+    account.purge()
+    kill_at("account_restore", account.args(path=str(path)), KILLS[point])
+    assert rounds.of(rounds.backup_account(account.endpoint, path, prune=True), "S")["status"] == "skipped"
+    works("jetstream_account_restore", account.args(path=str(path)))
+    assert (account.messages(), oracle.stream_names(account.endpoint)) == (old, ["S"])
+
+
+@BOTH
+def test_a_backup_stores_the_subjects_of_a_restored_stream_that_is_still_held(account):
+    account.create(subjects=["$NATSOPS.HELD.S"], metadata={"natsops.held": '["S.>"]'})
+    account.send(1, "$NATSOPS.HELD.S")
+    account.night()
+    assert not account.night()["changed"]
+    rounds.delete_all(account.endpoint)
+    rounds.restore_account(account.endpoint, account.home / "repository" / "APP", set="latest")
+    assert oracle.stream_info(account.endpoint, "S")["config"]["subjects"] == ["S.>"]
+
+
+@BOTH
+@pytest.mark.parametrize("order", [1, -1], ids=["oldest first", "newest first"])
+def test_two_losses_with_backups_in_an_object_store(account, order):
+    store = {**account.endpoint.connection(), "path": f"file://{account.home}/store/APP"}
+    account.night = lambda: works("jetstream_account_backup", {**store, "sets": True})
+    account.create("OTHER")
+    account.send(1, "OTHER.a")
+    left, done = three_incarnations(account, retention="workqueue")[0][:2][::order], []
+    while left:
+        found = account.losses(backups=[], place=f"file://{account.home}/store")
+        assert len(found) == len(left)
+        name = left.pop(0)
+        options = account.args(**store, set=name, safety_path=f"{account.home}/host{len(left)}")
+        assert rounds.of(works("jetstream_account_restore", options), "S")["merge"]["lost"] == 0
+        done += account.drain("W")
+        assert protected(account.night()) == left
+    assert len(done) == 28 + 18 + 3
+
+
+@pytest.mark.parametrize("account", ["V2"], indirect=True)
+def test_a_user_merges_from_a_read_only_repository(account):
+    with home_of_user() as account.home:
+        account.create(retention="workqueue")
+        rounds.create_consumers(account.endpoint, "S", ["W"])
+        account.send(3)
+        account.night()
+        account.purge()
+        repository = account.home / "repository" / "APP"
+        options = account.args(path=str(repository), set="latest")
+        give_to_user(account.home)
+        repository.chmod(0o500)
+        done = run_as_user("jetstream_account_restore", options)
+        assert "merge_not_logged" in [one["code"] for one in done["warning_details"]], done
+        assert account.drain("W") == [1, 2, 3]
+        assert run_as_user("jetstream_account_restore", options)["summary"]["unchanged"] == 1
+        repository.chmod(0o700)
+        assert not works("jetstream_account_restore", options)["changed"]
+        (log,) = repository.glob(".natsops-merges/*")
+        assert log.stat().st_uid == log.parent.stat().st_uid == USER

@@ -282,6 +282,7 @@ def of_manifest(manifest: Manifest, path: str, account: str, merges: Merges | No
     durable = [one for one in manifest.consumers if one.config.get("durable_name")]
     floors = {one.name: int(one.ack_floor.get("stream_seq") or 0) for one in durable}
     consumers = {one.name: int(one.delivered.get("stream_seq") or 0) for one in manifest.consumers}
+    later = {one.backup for one in merges or () if one.at > parse_ns(manifest.started_at)}
     return KnownBackup(
         account,
         stream,
@@ -293,6 +294,7 @@ def of_manifest(manifest: Manifest, path: str, account: str, merges: Merges | No
         frozenset(consumers.keys() - floors.keys()),
         of_backup(account, stream, manifest.state, floors, manifest.created, manifest.config),
         protected=merges is not None and not any(one.completes(manifest) for one in merges),
+        bypassed=bool(later) and merge_log.backup_id(manifest) not in later,
     )
 
 

@@ -29,7 +29,8 @@ class Earlier:
     """A stream as a source has it: the backup in `path`, or the last picture if `path` is empty.
 
     `taken`: seconds since the epoch. `proves`: it is a picture, and the backups before it showed no loss then.
-    `protected`: a later backup found its messages missing, and no merge has returned them all.
+    `protected`: a later backup found its messages missing, and no merge has returned them all. `bypassed`: only
+    other backups were merged since. That raises the sequences too, so they prove nothing.
     """
 
     state: State
@@ -37,6 +38,7 @@ class Earlier:
     path: str = ""
     proves: bool = False
     protected: bool = False
+    bypassed: bool = False
 
     @property
     def source(self) -> str:
@@ -111,7 +113,7 @@ def find_losses(
         if losses:
             groups = _by_incarnation(losses) if now is None or now.traits.mergeable else [losses]
             # A replacement would undo the restore before it, or discard what an interrupted merge has saved.
-            merges = len(groups) > 1 or key in unfinished
+            merges = len(groups) > 1 or key in unfinished or any(one.earlier.bypassed for one in losses)
             for group in groups:
                 backup = _best_backup(now, group, earlier, older)
                 found.append(_finding(now, group, backup, unlisted, compared=compared, merges=merges))
@@ -146,8 +148,8 @@ def _ended_before(backup: Earlier, later: Earlier) -> bool:
 def _best_backup(now: State | None, losses: list[_Loss], earlier: list[Earlier], older: Older) -> Earlier | None:
     wanted = max((loss.earlier.state for loss in losses), key=lambda one: one.last_seq)
     helps = functools.partial(_helps, now=now, wanted=wanted)
-    found = [one for one in earlier if one.path and helps(one.state)]
     own = [loss.earlier for loss in losses]
+    found = [one for one in earlier if one.path and (helps(one.state) or (one.bypassed and one in own))]
     return max(found, key=lambda one: (one in own, one.state.last_seq), default=None) or older(wanted.key, helps)
 
 
@@ -213,7 +215,9 @@ def _loss(now: State | None, earlier: Earlier) -> _Loss | None:
     before = earlier.state
     if now is None:
         return _Loss("stream_lost", earlier, before.messages, "No live server has it.")
-    if is_recreated(now, before) and not _may_be_merged(now, earlier):
+    # A queue can have finished all jobs that would show it.
+    hidden = earlier.bypassed and now.traits.queue and now.first_seq > before.last_seq
+    if hidden or (is_recreated(now, before) and not _may_be_merged(now, earlier)):
         detail = (
             f"Its messages up to sequence {before.last_seq} are not the ones that it had. It was created again, empty,"
             " or rolled back, and then used."

@@ -177,7 +177,7 @@ class KnownBackup:
 
     `account` is a name or an id. `consumers` maps the names of consumers to the last sequence that they delivered.
     `ephemeral`: the names of those that are not durable. `state`: how far the stream was.
-    `protected`: as in `Earlier`.
+    `protected`, `bypassed`: as in `Earlier`.
     """
 
     account: str
@@ -190,12 +190,17 @@ class KnownBackup:
     ephemeral: frozenset[str] = frozenset()
     state: State | None = None
     protected: bool = False
+    bypassed: bool = False
 
     def earlier(self) -> Earlier:
         """The same as a source for `find_losses`."""
         state = self.state or State(self.account, self.stream, last_seq=self.last_seq)
         return Earlier(
-            dataclasses.replace(state, account=self.account), self.taken, self.path, protected=self.protected
+            dataclasses.replace(state, account=self.account),
+            self.taken,
+            self.path,
+            protected=self.protected,
+            bypassed=self.bypassed,
         )
 
 

@@ -11,13 +11,14 @@ import typing as t
 from ..._nats import metadata
 from ..._nats.model import ConsumerInfo, Json, StreamInfo, StreamState
 from ..._nats.normal import EMPTY, Change, consumer_changes, stream_changes
+from ..._nats.unfinished import HOLD
 from ..._snapshot.states import is_recreated, of_backup, on_conflict_for, traits_of
 from ..manifest import ConsumerRecord, Manifest, sequences
 
 _STATE = ("messages", "first_seq", "last_seq", "first_ts", "last_ts", "bytes")
 MARKER, DIFFERED = metadata.MARKER, metadata.DIFFERED
 #: Metadata of a held stream: the subjects that it gets back when it is restored, as JSON.
-HELD = "natsops.held"
+HELD = HOLD.key
 # A restore sets these fields of a consumer for its position's sake.
 _OF_POSITION = ("pause_until", "opt_start_seq", "opt_start_time")
 

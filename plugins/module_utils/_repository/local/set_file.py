@@ -176,7 +176,11 @@ def update(
     except InvalidBackupError:
         before = None
     members = {name: member for name, member in before.streams.items() if name in existing} if before else {}
-    members.update({result.stream: member_of(result) for result in results if result.stream in existing})
+    for result in (one for one in results if one.stream in existing):
+        earlier, members[result.stream] = members.get(result.stream), member_of(result)
+        if earlier and earlier.digest and getattr(result.failure, "error", "") == "restore_unfinished":
+            # The restore that finishes the stream needs this backup.
+            members[result.stream] = dataclasses.replace(earlier, status="carried", reason=result.reason)
     complete = is_complete(members)
     content = (account, complete, members, consistent)
     if before and (before.account, before.complete, dict(before.streams), before.consistent) == content:

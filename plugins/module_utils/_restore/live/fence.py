@@ -19,8 +19,7 @@ from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, NatsError, PermissionDeniedError
 from ..._nats.metadata import with_note
 from ..._nats.model import StreamInfo
-from ..._nats.unfinished import MERGING_SET, REPLACING, with_own_subjects
-from ..recover.recreated import HOLD
+from ..._nats.unfinished import HOLD, MERGING_SET, REPLACING, with_own_subjects
 
 _PATIENCE = 5.0
 _ATTEMPTS = 5

@@ -157,7 +157,7 @@ async def _compare(js: JetStream, stored: Stored, info: StreamInfo, held: Ranges
     # A mirror that was created again has the same messages, but its consumers have not seen the earlier ones.
     continues = proven and not info.config.get("mirror")
     # A merge or its rollback gives the same stream a new creation time.
-    old = min([time_ns(info.created), *(one.previous for one in merges)]) <= newest
+    old = (merges[-1].previous if merges else time_ns(info.created)) <= newest
     if continues or born or old or any(one.backup == stored.id for one in merges) or merged_at(info.config) > newest:
         return History(Kind.SAME, last)
     return History(Kind.UNKNOWN, last)

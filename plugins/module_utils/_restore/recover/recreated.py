@@ -16,15 +16,13 @@ import json
 from ..._base.times import parse_ns
 from ..._nats.metadata import merged_at
 from ..._nats.model import ConsumerInfo, Json, StreamInfo
-from ..._nats.subjects import Fence
-from ..._nats.unfinished import REPLACING
+from ..._nats.unfinished import HOLD
 from ..._repository.checks.compare import HELD, went_back
 from ..._repository.manifest import ConsumerRecord, Manifest
 
 #: A stream since its backup. RECREATED: created again, and still empty. BEHIND: recreated or set back, and written to
 #: since. INTACT: not behind its backup. OTHER: another stream of that name. ABSENT: it does not exist.
 RECREATED, BEHIND, INTACT, OTHER, ABSENT = "recreated", "behind", "intact", "other", "absent"
-HOLD = Fence(HELD, REPLACING.prefix)
 
 
 def same_birth(left: str, right: str) -> bool:
