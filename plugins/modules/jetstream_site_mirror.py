@@ -34,6 +34,7 @@ options:
     description:
       - Placement of new mirrors. Existing mirrors keep theirs, unless you set this option.
       - If both sites are clusters of one super-cluster, the default is the cluster that you connect to.
+        Otherwise a mirror without a seed gets the placement of its origin, if this cluster can satisfy it.
     type: dict
     suboptions:
       cluster:

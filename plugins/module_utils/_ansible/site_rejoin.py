@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import typing as t
 
+from .._base.notes import Note
 from .._base.text import count, duration, listing
 from .._nats.errors import OptionsError
 from .._sites.errors import PromotionError
@@ -50,6 +51,7 @@ async def rejoin(context: Context) -> Outcome:
         diff,
         (
             *both.warnings,
+            *both.demotion.warnings,
             *(_own_messages(one) for one in results if one.diverged_messages),
             *(text for one in results for text in one.warnings),
         ),
@@ -58,7 +60,7 @@ async def rejoin(context: Context) -> Outcome:
     )
 
 
-def _own_messages(one: Rejoined) -> str:
+def _own_messages(one: Rejoined) -> Note:
     """Split brain is never passed over in silence."""
     number, where = one.diverged_messages, "" if one.diverged else f" They are in {one.saved}."
     text = f"the site that returned has {count(number, 'message')} of its own behind sequence {one.common_seq}.{where}"

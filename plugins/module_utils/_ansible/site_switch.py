@@ -29,7 +29,7 @@ async def switch(context: Context) -> Outcome:
         any(one.changed for one in results),
         totals(results),
         diff_of(results),
-        (*both.warnings, *all_warnings(results, domain)),
+        (*both.warnings, *all_warnings(results, domain), *both.demotion.warnings),
         failure_of(results, None),
         switched_sentence(results, check=context.check_mode, took=context.took),
     )

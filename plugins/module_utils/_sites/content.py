@@ -19,6 +19,7 @@ from .._nats.deleted import stream_and_deleted
 from .._nats.errors import ApiError, PermissionDeniedError, TooLargeError
 from .._nats.fence import noted_positions, unfenced_config
 from .._nats.model import Json, StoredMessage, StreamInfo, StreamState
+from .._nats.subjects import filters_of
 from .._repository.manifest import reported_sources, source_key
 from .._restore.origins.followers import last_copied_live
 from .._snapshot.ranges import Ranges
@@ -88,6 +89,21 @@ async def content_of(js: JetStream, name: str) -> Content:
     if not info.state.messages:
         return Content(js, info, Ranges())  # after some purges, servers list only a part of what is deleted
     return Content(js, info, Ranges([(max(first, 1), last)]).without(Ranges.of(deleted)))
+
+
+async def next_message(js: JetStream, name: str, reader: Json, after: int) -> StoredMessage | None:
+    """The first message after a sequence that a consumer or source would take, without its payload."""
+    found = [await js.message(name, after + 1, next_of=one, payload=False) for one in filters_of(reader)]
+    return min((one for one in found if one and one.sequence > after), key=lambda one: one.sequence, default=None)
+
+
+async def has_message(js: JetStream, name: str, reader: Json, after: int, until: int = 2**64) -> bool:
+    """Whether there is a `next_message` up to the sequence `until`. True if that cannot be seen."""
+    try:
+        message = await next_message(js, name, reader, after)
+    except (PermissionDeniedError, TooLargeError):
+        return True
+    return message is not None and message.sequence <= until
 
 
 def as_mirrored(message: StoredMessage, stripped: tuple[bytes, ...] = ()) -> StoredMessage:

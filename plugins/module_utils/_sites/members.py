@@ -13,10 +13,11 @@ import typing as t
 from .._base.times import ZERO, now
 from .._nats.api import JetStream
 from .._nats.errors import NatsError, OptionsError, RequestTimeoutError
-from .._nats.fence import is_fenced, unfenced_consumer
+from .._nats.fence import is_fenced, unfenced_config, unfenced_consumer
 from .._nats.kv import Bucket, deleted
 from .._nats.listing import subject_pages
 from .._nats.model import ConsumerInfo, Json, StreamInfo
+from .._nats.release_lines import Line
 from .._repository.checks.compare import keeps_position
 from .._repository.selection import Selector
 from .._restore.live.marker import marker_of
@@ -115,6 +116,12 @@ def _is_here(js: JetStream, member: Member) -> bool:
     return its == own if its else origin is None or origin.site != own
 
 
+def _declared_here(member: Member) -> bool:
+    """Whether an application has replaced the mirror of its own mirror by one of a stream on this site."""
+    local = member.mirror and not member.mirror.get("external")
+    return bool(local and member.record and member.record.origin.name != member.origin_name)
+
+
 async def streams_of(js: JetStream, wanted: t.Callable[[str], bool]) -> dict[str, StreamInfo]:
     """All streams of an account by their names, also the wanted ones that are electing a leader just now."""
     listing = await js.streams()
@@ -156,7 +163,7 @@ async def find_members(
     names = sorted(external | (records.keys() & infos.keys()) | promotions.keys())
     revisions = dict(zip(names, await asyncio.gather(*(bucket.promotion(name) for name in names))))
     every = [Member(name, infos.get(name), records.get(name), *revisions[name]) for name in names]
-    members = [one for one in every if _is_here(js, one)]
+    members = [one for one in every if _is_here(js, one) and not _declared_here(one)]
     selector = Selector((one.origin_name for one in members), streams, exclude)
     if selector.missing:
         raise OptionsError(
@@ -299,13 +306,20 @@ async def look_at_origin(js: JetStream, info: StreamInfo, mirror: str, known: St
     silent = tuple(sorted({*listing.missing, *listing.offline})) if listing else ()
     earlier = known.consumers if known and known.origin.created == info.created else ()
     consumers = {one.name: one for one in earlier if one.name in silent}
-    consumers.update({one.name: _carried(one, info.last_seq) for one in kept})
-    record = StreamRecord(mirror, origin_of(js, info), now(), tuple(consumers.values()))
+    consumers.update({one.name: _carried(one, info.last_seq, js.line) for one in kept})
+    # A setting that has changed since is the application's own.
+    was, declared = (unfenced_config(known.origin.config), known.declared) if known else ({}, {})
+    config = unfenced_config(info.config)
+    declared = {name: value for name, value in declared.items() if was.get(name) == config.get(name)}
+    record = StreamRecord(mirror, origin_of(js, info), now(), tuple(consumers.values()), declared=declared)
     return Seen(record, {one.name: one.num_pending for one in kept}, silent)
 
 
-def _carried(consumer: ConsumerInfo, last_seq: int) -> CarriedConsumer:
+def _carried(consumer: ConsumerInfo, last_seq: int, line: Line) -> CarriedConsumer:
     delivered, floor = (int(one.get("stream_seq") or 0) for one in (consumer.delivered, consumer.ack_floor))
     config = unfenced_consumer(consumer.config)
     waits = not consumer.delivered.get("consumer_seq") and int(config.get("opt_start_seq") or 0) > last_seq + 1
-    return CarriedConsumer(consumer.name, config, delivered, floor, consumer.num_ack_pending, consumer.created, waits)
+    # Before 2.14, the floor is 0 until the first acknowledgement. A restore counts one delivery to mark a true 0.
+    from_first = not floor and (line.resets_consumers or bool(consumer.ack_floor.get("consumer_seq")))
+    pending, created = consumer.num_ack_pending, consumer.created
+    return CarriedConsumer(consumer.name, config, delivered, floor, pending, created, waits, from_first)

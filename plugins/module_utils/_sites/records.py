@@ -41,7 +41,7 @@ _PLAIN = re.compile(r"[A-Za-z0-9_-]+")
 _ENCODED = "b32."
 _CONSUMER = s.record(
     {"name": s.name, "config": s.mapping, "delivered": s.count, "ack_floor": s.count},
-    {"pending": s.count, "created": s.moment_or_nothing, "waits": s.flag},
+    {"pending": s.count, "created": s.moment_or_nothing, "waits": s.flag, "from_first": s.flag},
 )
 _ORIGIN = s.record(
     {
@@ -58,7 +58,7 @@ _ORIGIN = s.record(
 _SHAPES: dict[str, s.Shape] = {
     "stream": s.record(
         {"stream": s.name, "origin": _ORIGIN, "seen": s.moment, "consumers": s.listed(_CONSUMER)},
-        {"sources": s.mapped(s.count)},
+        {"sources": s.mapped(s.count), "declared": s.mapping},
     ),
     "promoted": s.record(
         {
@@ -120,7 +120,8 @@ class CarriedConsumer:
     """A consumer of the origin. `delivered` and `ack_floor` are sequences of the stream, not of the consumer.
 
     `pending` counts the messages that were delivered and not acknowledged. `created`: RFC 3339, empty if unknown.
-    `waits`: its stream has not reached its `opt_start_seq` yet.
+    `waits`: its stream has not reached its `opt_start_seq` yet. `from_first`: its floor is 0 because it begins at the
+    first message, and not because its server hides its start.
     """
 
     name: str
@@ -130,6 +131,7 @@ class CarriedConsumer:
     pending: int = 0
     created: str = ""
     waits: bool = False
+    from_first: bool = False
 
 
 @dataclasses.dataclass(frozen=True)
@@ -139,6 +141,7 @@ class StreamRecord:
     `deleted`: messages that the mirror has and the origin has deleted, as first and last sequences. `sources`: how
     far the messages of the mirror reach into each source of the origin, by its key. `queue`: its jobs, if it has any.
     `behind`: the messages of the origin behind the end of the mirror; `None` if nobody has listed them.
+    `declared`: the application's settings where an earlier move has given the origin others.
     """
 
     stream: str
@@ -149,6 +152,7 @@ class StreamRecord:
     sources: t.Mapping[str, int] = dataclasses.field(default_factory=dict)
     queue: QueueRecord | None = None
     behind: tuple[tuple[int, int], ...] | None = None
+    declared: Json = dataclasses.field(default_factory=dict)
 
     kind: t.ClassVar[Kind] = "stream"
 
@@ -218,6 +222,7 @@ def parse(key: str, value: bytes) -> Record:
         _check_configurations(body)
         body["deleted"] = read_ranges(body.get("deleted", []), "deleted")
         body["behind"] = None if body.get("behind") is None else read_ranges(body["behind"], "behind")
+        body["declared"] = body.get("declared") or {}
         body["queue"] = read_queue(body.get("queue"))
     except KeyError:
         raise _foreign(key, "its kind is unknown") from None
@@ -247,7 +252,8 @@ def _check_names(body: Json) -> None:
 
 def _check_configurations(body: Json) -> None:
     """Raise ValueError if a configuration has a wrong type. It would be sent to a server as it is."""
-    wrong = wrong_in_config(body["origin"]["config"], choices=False)
+    config, declared = body["origin"]["config"], body.get("declared") or {}
+    wrong = wrong_in_config(config, choices=False) or wrong_in_config({**config, **declared}, choices=False)
     for one in body.get("consumers", ()):
         wrong = wrong or wrong_in_consumer(one["config"])
     if wrong:

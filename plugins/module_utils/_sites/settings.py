@@ -27,16 +27,16 @@ SETTINGS: dict[str, When] = {
     "max_age": "created",
     "max_msgs_per_subject": "created",
     "storage": "created",
-    "compression": "created",
     "retention": "created",
     "max_consumers": "created",
-    "metadata": "created",
     "persist_mode": "created",
     # Without these flags, a mirror stops at the first message with such a header.
     "allow_msg_ttl": "created",
     "allow_rollup_hdrs": "always",
     "allow_direct": "always",
     "description": "always",
+    "compression": "always",
+    "metadata": "always",
     # A mirror also has what was deleted one by one at its origin. With these limits, it would drop what is still there.
     "max_msgs": "promoted",
     "max_bytes": "promoted",
@@ -63,6 +63,8 @@ SETTINGS: dict[str, When] = {
     "subject_delete_marker_ttl": "promoted",
     "allow_msg_counter": "restored",
 }
+#: A site can force other values than the application has declared.
+OF_THE_SITE = ("name", "placement", "num_replicas", "storage")
 #: At a promotion these are as large as at the origin, or as large as the mirror is. So they delete nothing.
 SIZES = {"max_msgs": "messages", "max_bytes": "bytes"}
 #: The mirror of a queue also has the finished jobs. So it gets this limit only at its promotion.

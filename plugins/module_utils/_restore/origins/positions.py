@@ -143,7 +143,7 @@ async def find_positions(js: JetStream, backup: Backup, config: Json, traces: Tr
     positions = []
     for source in config.get("sources") or []:
         key = source_key(source)
-        if key in had or key in traces.kept:
+        if key in had or key in traces.kept or key in records:
             positions.append(await _position(js, backup, source, traces, records.get(key)))
     return positions
 

@@ -7,12 +7,14 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import dataclasses
 import os
 import typing as t
 
 from ..._base.locks import hold
 from ..._base.lookup import is_dir
+from ..._base.notes import Note
 from ..._base.progress import meter
 from ..._base.threads import in_thread
 from ..._base.times import parse_ns
@@ -80,7 +82,7 @@ class Mirrored:
     later: tuple[str, ...] = ()
     takes_jobs: str = ""
     failure: NatsError | None = None
-    warnings: tuple[str, ...] = ()
+    warnings: tuple[Note, ...] = ()
 
     @property
     def changed(self) -> bool:
@@ -213,7 +215,7 @@ class Mirroring:
         return dataclasses.replace(result, takes_jobs=takes, warnings=warnings)
 
     async def _create(self, origin: StreamInfo, config: Json, later: tuple[str, ...], check: bool) -> Mirrored:
-        name, warnings, seeded = str(config["name"]), tuple[str, ...](), 0
+        name, warnings, seeded = str(config["name"]), tuple[Note, ...](), 0
         if check:
             self._predict(origin, config)
         if self._seeds is not None:
@@ -224,12 +226,22 @@ class Mirroring:
             warnings, seeded = ((note,) if found.why else ()), found.messages
         if not check and not seeded:
             try:
-                await self._session.js.create_stream(config)
+                config = await self._create_placed(config, origin.config.get("placement"))
             except ApiError as exc:
                 raise with_remedy(exc) from None
         return Mirrored(
             origin.name, name, "created", config=config, seeded=seeded, messages=seeded, later=later, warnings=warnings
         )
+
+    async def _create_placed(self, config: Json, placement: Json | None) -> Json:
+        """Prefer the placement that the application declares. To set it at the promotion would move the stream."""
+        js = self._session.js
+        if placement and js.clustered and not config.get("placement"):
+            with contextlib.suppress(ApiError):
+                await js.create_stream({**config, "placement": placement})
+                return {**config, "placement": placement}
+        await js.create_stream(config)
+        return config
 
     def _predict(self, origin: StreamInfo, config: Json) -> None:
         """Raise the error with which this site's account would refuse the mirror."""

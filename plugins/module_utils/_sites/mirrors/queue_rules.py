@@ -15,6 +15,7 @@ import re
 import typing as t
 from array import array
 
+from ..._base.notes import Note
 from ..._base.text import count, listing
 from ..._cluster.findings.finding import CRITICAL, INFO, WARNING, Finding
 from ..._nats.model import ConsumerInfo, Json, StoredMessage, StreamInfo
@@ -165,7 +166,7 @@ def purged(mirror: str, jobs: Ranges, needed: Ranges) -> Finding:
     return Finding("mirror_purged", WARNING, (mirror,), detail, remedy)
 
 
-def as_warning(finding: Finding, jobs: Ranges | None = None, **data: str) -> str:
+def as_warning(finding: Finding, jobs: Ranges | None = None, **data: str) -> Note:
     """A finding as setup and sync say it."""
     return about(finding.objects[0], "jobs_at_risk", finding.id, f"{finding.detail} {finding.remedy}", jobs, **data)
 
@@ -187,7 +188,7 @@ def replaying(mirror: str, consumers: t.Iterable[ConsumerInfo | CarriedConsumer]
     }
 
 
-def replay_notes(mirror: str, consumers: t.Iterable[ConsumerInfo | CarriedConsumer]) -> list[str]:
+def replay_notes(mirror: str, consumers: t.Iterable[ConsumerInfo | CarriedConsumer]) -> list[Note]:
     """`replaying` as warnings."""
     return [as_warning(finding, consumer=name) for name, finding in replaying(mirror, consumers).items()]
 

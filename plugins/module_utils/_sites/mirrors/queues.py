@@ -56,11 +56,16 @@ async def subjects_of(
     return list(dict.fromkeys(subjects))
 
 
-async def why_harmful(js: JetStream, origin: StreamInfo, *, stored: bool) -> str:
-    """Why a new mirror would cost its origin jobs; empty if it would not. `stored`: as `new` of `subjects_of`."""
+async def why_harmful(
+    js: JetStream, origin: StreamInfo, *, stored: bool, counts: t.Callable[[ConsumerInfo], bool] | None = None
+) -> str:
+    """Why a new mirror would cost its origin jobs; empty if it would not.
+
+    `stored`: as `new` of `subjects_of`. `counts`: selects the consumers that will be there; by default all.
+    """
     if not is_queue(origin.config):
         return ""
-    consumers = (await js.consumers(origin.name)).items
+    consumers = list(filter(counts, (await js.consumers(origin.name)).items))
     why, remedy = says.unserved(origin.config, await subjects_of(js, origin, consumers, new=stored), consumers)
     return why and f"{why}. With a mirror, it would lose jobs that no worker got. {remedy}"
 

@@ -10,6 +10,7 @@ import asyncio
 import dataclasses
 import enum
 
+from ..._base.notes import Note
 from ..._base.text import count
 from ..._base.waiting import until
 from ..._nats.api import JetStream
@@ -67,7 +68,7 @@ class Carried:
     behind: int = 0
     consumed: int = 0
     failure: NatsError | None = None
-    warnings: tuple[str, ...] = ()
+    warnings: tuple[Note, ...] = ()
     cause: SkipCause | None = None
 
 
@@ -106,7 +107,7 @@ async def _carry(
         return _skipped(member, SkipCause.ORIGIN_RECREATED, found.created)
     record = (await look_at_origin(there, found, member.name, known)).record
     record = await with_history(bucket.js, there, record, known)
-    mirror, warnings = None, list[str]()
+    mirror, warnings = None, list[Note]()
     if is_queue(found.config):
         record, mirror, warnings = await _with_jobs(bucket.js, there, record, record if new else known)
     kept = dataclasses.replace(record, queue=record.queue.short() if record.queue else None)
@@ -139,7 +140,7 @@ async def _carry(
 
 async def _with_jobs(
     here: JetStream, there: JetStream, record: StreamRecord, known: StreamRecord | None
-) -> tuple[StreamRecord, Content, list[str]]:
+) -> tuple[StreamRecord, Content, list[Note]]:
     """The record of a queue with its jobs, its mirror, and warnings."""
     origin = await content_of(there, record.origin.name)
     mirror, listing = await content_of(here, record.stream), await there.consumers(record.origin.name)

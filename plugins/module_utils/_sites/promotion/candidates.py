@@ -10,7 +10,7 @@ import dataclasses
 import re
 import typing as t
 
-from ..._base.notes import Kind
+from ..._base.notes import Kind, Note
 from ..._nats.api import JetStream
 from ..._nats.errors import PermissionDeniedError, TooLargeError
 from ..._nats.fence import unfenced_config
@@ -127,10 +127,10 @@ async def parted(origin: Content, mirror: Content, until: int) -> int | None:
         return None
 
 
-def silent_notes(ready: Ready) -> list[str]:
+def silent_notes(ready: Ready) -> list[Note]:
     """Warnings about the consumers of the origin that do not answer."""
     known = {one.name for one in ready.record.consumers}
-    notes: list[str] = []
+    notes = []
     for name in ready.silent:
         now = "It begins at its position of the last site_sync." if name in known else "Create it again on this site."
         kind: Kind = "position_unproven" if name in known else "consumer_missing"

@@ -18,13 +18,14 @@ import typing as t
 from ..._base import files
 from ..._base import shapes as s
 from ..._base.files import SIDE_FILE, read_optional
+from ..._base.notes import Note
 from ..._base.shapes import stamped
 from ..._base.text import count
 from ..._nats.account_limits import wants_max_bytes
 from ..._nats.api import JetStream
 from ..._nats.errors import PermissionDeniedError, TooLargeError
 from ..._nats.fence import unfenced_config
-from ..._nats.model import Json, is_queue
+from ..._nats.model import Json, StreamInfo, is_queue
 from ..._nats.session import Session
 from ..._repository.formats import read_note
 from ..._repository.local.directory import os_errors
@@ -32,7 +33,7 @@ from ..._repository.local.safety import SafetyDirectory, default_root
 from ..._restore.live.configuration import without_marker
 from ..._restore.live.marker import marker_of
 from ..._restore.origins.followers import followers_of
-from ..._restore.origins.starts import skip_copied
+from ..._restore.origins.starts import needed_starts, note_on_start, skip_copied
 from ..._restore.plan import look_at_target
 from ..._snapshot.ranges import Ranges
 from ..._snapshot.states import time_ns
@@ -42,8 +43,9 @@ from ..members import Member, SiteBucket, look_at_origin
 from ..mirrors.config import Choices, Link, for_server, mirror_config, why_no_consumer, why_no_tier, why_stopped
 from ..mirrors.queues import why_harmful
 from ..records import Promotion
+from ..settings import OF_THE_SITE
 from .plan import following
-from .restore_as import back_up, restore_as_mirror
+from .restore_as import back_up, follower_notes, restore_as_mirror
 
 _AT_ONCE = 4
 _NAME = "compared.json"
@@ -98,7 +100,8 @@ async def compare_old_stream(here: JetStream, there: JetStream, member: Member) 
 class Demotion:
     """Makes old streams mirrors. `link`: how they reach this site. `root`: the directory for their backups.
 
-    `copy`: copy everything over the link, in place of a restore from the backup.
+    `copy`: copy everything over the link, in place of a restore from the backup. `warnings`: about the streams of the
+    other site that source from the old ones.
     """
 
     def __init__(self, here: JetStream, there: Session, link: Link, root: str, bucket: str, *, copy: bool) -> None:
@@ -107,6 +110,7 @@ class Demotion:
         self._slots = asyncio.Semaphore(_AT_ONCE)
         js = there.js
         self._restores = asyncio.Semaphore(js.line.parallel_restores(js.clustered))
+        self.warnings: list[Note] = []
 
     async def run(self, demoted: Demoted) -> str:
         """Replace the old stream by a mirror; returns the path of its backup, empty without one."""
@@ -172,27 +176,34 @@ class Demotion:
         """Replace the stream by an empty mirror, which copies everything over the link."""
         js, name = self._there.js, str(config["name"])
         if js.line.source_identity:
-            await skip_copied(js, name, await followers_of(js, name, await look_at_target(js)))
+            followers = await followers_of(js, name, await look_at_target(js))
+            self.warnings += await skip_copied(js, name, followers)
+            self.warnings += [
+                note_on_start(one.info.name, one.api, name, start)
+                for one in followers
+                for start in needed_starts(None, one).values()
+            ]
         await js.delete_stream(name)
         await js.create_stream(config)
+
+    async def refusal(self, here: StreamInfo) -> SiteError | None:
+        """The error if a stream that took over cannot have a mirror."""
+        begin = f"The stream {here.name} cannot have a mirror"
+        why = await why_harmful(self._here, here, stored=False)
+        if why:
+            text = f"{begin}: {why}. Then run again. Until then, its old stream on the other site stays fenced."
+            return SiteError(text, error="consumers_missing")
+        why = why_no_consumer(here, self._here.line) or why_stopped(here.config, self._there.js.line)
+        why = why or why_no_tier(here.config, await self._here.start(), self._here.line)
+        return SiteError(f"{begin}: {why}. Then run again.", error="mirror_refused") if why else None
 
     async def _replace(self, demoted: Demoted) -> str:
         js, member = self._there.js, demoted.member
         name = member.origin_name
         here = await self._here.stream_info(member.name)
-        why = await why_harmful(self._here, here, stored=False)
-        if why:
-            raise SiteError(
-                f"The stream {member.name} cannot have a mirror: {why}. Then run again. Its old stream on the other"
-                " site is fenced, and stays.",
-                error="consumers_missing",
-            )
-        why = why_no_consumer(here, self._here.line) or why_stopped(here.config, js.line)
-        why = why or why_no_tier(here.config, await self._here.start(), self._here.line)
-        if why:
-            raise SiteError(
-                f"The stream {member.name} cannot have a mirror: {why}. Then run again.", error="mirror_refused"
-            )
+        refusal = await self.refusal(here)
+        if refusal:
+            raise refusal
         old = demoted.old
         before = old.info.config if old else demoted.promotion.origin.config
         wanted = await self._mirror(following(before, here.config), member.name)
@@ -206,7 +217,10 @@ class Demotion:
         # The jobs of a queue are few, and most of the old ones are finished.
         if backup is not None and demoted.usable and not is_queue(here.config) and not self._copy:
             changes = {**dict.fromkeys(before), **wanted}
-            await restore_as_mirror(self._there, backup, changes, self._root, self._restores, until=demoted.usable)
+            done = await restore_as_mirror(
+                self._there, backup, changes, self._root, self._restores, until=demoted.usable
+            )
+            self.warnings += follower_notes(done, name)
             await self._equal_or_anew(member, wanted)
         else:
             await self._require_unchanged(old)
@@ -249,7 +263,10 @@ class Demotion:
         """Write into the bucket of the other site what it needs to take over again, and forget its old promotion."""
         name = demoted.member.origin_name
         seen = await look_at_origin(self._here, await self._here.stream_info(demoted.member.name), name)
-        record = dataclasses.replace(seen.record, sources=demoted.promotion.sources)
+        known, live = demoted.member.record, seen.record.origin.config
+        before = {**demoted.promotion.origin.config, **(known.declared if known else {})}
+        declared = {key: before.get(key) for key in OF_THE_SITE if before.get(key) != live.get(key)}
+        record = dataclasses.replace(seen.record, sources=demoted.promotion.sources, declared=declared)
         _old, revision = await self._bucket.stream_record(name)
         await self._bucket.store(record, revision)
         promotion, revision = await self._bucket.promotion(name)

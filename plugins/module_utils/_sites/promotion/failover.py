@@ -10,6 +10,7 @@ import asyncio
 import dataclasses
 import typing as t
 
+from ..._base.notes import Note
 from ..._base.waiting import retried
 from ..._nats.api import JetStream
 from ..._nats.errors import NatsError
@@ -75,7 +76,7 @@ class Failover:
         self._other, self._options = other, options
         self._work = TakeOver(session, bucket, members, options.root)
         self._fenced: set[str] = set()
-        self._leaks: dict[str, str] = {}
+        self._leaks: dict[str, Note] = {}
         self.site = ""
         self.answers = False
         self.failure: NatsError | None = None

@@ -13,6 +13,7 @@ import contextlib
 import dataclasses
 import typing as t
 
+from ..._base.notes import Note
 from ..._base.text import listing
 from ..._base.waiting import until
 from ..._nats.api import JetStream
@@ -38,7 +39,7 @@ class Fenced:
     """`changed`: the streams that took or delivered messages until now. `warnings`: by stream, what still does."""
 
     changed: frozenset[str] = frozenset()
-    warnings: t.Mapping[str, str] = dataclasses.field(default_factory=dict)
+    warnings: t.Mapping[str, Note] = dataclasses.field(default_factory=dict)
 
 
 async def hold_publishers(js: JetStream, names: t.Iterable[str]) -> None:
@@ -183,7 +184,7 @@ async def _delivering(js: JetStream, info: StreamInfo) -> list[ConsumerInfo]:
     return [one for one in workers if fence_pause(one.config)]
 
 
-async def _pause(js: JetStream, info: StreamInfo) -> tuple[bool, str]:
+async def _pause(js: JetStream, info: StreamInfo) -> tuple[bool, Note | None]:
     """Pause the consumers of a stream. Returns whether one was paused, and a warning about those that go on."""
     consumers = await _delivering(js, info)
     left, why = [one.name for one in consumers], f"nats-server {js.line} cannot pause a consumer."
@@ -197,7 +198,7 @@ async def _pause(js: JetStream, info: StreamInfo) -> tuple[bool, str]:
         f"its consumers {listing(left)} still deliver on the other site: {why} Stop the workers"
         " there. They repeat work, and their acknowledgements can finish other messages on this site."
     )
-    return len(left) < len(consumers), about(info.name, "clients_must_move", "not_paused", text) if left else ""
+    return len(left) < len(consumers), about(info.name, "clients_must_move", "not_paused", text) if left else None
 
 
 async def _pause_until(js: JetStream, stream: str, name: str, end: str | None) -> None:

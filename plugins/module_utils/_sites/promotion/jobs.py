@@ -10,12 +10,12 @@ import contextlib
 import dataclasses
 import typing as t
 
+from ..._base.notes import Note
 from ..._base.text import count, listing
 from ..._base.waiting import until
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, NatsError, PermissionDeniedError
 from ..._nats.fence import noted_positions, unfenced_config
-from ..._nats.listing import subject_pages
 from ..._nats.model import ConsumerInfo, Json, Listing, StoredMessage, is_queue
 from ..._nats.release_lines import Line
 from ..._nats.subjects import filters_of, takes
@@ -31,6 +31,7 @@ from ..records import CarriedConsumer, QueueRecord
 from ..settings import PER_SUBJECT, SIZES
 from .candidates import Ready
 from .consumers import start_of
+from .declaration import most_of_a_subject
 
 # A mirror acknowledges what it has copied about once a second.
 _PATIENCE = 3.0
@@ -45,7 +46,7 @@ class Settled:
     ready: Ready
     left: Ranges | None = None
     deleted: int = 0
-    warnings: tuple[str, ...] = ()
+    warnings: tuple[Note, ...] = ()
 
 
 async def settle(js: JetStream, ready: Ready, parted: int, copies: t.Sequence[str], *, check: bool) -> Settled:
@@ -155,8 +156,8 @@ async def _wait_for_mirror(js: JetStream, name: str, origin: Content) -> None:
     await until(lambda: origin.js.consumers(origin.info.name), acknowledged, _PATIENCE, pause=0.1)
 
 
-def _about_jobs(name: str, stranded: Ranges, purged: Ranges) -> list[str]:
-    found: list[str] = []
+def _about_jobs(name: str, stranded: Ranges, purged: Ranges) -> list[Note]:
+    found = []
     if stranded:
         text = (
             f"it keeps {some_jobs(stranded)} for its consumers. They had left its origin while the consumers there"
@@ -169,7 +170,7 @@ def _about_jobs(name: str, stranded: Ranges, purged: Ranges) -> list[str]:
     return found
 
 
-def _about_unwanted(line: Line, ready: Ready) -> list[str]:
+def _about_unwanted(line: Line, ready: Ready) -> list[Note]:
     """Before 2.14, copies do not acknowledge. A server allows for that only in streams that it has loaded as queues."""
     origin, workers = unfenced_config(ready.record.origin.config), [one.config for one in ready.record.consumers]
     if origin.get("retention") != "interest" or line.durable_mirrors or not (line.promotes_mirrors and workers):
@@ -182,7 +183,7 @@ def _about_unwanted(line: Line, ready: Ready) -> list[str]:
     return [about(ready.member.name, "restart_needed", "unconsumed_subjects", text)] if left else []
 
 
-def _about_gaps(queue: QueueRecord, mirror: Json, origin: Json) -> list[str]:
+def _about_gaps(queue: QueueRecord, mirror: Json, origin: Json) -> list[Note]:
     """What may be missing although the mirror had copied it. A living origin shows that exactly."""
     if queue.lacking:
         text = f"at the last site_sync it lacked {count(queue.lacking, 'open job')} of its origin."
@@ -194,7 +195,7 @@ def _about_gaps(queue: QueueRecord, mirror: Json, origin: Json) -> list[str]:
 
 async def _going_back(
     ready: Ready, queue: QueueRecord, mirror: Content, left: Ranges, certain: Ranges
-) -> tuple[tuple[CarriedConsumer, ...], list[str]]:
+) -> tuple[tuple[CarriedConsumer, ...], list[Note]]:
     """The consumers, each before the first job that it has passed and not finished; and warnings."""
     wanted = passed(queue, left, certain)
     jobs, unread = list[StoredMessage](), 0
@@ -204,7 +205,7 @@ async def _going_back(
             break
         jobs.append(job)
     returns = rewinds(queue, jobs, certain)
-    consumers, notes = [], list[str]()
+    consumers, notes = [], list[Note]()
     for consumer in ready.record.consumers:
         back = returns.get(consumer.name, Rewind(unread))
         if back.given_up:
@@ -222,7 +223,7 @@ async def _going_back(
     return tuple(consumers), notes
 
 
-async def _without_acknowledged(mirror: Content, consumers: t.Iterable[CarriedConsumer]) -> list[str]:
+async def _without_acknowledged(mirror: Content, consumers: t.Iterable[CarriedConsumer]) -> list[Note]:
     """Delete the jobs before each consumer's start. A consumer of a work queue begins at its first job."""
     name = mirror.info.name
     try:
@@ -237,13 +238,12 @@ async def _without_acknowledged(mirror: Content, consumers: t.Iterable[CarriedCo
     return []
 
 
-async def _limit(mirror: Content, origin: Json, *, surplus: bool) -> list[str]:
+async def _limit(mirror: Content, origin: Json, *, surplus: bool) -> list[Note]:
     """Give the mirror the limits with which it takes over. Every way of a promotion keeps them."""
     js, info = mirror.js, mirror.info
     used = {name: int(info.state.get(key) or 0) for name, key in SIZES.items()}
     if int(origin.get(PER_SUBJECT) or 0) > 0:
-        async for page in subject_pages(js, info.name, ">", f"subjects of {info.name}"):
-            used[PER_SUBJECT] = max([used.get(PER_SUBJECT, 0), *page.values()])
+        used[PER_SUBJECT] = await most_of_a_subject(js, info.name)
     changes = limits(info.config, origin, used, surplus=surplus)
     if not changes:
         return []

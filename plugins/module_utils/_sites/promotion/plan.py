@@ -11,6 +11,7 @@ import typing as t
 
 from ..._nats.fence import unfenced_config
 from ..._nats.known_fields import says_nothing
+from ..._nats.metadata import own_labels
 from ..._nats.model import Json, StreamState
 from ..._nats.normal import stream_changes
 from ..._snapshot.ranges import Ranges
@@ -110,6 +111,8 @@ def promoted_config(mirror: Json, state: StreamState, origin: Json, *, interest:
             config.pop(name, None)
         else:
             config[name] = origin[name]
+    if config.pop("metadata", None) and own_labels(origin):
+        config["metadata"] = own_labels(origin)
     for name, count in SIZES.items():
         limit = int(origin.get(name) or 0)
         if int(config.get(name) or 0) <= 0 < limit:
@@ -142,13 +145,6 @@ def least_config(mirror: Json, wanted: Json) -> Json:
     """The smallest change that promotes the mirror, for a server that refuses `wanted`."""
     config = {name: value for name, value in mirror.items() if name not in _OF_MIRRORS}
     return {**config, **{name: wanted[name] for name in _NEEDED if name in wanted}}
-
-
-def not_adopted(origin: Json, promoted: Json) -> list[str]:
-    """The fields that a promoted stream should have taken from its origin, and does not have."""
-    names = {*_ADOPTED, *SIZES, *_OWN_LIMITS, *_FIXED, "retention", "storage", "max_consumers", "allow_msg_ttl"}
-    names -= {"sources", "duplicate_window"}
-    return sorted(one.name for one in stream_changes(promoted, origin) if one.name in names)
 
 
 def following(old: Json, successor: Json) -> Json:

@@ -8,13 +8,14 @@ from __future__ import annotations
 
 import asyncio
 import dataclasses
-import functools
 import typing as t
 
+from ..._base.notes import Note
 from ..._base.threads import in_thread
+from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, NatsError
 from ..._nats.fence import unfenced_config
-from ..._nats.model import Json, Listing, StreamInfo
+from ..._nats.model import Json, Listing, StreamInfo, StreamState
 from ..._nats.session import Session
 from ..._repository.checks.backup import Backup, inspect
 from ..._repository.local.safety import SafetyDirectory, default_root
@@ -22,22 +23,30 @@ from ..._repository.manifest import SourceRecord
 from ..._restore.live.configuration import before_sealing
 from ..._restore.preflight.relax import possible_config
 from ..._snapshot.errors import FormatError
+from ..._snapshot.reader import Snapshot
 from ..._snapshot.rewrite.source_positions import set_back
+from ..._snapshot.states import time_ns
 from ..errors import SiteError
 from ..members import Member, SiteBucket
+from ..notes import about
 from ..records import Origin, Promotion
-from ..settings import PER_SUBJECT, SIZES
-from .plan import fixed_at_creation, least_config, not_adopted, promoted_config
-from .restore_as import back_up, restore_as
+from .consumers import declared_record, restorable, with_consumers
+from .declaration import fitting_limits, harmless_settings
+from .plan import fixed_at_creation, least_config, promoted_config
+from .restore_as import back_up, follower_notes, restore_as
 from .sourcing import (
     Sourcing,
     drop_starts,
-    mirrors_by_origin,
+    keys_at_risk,
     misleading_copies,
     misled_notes,
     move_readers,
-    named_here,
+    needs_starts,
+    recorded_sourcing,
 )
+
+#: Publishers and workers wait during a restore. A larger stream rather keeps a configuration that differs.
+MOST_RESTORED = 1 << 30
 
 
 async def promote(
@@ -49,13 +58,15 @@ async def promote(
     *,
     interest: bool,
     root: str,
-) -> tuple[StreamInfo, list[str]]:
+) -> tuple[StreamInfo, list[Note]]:
     """Promote the mirror `info`; returns the stream, and warnings. Publishers can use it at once.
 
     `interest`: it has consumers. `root`: the directory for its backup, if a restore has to promote it.
     """
     js, taken = session.js, unfenced_config(origin.config)
-    wanted = promoted_config(info.config, info.state, {**taken, "sources": sourcing.started or None}, interest=interest)
+    mirror = {**info.config, **await fitting_limits(js, info, taken)}
+    wanted = _wanted(js, mirror, info.state, taken, sourcing, interest=interest)
+    started = {**wanted, "sources": sourcing.started} if sourcing.sources else wanted
     warnings = [*sourcing.warnings, *await move_readers(js, info.name, sourcing)]
     fixed = fixed_at_creation(info.config, taken)
     misleading = await misleading_copies(js, info.name, sourcing)
@@ -63,18 +74,23 @@ async def promote(
     # An update looks for schedules only in files that were written while schedules were allowed. A mirror has none.
     hidden = bool(wanted.get("allow_msg_schedules")) and in_files
     ahead = any(one.sequence > sourcing.positions[key] for key, one in misleading.items())
+    keys = await keys_at_risk(js, wanted, misleading)
+    starts = await needs_starts(js, info.name, sourcing)
+    substitutes = interest and any(restorable(one.config, js.line) for one in (await js.consumers(info.name)).items)
     # A mirror never gets a deleted tail, and the last copies of a source can have been there.
-    end = origin.last_seq if misleading else 0
-    until = end if hidden or ahead or end > info.last_seq else None
+    end = origin.last_seq if misleading or starts else 0
+    until = end if hidden or ahead or starts or end > info.last_seq else None
 
-    async def by_restore() -> list[str]:
+    async def by_restore() -> list[Note]:
         backup, config = await back_up(session, info.name, root), {**wanted, **fixed}
-        notes = await restore_promoted(session, backup, config, sourcing, root, slots, until=until)
+        notes = await restore_promoted(
+            session, backup, config, sourcing, root, slots, until=until, last_ts=origin.last_ts
+        )
         return [*notes, *_set_back_notes(info.name, ahead)]
 
     if fixed or not js.line.promotes_mirrors:
         warnings += await by_restore()
-    elif misleading or hidden:
+    elif misleading or hidden or (info.state.bytes <= MOST_RESTORED and (starts or substitutes)):
         try:
             warnings += await by_restore()
         except (NatsError, FormatError, OSError) as exc:
@@ -82,24 +98,37 @@ async def promote(
             if not (await js.stream_info(info.name)).config.get("mirror"):
                 raise
             why = f"that failed: {getattr(exc, 'message', exc)}"
-            warnings += [*misled_notes(info.name, sourcing, misleading, why), *_hidden_notes(info.name, hidden, why)]
-            warnings += await _by_update(session, info, wanted)
+            warnings += [
+                *misled_notes(info.name, sourcing, misleading, why),
+                *_hidden_notes(info.name, hidden, why),
+            ]
+            warnings += await _by_update(session, info, started)
     else:
-        warnings += await _by_update(session, info, wanted)
+        warnings += await _by_update(session, info, started)
     now = await js.stream_info(info.name)
     if now.config.get("mirror") or sorted(now.config.get("subjects") or []) != sorted(wanted.get("subjects") or []):
         raise SiteError(f"stream {info.name}: the server answered that it is promoted, and still shows a mirror.")
-    now = await drop_starts(js, now, sourcing)
-    return now, [*warnings, *_settings_notes(now, taken)]
+    again = ("not_restored", "source_position_lost")
+    warnings = [one.reworded(one + keys.get(one.origin, "")) if one.cause in again else one for one in warnings]
+    return await drop_starts(js, now, sourcing), warnings
 
 
-async def _by_update(session: Session, info: StreamInfo, wanted: Json) -> list[str]:
+def _wanted(
+    js: JetStream, mirror: Json, state: StreamState, origin: Json, sourcing: Sourcing, *, interest: bool
+) -> Json:
+    origin = {**origin, "sources": list(sourcing.sources) or None}
+    config = promoted_config(mirror, state, origin, interest=interest or not state.messages)
+    return {**config, **harmless_settings(js, mirror, state, origin)}
+
+
+async def _by_update(session: Session, info: StreamInfo, wanted: Json) -> list[Note]:
     try:
         possible, _relaxed = await possible_config(session.js, wanted, Listing(()))
         await session.js.update_stream(before_sealing(possible))
     except ApiError as exc:
         await session.js.update_stream(least_config(info.config, wanted))
-        return [f"stream {info.name}: the server refused a part of its configuration ({exc.description})."]
+        text = f"the server refused a part of its configuration ({exc.description})."
+        return [about(info.name, "configuration_changed", "refused", text)]
     return []
 
 
@@ -112,46 +141,47 @@ async def restore_promoted(
     slots: asyncio.Semaphore,
     *,
     until: int | None,
-) -> list[str]:
+    last_ts: str,
+) -> list[Note]:
     """Restore a mirror from its backup, as a stream of its own. Returns warnings.
 
     Before 2.12, no update ends a mirror. Some fields cannot be updated on any version. With `until`, the archive is
     written again: up to that sequence at least, with no position behind the end of its source, and without the index
-    that hides its schedules.
+    that hides its schedules. `last_ts`: of its origin, for a mirror that never stored a message.
     """
     records = tuple(SourceRecord(key, seq, max(backup.up_to, until or 0)) for key, seq in sourcing.positions.items())
     backup = dataclasses.replace(backup, copied=records)
-    edit = None if until is None else functools.partial(set_back, ends=sourcing.positions, last_seq=until)
+    declared = {one.name: declared_record(one) for one in backup.consumers if restorable(one.config, session.js.line)}
+    if declared:
+        backup = dataclasses.replace(backup, fitted=tuple(declared.get(one.name, one) for one in backup.consumers))
+
+    def edited(snapshot: Snapshot) -> Snapshot:
+        snapshot = with_consumers(snapshot, declared.values())
+        if until is None:
+            return snapshot
+        snapshot = set_back(snapshot, sourcing.positions, until)
+        timeless = time_ns(snapshot.state.last_ts) <= 0
+        return dataclasses.replace(snapshot, state=snapshot.state.replace(last_ts=last_ts)) if timeless else snapshot
+
+    edit = edited if declared or until is not None else None
     result = await restore_as(session, backup, {**dict.fromkeys(backup.config), **wanted}, root, slots, edit=edit)
-    doubts = ("restart_needed", *(("duplicates_possible", "position_unproven") if records else ()))
-    return [one for one in result.warnings if getattr(one, "kind", "") in doubts]
+    own = [one for one in result.warnings if isinstance(one, Note) and one.stream == backup.stream]
+    notes = [one for one in own if one.kind == "restart_needed"]
+    notes += [one for one in own if one.origin and one.kind in ("duplicates_possible", "position_unproven")]
+    return [*notes, *follower_notes(result, backup.stream)]
 
 
-def _set_back_notes(name: str, ahead: bool) -> list[str]:
+def _set_back_notes(name: str, ahead: bool) -> list[Note]:
     text = (
-        f"stream {name}: its last copies named sequences behind the end of their source. Their header"
+        "its last copies named sequences behind the end of their source. Their header"
         " Nats-Stream-Source now names that end, so that it misses no new message."
     )
-    return [text] if ahead else []
+    return [about(name, "origin_went_back", "headers_set_back", text)] if ahead else []
 
 
-def _hidden_notes(name: str, hidden: bool, why: str) -> list[str]:
-    text = f"stream {name}: its schedules may never fire, so publish them again. Only a restore finds them, and {why}"
-    return [text] if hidden else []
-
-
-def _settings_notes(now: StreamInfo, origin: Json) -> list[str]:
-    missing, notes = not_adopted(origin, now.config), []
-    for name in (*SIZES, PER_SUBJECT):
-        if int(now.config.get(name) or 0) > int(origin.get(name) or 0) > 0:
-            missing.remove(name)
-            notes.append(
-                f"stream {now.name}: its {name} is {now.config[name]}, so that no message is pushed out. Its origin had"
-                f" {origin[name]}. Set it back with nats stream edit, when the consumers have caught up."
-            )
-    if missing:
-        notes.append(f"stream {now.name}: these settings differ from those of its origin: {', '.join(missing)}.")
-    return notes
+def _hidden_notes(name: str, hidden: bool, why: str) -> list[Note]:
+    text = f"its schedules may never fire, so publish them again. Only a restore finds them, and {why}"
+    return [about(name, "configuration_changed", "schedules_inactive", text)] if hidden else []
 
 
 # ------------------------------------------------------------
@@ -167,8 +197,8 @@ async def finish_restores(session: Session, bucket: SiteBucket, members: t.Seque
     found = []
     for member in members:
         if member.half_restored and member.promotion is not None:
-            mirrors = await mirrors_by_origin(bucket, {one.origin_name: one.name for one in members})
-            await _restore(session, member.name, member.promotion, mirrors, root, slots)
+            sourcing = await recorded_sourcing(bucket, member.promotion, {one.origin_name: one.name for one in members})
+            await _restore(session, member.name, member.promotion, sourcing, root, slots)
             record = dataclasses.replace(member.promotion, state="promoted")
             revision = await bucket.store(record, member.revision)
             info = await session.js.stream_info(member.name)
@@ -178,7 +208,7 @@ async def finish_restores(session: Session, bucket: SiteBucket, members: t.Seque
 
 
 async def _restore(
-    session: Session, name: str, promotion: Promotion, mirrors: t.Mapping[str, str], root: str, slots: asyncio.Semaphore
+    session: Session, name: str, promotion: Promotion, sourcing: Sourcing, root: str, slots: asyncio.Semaphore
 ) -> None:
     directory = SafetyDirectory(root or default_root(), session.account, name)
     paths = directory.paths()
@@ -191,11 +221,10 @@ async def _restore(
     backup = await in_thread(lambda stop: inspect(paths[-1], "quick", stop))
     backup.require_valid()
     taken = unfenced_config(promotion.origin.config)
-    sources = filter(None, (named_here(one, mirrors) for one in taken.get("sources") or []))
-    sourcing = Sourcing(tuple(sources), promotion.sources)
-    taken = {**taken, "sources": sourcing.started or None}
-    wanted = promoted_config(backup.config, backup.state, taken, interest=bool(backup.consumers))
+    wanted = _wanted(session.js, backup.config, backup.state, taken, sourcing, interest=bool(backup.consumers))
     wanted.update(fixed_at_creation(backup.config, taken))
     until = promotion.origin.last_seq if promotion.sources else 0 if taken.get("allow_msg_schedules") else None
-    await restore_promoted(session, backup, wanted, sourcing, root, slots, until=until)
+    await restore_promoted(
+        session, backup, wanted, sourcing, root, slots, until=until, last_ts=promotion.origin.last_ts
+    )
     await drop_starts(session.js, await session.js.stream_info(name), sourcing)

@@ -16,6 +16,7 @@ import functools
 import re
 import typing as t
 
+from ..._base.notes import Note
 from ..._base.text import count, listing
 from ..._base.threads import in_thread
 from ..._nats.api import JetStream
@@ -67,7 +68,7 @@ class Rejoined:
     not_deleted: tuple[tuple[int, int], ...] = ()
     republished: int = 0
     saved: str = ""
-    warnings: tuple[str, ...] = ()
+    warnings: tuple[Note, ...] = ()
     failure: Exception | None = None
 
     @property
@@ -121,6 +122,9 @@ class Rejoin:
             listed = await list_diverged(self._here.js, demoted)
             back = Ranges() if is_queue(demoted.promotion.origin.config) else demoted.lacks
             work = await work_notes(self._here.js, there, demoted, again=bool(self._target))
+            # The plan does not fail for it: the run still has to fence the site that returned.
+            refusal = await self._demotion.refusal(member.info) if check and member.info else None
+            work += [about(member.name, "stream_skipped", "mirror_refused", refusal.message)] if refusal else []
             result = dataclasses.replace(
                 result,
                 warnings=(*_deletion_notes(member.origin_name, back), *work),
@@ -154,7 +158,7 @@ class Rejoin:
         return dataclasses.replace(result, saved=saved)
 
 
-def _deletion_notes(name: str, back: Ranges) -> list[str]:
+def _deletion_notes(name: str, back: Ranges) -> list[Note]:
     text = (
         f"the site that returned had deleted or replaced {count(back.count, 'message')} that this site"
         " still has. Both sites have them from now on. They are listed in not_deleted. To delete one, run nats stream"
@@ -292,7 +296,7 @@ async def republish(here: JetStream, demoted: Demoted, target: str) -> Republish
     return Republished(number, duplicates, copies)
 
 
-def republish_notes(name: str, done: Republished) -> list[str]:
+def republish_notes(name: str, done: Republished) -> list[Note]:
     """Warnings about the messages that were not stored again."""
     parts = (
         (done.duplicates, "duplicate_ids", "This site knew their Nats-Msg-Id, and dropped them as duplicates"),
@@ -311,11 +315,11 @@ def republish_notes(name: str, done: Republished) -> list[str]:
     ]
 
 
-async def work_notes(here: JetStream, there: JetStream, demoted: Demoted, *, again: bool) -> list[str]:
+async def work_notes(here: JetStream, there: JetStream, demoted: Demoted, *, again: bool) -> list[Note]:
     """Warnings about work that is done twice or never, because both sites took messages. `again`: republished."""
     if demoted.old is None or demoted.old.last_seq <= demoted.common_seq:
         return []
-    name, notes = demoted.member.origin_name, list[str]()
+    name, notes = demoted.member.origin_name, list[Note]()
     consumers = (await there.consumers(name)).items if demoted.old.info.state.consumer_count else ()
     ahead = [
         one.name

@@ -15,6 +15,7 @@ import typing as t
 
 from ..._backup.options import BackupOptions
 from ..._backup.stream import backup_stream
+from ..._base.notes import Note
 from ..._base.threads import in_thread
 from ..._nats.model import Json
 from ..._nats.session import Session
@@ -70,14 +71,19 @@ async def restore_as(
     return await restore_stream(session, backup, options, slot=slots)
 
 
+def follower_notes(result: RestoreResult, name: str) -> list[Note]:
+    """The warnings of a restore about the streams that source from the stream `name`."""
+    return [one for one in result.warnings if isinstance(one, Note) and one.origin == name != one.stream]
+
+
 async def restore_as_mirror(
     session: Session, backup: Backup, changes: Json, root: str, slots: asyncio.Semaphore, *, until: int
-) -> None:
+) -> RestoreResult:
     """`restore_as` without the consumers, which are at work on the other site by now.
 
     They cannot be deleted afterwards: five seconds after a restore, a cluster creates those again that it misses.
     """
     backup = dataclasses.replace(backup, fitted=())
-    await restore_as(
+    return await restore_as(
         session, backup, changes, root, slots, edit=lambda one: dataclasses.replace(one, consumers=()), until=until
     )

@@ -16,6 +16,8 @@ from ..notes import about
 from .consumers import Positioned
 from .plan import MOST_RANGES, Lost
 
+_OF_CONSUMERS = ("name", "start", "again", "exact", "note", "failed")
+
 
 @dataclasses.dataclass(frozen=True)
 class Promoted:
@@ -43,7 +45,7 @@ class Promoted:
     not_deleted: tuple[tuple[int, int], ...] = ()
     demoted: bool = False
     saved: str = ""
-    warnings: tuple[str, ...] = ()
+    warnings: tuple[Note, ...] = ()
     failure: Exception | None = None
 
     @property
@@ -65,7 +67,7 @@ class Promoted:
             "subjects": list(self.subjects),
             "last_seq": self.last_seq,
             "fence": self.fence,
-            "consumers": [dataclasses.asdict(one) for one in self.consumers],
+            "consumers": [{name: getattr(one, name) for name in _OF_CONSUMERS} for one in self.consumers],
             "again": self.again,
             "duplicate_window": self.duplicate_window,
             "deleted": self.deleted,
@@ -84,7 +86,7 @@ class Promoted:
         return values
 
 
-def all_warnings(results: t.Sequence[Promoted], domain: str) -> tuple[str, ...]:
+def all_warnings(results: t.Sequence[Promoted], domain: str) -> tuple[Note, ...]:
     """The warnings of all streams, and those for their applications. `domain`: of this site, if it has one."""
     moved = [one for one in results if one.action == "promoted"]
     consumers = (f"{one.stream} > {each.name}" for one in moved for each in one.consumers)
@@ -92,7 +94,7 @@ def all_warnings(results: t.Sequence[Promoted], domain: str) -> tuple[str, ...]:
     return (*own, *moved_notes((one.stream for one in moved), consumers, domain))
 
 
-def _kept_notes(result: Promoted) -> list[str]:
+def _kept_notes(result: Promoted) -> list[Note]:
     text = (
         f"it stays a mirror of the other site, because {result.reason}. Its consumers do not move, and an application's"
         " declaration of it fails here. If you need it on this site, delete it here, and declare it again."
@@ -100,7 +102,7 @@ def _kept_notes(result: Promoted) -> list[str]:
     return [about(result.stream, "stream_skipped", "declaration_fails", text)] if result.action == "kept" else []
 
 
-def _uncompared_notes(result: Promoted) -> list[str]:
+def _uncompared_notes(result: Promoted) -> list[Note]:
     text = (
         "its messages could not be compared with those of its origin. If the origin was"
         " created again or restored, this site lacks its messages. Allow the user to publish on"
@@ -115,7 +117,7 @@ def _uncompared_notes(result: Promoted) -> list[str]:
 # What applications have to know when their streams move to the other site. Pure functions.
 
 
-def moved_notes(streams: t.Iterable[str], consumers: t.Iterable[str], domain: str) -> list[str]:
+def moved_notes(streams: t.Iterable[str], consumers: t.Iterable[str], domain: str) -> list[Note]:
     """Warnings about clients that stay on the old site. `domain`: that of the new one, empty in a super-cluster.
 
     A leafnode carries ordinary subjects, but neither the API nor the keys of buckets.
@@ -124,7 +126,7 @@ def moved_notes(streams: t.Iterable[str], consumers: t.Iterable[str], domain: st
         return []
     remedy = f"Connect them to this site, or give them the JetStream domain {domain}."
     buckets, workers = [name for name in streams if name.startswith(BUCKETS)], list(consumers)
-    notes: list[str] = []
+    notes = []
     if buckets:
         text = f"Clients of the other site cannot write to the buckets {listing(buckets)} any more. {remedy}"
         notes.append(Note("clients_must_move", text, cause="buckets"))

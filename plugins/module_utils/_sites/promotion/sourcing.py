@@ -8,22 +8,26 @@ from __future__ import annotations
 import dataclasses
 import typing as t
 
+from ..._base.notes import Note
 from ..._base.text import count
 from ..._nats.api import JetStream
-from ..._nats.errors import TooLargeError
 from ..._nats.fence import unfenced_config
 from ..._nats.model import Json, StreamInfo
 from ..._nats.release_lines import Line
-from ..._nats.subjects import filters_of
 from ..._repository.manifest import name_hash, source_key
 from ..._restore.origins.positions import Position, last_until, pass_copied
 from ..._restore.origins.sources import start_from
 from ..._restore.origins.wait import reaches_origins
+from ..._snapshot.ranges import Ranges
 from ..._snapshot.sources import Copied
 from ..._snapshot.states import time_ns
-from ..content import Content, content_of, furthest, last_copies, positions_of
+from ..content import Content, content_of, furthest, has_message, last_copies, positions_of
 from ..members import SiteBucket
+from ..notes import about
+from ..records import Promotion
 from .candidates import Ready
+from .declaration import declared_stream
+from .replaced import Replaced
 
 _REACH = 10.0
 _ALL = 2**64
@@ -33,12 +37,13 @@ _ALL = 2**64
 class Sourcing:
     """The sources of a promoted stream as declared, with the names of this site.
 
-    `positions`: by their keys, for those that have copied something.
+    `positions`: by their keys, for those that have copied something. `left_out`: those without a mirror.
     """
 
     sources: tuple[Json, ...] = ()
     positions: t.Mapping[str, int] = dataclasses.field(default_factory=dict)
-    warnings: tuple[str, ...] = ()
+    warnings: tuple[Note, ...] = ()
+    left_out: tuple[Json, ...] = ()
 
     @property
     def started(self) -> list[Json]:
@@ -47,6 +52,14 @@ class Sourcing:
         for key, position in self.positions.items():
             config = start_from(config, {key}, position + 1) or config
         return list(config["sources"])
+
+    def has_starts(self, config: Json) -> bool:
+        """Whether a configuration has these sources, with other starts than the declared ones."""
+        live, declared = (
+            {source_key(one): one.get("opt_start_seq") for one in sources}
+            for sources in (config.get("sources") or (), self.sources)
+        )
+        return live.keys() == declared.keys() and live != declared
 
 
 async def mirrors_by_origin(bucket: SiteBucket, chosen: t.Mapping[str, str]) -> dict[str, str]:
@@ -63,55 +76,74 @@ def named_here(source: Json, mirrors: t.Mapping[str, str]) -> Json | None:
 
 async def find_sourcing(bucket: SiteBucket, ready: Ready, here: Content, chosen: t.Mapping[str, str]) -> Sourcing:
     """Where the sources go on. Call it before anything is deleted from the mirror `here`."""
-    declared = unfenced_config(ready.record.origin.config).get("sources") or []
+    config = declared_stream(ready.record)
+    declared = config.get("sources") or []
     if not declared:
         return Sourcing()
-    name, member, mirrors = here.info.name, ready.member, await mirrors_by_origin(bucket, chosen)
+    js, name, member, mirrors = bucket.js, here.info.name, ready.member, await mirrors_by_origin(bucket, chosen)
     copies, searched = await last_copies(here, set(map(source_key, declared)))
-    known = furthest(await positions_of(here, ready.there, member.record.sources if member.record else {}), copies)
+    proven = await positions_of(here, ready.there, {})
+    known = furthest({**(member.record.sources if member.record else {}), **proven}, copies)
     # A killed run may have deleted the messages that showed these.
     noted = member.promotion.sources if member.promotion else {}
-    sources, positions, warnings = [], {}, []
+    sources, positions, warnings, left_out = [], {}, list[Note](), []
     for entry in declared:
-        source = named_here(entry, mirrors)
+        key, source = source_key(entry), named_here(entry, mirrors)
         if source is None:
-            warnings.append(f"stream {name}: it no longer sources from {entry['name']}, which has no mirror here.")
+            text = f"it no longer sources from {entry['name']}, which has no mirror here."
+            warnings.append(about(name, "origin_unreachable", "no_mirror", text, origin=entry["name"]))
+            left_out.append(entry)
             continue
         sources.append(source)
-        position = max(known.get(source_key(entry), 0), noted.get(source_key(source), 0))
-        if source_key(entry) not in known and not position and (not searched or here.present.count < here.last_seq):
-            warnings.append(
-                f"stream {name}: nothing shows how far it had copied {entry['name']}. It may copy some messages a"
-                " second time, or miss some."
-            )
+        if config.get("sealed"):
+            continue
+        position = max(known.get(key, 0), noted.get(source_key(source), 0))
+        before_start = int(source.get("opt_start_seq") or 1) - 1
         # An earlier promotion leaves a start right behind the position. Before 2.14, servers also copy before a start.
-        waits = position + 1 < int(source.get("opt_start_seq") or 0) and source_key(entry) not in copies
-        if waits or not position:
+        if position < before_start and key not in copies:
+            position = 0
+        unseen = 0 if key in proven else _deleted_unseen(js.line, ready, here, key in known, has_copy=key in copies)
+        if unseen or not (searched or key in known):
+            replaced, after = Replaced(js, name, config, source), position or before_start
+            skipped = await replaced.skip(after, unseen)
+            position = skipped if skipped > after else position
+            if await _has_more(js, source, skipped, _ALL):
+                warnings.append(_unproven_note(name, source, position, await replaced.at_risk(skipped)))
+        if not position:
             continue
         end = positions[source_key(source)] = await _within(bucket, ready, here.info, source, position)
-        unseen = _deleted_unseen(bucket.js.line, ready, here, has_copy=source_key(entry) in copies)
-        if unseen and await _has_more(bucket.js, source, position, _ALL):
-            warnings.append(
-                f"stream {name}: it may copy messages of {source['name']} behind sequence {position} a second time."
-                " Their copies can be among the messages that it has deleted."
-            )
         if end < position and ready.there is None:
-            warnings.append(
-                f"stream {name}: it had copied {source['name']} up to sequence {position}, and here that ends at {end}."
-                f" It keeps the copies of up to {count(position - end, 'lost message')}, and goes on with new ones."
+            text = (
+                f"it had copied {source['name']} up to sequence {position}, and here that ends at {end}. It keeps the"
+                f" copies of up to {count(position - end, 'lost message')}, and goes on with new ones."
             )
-    return Sourcing(tuple(sources), positions, tuple(warnings))
+            lost = Ranges([(end + 1, position)])
+            warnings.append(about(name, "origin_went_back", "copies_kept", text, lost, origin=source["name"]))
+    return Sourcing(tuple(sources), positions, tuple(warnings), tuple(left_out))
 
 
-def _deleted_unseen(line: Line, ready: Ready, here: Content, *, has_copy: bool) -> bool:
-    """Whether messages of a silent origin came and went, and no look has shown its positions since.
+def _unproven_note(name: str, source: Json, position: int, keys: str) -> Note:
+    origin, after = source["name"], (position + 1, None)
+    if not position:
+        text = f"nothing shows how far it had copied {origin}. It may copy some messages a second time, or miss some."
+        return about(name, "position_unproven", "source_unknown", text + keys, origin=origin, sequences=after)
+    text = (
+        f"it may copy messages of {origin} behind sequence {position} a second time. Their copies can be among the"
+        " messages that it has deleted."
+    )
+    return about(name, "duplicates_possible", "copies_deleted", text + keys, origin=origin, sequences=after)
 
-    Before 2.15, a look shows them only if the sources had been quiet for a while.
+
+def _deleted_unseen(line: Line, ready: Ready, here: Content, known: bool, *, has_copy: bool) -> int:
+    """How many messages came and went since a sync or a copy has shown the position of a source, if it is `known`.
+
+    Before 2.15, a sync sees it only if the source had been quiet for a while.
     """
-    seen = ready.record.origin.last_seq
+    seen = ready.member.record.origin.last_seq if known and ready.member.record else 0
     if not line.source_identity:
         seen = min(seen, here.present.first if has_copy else 0)
-    return ready.there is None and here.present.between(seen + 1, here.last_seq).count < here.last_seq - seen
+    seen = max(seen, int(ready.record.origin.config.get("first_seq") or 1) - 1)
+    return max(here.last_seq - seen - here.present.after(seen).count, 0)
 
 
 async def _within(bucket: SiteBucket, ready: Ready, info: StreamInfo, source: Json, position: int) -> int:
@@ -149,14 +181,26 @@ async def _has_more(js: JetStream, source: Json, after: int, until: int) -> bool
     """Whether the source has a message for the stream behind one sequence, up to another. True if unknown."""
     if source.get("external"):
         return True
-    if await js.find_stream(str(source["name"])) is None:
+    name = str(source["name"])
+    return await js.find_stream(name) is not None and await has_message(js, name, source, after, until)
+
+
+async def needs_starts(js: JetStream, name: str, sourcing: Sourcing) -> bool:
+    """Whether the stream would copy messages again after a restart, unless its sources keep their starts.
+
+    A server goes by the last copy of a source, and without one by the time of the stream's last message. From 2.15 on,
+    it ignores a copy that names the other site's stream.
+    """
+    sources = {source_key(one): one for one in sourcing.sources if not one.get("consumer")}
+    keys = sources.keys() & sourcing.positions.keys()
+    if not keys:
         return False
-    for subject in filters_of(source):
-        try:
-            message = await js.message(str(source["name"]), after + 1, next_of=subject, payload=False)
-        except TooLargeError:
-            return True
-        if message is not None and after < message.sequence <= until:
+    here = await content_of(js, name)
+    copies, _whole = await last_copies(here, keys)
+    by_time = not js.line.source_identity and time_ns(here.info.state.last_ts) > 0
+    for key in keys:
+        blind = await _of_another(js, sources[key], copies[key]) if key in copies else not by_time
+        if blind and await _has_more(js, sources[key], 0, sourcing.positions[key]):
             return True
     return False
 
@@ -169,43 +213,58 @@ async def _of_another(js: JetStream, source: Json, copy: Copied) -> bool:
     return origin is not None and name_hash(origin.created) != copy.identity
 
 
-def misled_notes(name: str, sourcing: Sourcing, copies: t.Mapping[str, Copied], why: str) -> list[str]:
+async def keys_at_risk(js: JetStream, config: Json, copies: t.Mapping[str, Copied]) -> dict[str, str]:
+    """By origin, the sentence about the keys that get older values if the server goes by these copies."""
+    return {
+        one["name"]: await Replaced(js, config["name"], config, one).at_risk(copies[source_key(one)].sequence)
+        for one in config.get("sources") or ()
+        if source_key(one) in copies
+    }
+
+
+def misled_notes(name: str, sourcing: Sourcing, copies: t.Mapping[str, Copied], why: str) -> list[Note]:
     """What happens because the stream could not be restored with the right positions."""
-    notes = []
+    notes, why = [], f"Only a restore could set its position, and {why}"
     for source in [one for one in sourcing.sources if source_key(one) in copies]:
         shown, position = copies[source_key(source)].sequence, sourcing.positions[source_key(source)]
-        what = (
-            f"copies the messages {shown + 1} to {position} of {source['name']} a second time"
-            if shown < position
-            else f"misses the new messages {position + 1} to {shown} of {source['name']}"
-        )
-        notes.append(f"stream {name}: it {what}. Only a restore could set its position, and {why}")
+        origin, between = source["name"], Ranges([(min(shown, position) + 1, max(shown, position))])
+        messages = f"messages {between.first} to {between.last} of {origin}"
+        if shown < position:
+            text = f"it copies the {messages} a second time. {why}"
+            notes.append(about(name, "duplicates_possible", "not_restored", text, between, origin=origin))
+        else:
+            text = f"it misses the new {messages}. {why}"
+            notes.append(about(name, "origin_went_back", "not_restored", text, between, origin=origin))
     return notes
 
 
-async def move_readers(js: JetStream, name: str, sourcing: Sourcing) -> list[str]:
+async def move_readers(js: JetStream, name: str, sourcing: Sourcing) -> list[Note]:
     """Move the consumers that the user made for sources behind what was copied. Returns warnings."""
     warnings = []
     for source in [one for one in sourcing.sources if one.get("consumer") and not one.get("external")]:
         origin = await js.find_stream(str(source["name"]))
         if not await pass_copied(js, Position(source, sourcing.positions.get(source_key(source), 0), origin=origin)):
             text = f"it may copy messages of {source['name']} a second time: its consumer could not be moved."
-            warnings.append(f"stream {name}: {text}")
+            warnings.append(about(name, "duplicates_possible", "consumer_not_moved", text, origin=source["name"]))
     return warnings
 
 
 async def drop_starts(js: JetStream, info: StreamInfo, sourcing: Sourcing) -> StreamInfo:
-    """Give the sources their declared starts back, once they copy.
-
-    Before 2.15, a stream without copied messages goes back to its start at each restart. Without one, it goes by the
-    time of its last message.
-    """
-    wanted = sourcing.started != list(sourcing.sources) and time_ns(info.state.last_ts) > 0
-    if (
-        js.line.source_identity
-        or not wanted
-        or info.config.get("sealed")
-        or not await reaches_origins(js, info, _REACH)
-    ):
+    """Give the sources their declared starts back, unless the stream still depends on them."""
+    if not sourcing.has_starts(info.config):
+        return info
+    if not await reaches_origins(js, info, _REACH):
+        # A source that connects later finds its position only in its last copy.
+        copies, _whole = await last_copies(await content_of(js, info.name), sourcing.positions.keys())
+        if sourcing.positions.keys() - copies.keys():
+            return info
+    if await needs_starts(js, info.name, sourcing):
         return info
     return await js.update_stream({**info.config, "sources": list(sourcing.sources)})
+
+
+async def recorded_sourcing(bucket: SiteBucket, promotion: Promotion, chosen: t.Mapping[str, str]) -> Sourcing:
+    """The sourcing of a promotion that a killed run has begun."""
+    declared = unfenced_config(promotion.origin.config).get("sources") or []
+    mirrors = await mirrors_by_origin(bucket, chosen) if declared else {}
+    return Sourcing(tuple(filter(None, (named_here(one, mirrors) for one in declared))), promotion.sources)

@@ -13,21 +13,29 @@ import typing as t
 
 from ..._base.text import count, listing
 from ..._base.waiting import until
+from ..._nats.account_limits import Allowance
 from ..._nats.api import JetStream
 from ..._nats.errors import ConnectionLostError, NatsError, RequestTimeoutError
 from ..._nats.fence import fills_itself, unfenced_config
+from ..._nats.model import ConsumerInfo
 from ..._nats.release_lines import Line
 from ..._nats.session import Session
+from ..._repository.errors import RestoreError
+from ..._repository.manifest import source_key
+from ..._restore.origins.followers import Owner
+from ..._restore.preflight.consumers import ConsumerCheck, ask_limits
 from ..._snapshot.errors import FormatError
 from ..content import Comparison, Content, content_of
 from ..errors import SiteError
 from ..members import Member, SiteBucket, find_members
 from ..mirrors.config import why_no_consumer, why_no_tier, why_stopped
 from ..mirrors.queues import why_harmful
+from ..mirrors.sync import write
 from .candidates import Ready, half_restored, ready_from, split, unchanged
+from .declaration import declared_stream
 from .demote import Demotion, compare_old_stream, require_mirrors
 from .fencing import fence_all, hold_publishers, keep_fenced, lift_all
-from .plan import promotion_order
+from .plan import local_sources, promotion_order
 from .promote import finish_restores
 from .result import Promoted
 from .takeover import Deletions, TakeOver, carry_over, find_deletions
@@ -61,6 +69,7 @@ class Switch:
         _require_origins(ready)
         _require_consumers(ready)
         await _require_mirrors_back(ready, self._here.js, there.line)
+        await _require_room_for_consumers(ready, self._here.js)
         results += [half_restored(one) for one in self._members if one.half_restored]
         results += [unchanged(one) for one in self._members if one.promoted]
         if check:
@@ -70,6 +79,7 @@ class Switch:
                 for one in results
             ]
             return sorted([*results, *await self._work.predict(ready)], key=lambda one: one.stream)
+        await asyncio.gather(*(self._work.complete(one) for one in self._members if one.promoted))
         if ready:
             await self._bucket.ensure()
             results += await self._take_over(ready, demotion, catch_up)
@@ -82,7 +92,23 @@ class Switch:
             raise SiteError(text, error=exc.error, changed=bool(ready)) from exc
         others = [one for one in results if one not in moved]
         done = await asyncio.gather(*(self._demote(one, members[one.stream], demotion) for one in moved))
+        changed = {one.stream for one in demotion.warnings if one.cause == "declaration_fails"}
+        for member in [one for one in members.values() if one.mirror and one.origin_name in changed]:
+            await self._remember_sources(member)
         return sorted([*others, *done], key=lambda one: one.stream)
+
+    async def _remember_sources(self, member: Member) -> None:
+        """A stream that stays behind has got starts for its sources. Its own promotion must not take them along."""
+        record, info = member.record, await self._there.js.find_stream(member.origin_name)
+        if record is None or info is None:
+            return
+        declared, live = (config.get("sources") or [] for config in (declared_stream(record), info.config))
+        if list(map(source_key, declared)) == list(map(source_key, live)):
+            origin = dataclasses.replace(record.origin, config={**record.origin.config, "sources": live})
+            await write(
+                self._bucket,
+                dataclasses.replace(record, origin=origin, declared={**record.declared, "sources": declared}),
+            )
 
     async def _look(self, members: t.Iterable[Member]) -> tuple[list[Ready], list[Promoted]]:
         """The members with the newest state of their origins, and the results of those that cannot be promoted."""
@@ -249,18 +275,56 @@ def _origin_state(ready: Ready) -> tuple[str, str, int]:
     return ready.member.name, origin.created, origin.last_seq
 
 
-async def _require_mirrors_back(ready: t.Iterable[Ready], here: JetStream, line: Line) -> None:
+async def _require_mirrors_back(ready: t.Sequence[Ready], here: JetStream, line: Line) -> None:
     """The promoted streams get the settings of their origins, and then need mirrors on the other site."""
     account = await here.start()
     for one in ready:
         if one.there is None:
             continue
-        why = why_no_consumer(one.there.info, line) or why_stopped(one.there.info.config, line)
+        why = why_no_consumer(one.there.info, here.line) or why_stopped(one.there.info.config, line)
         why = why or why_no_tier(one.there.info.config, account, here.line)
-        why = why or await why_harmful(one.there.js, one.there.info, stored=False)
+        why = why or await _why_unread(one.there, ready, here.line)
         if why:
             text = f"After the switch, stream {one.member.origin_name} could not get a mirror: {why}."
             raise SiteError(f"{text} Nothing was changed.", error="mirror_refused")
+
+
+async def _why_unread(queue: Content, ready: t.Iterable[Ready], line: Line) -> str:
+    """`why_harmful` after the switch. The consumer of a sourcing stream is there only if that stream moves too."""
+    origins = [one.record.origin for one in ready if line.durable_mirrors]
+    readers = {(one.name, queue.js.domain) for one in origins if queue.info.name in local_sources(one.config)}
+
+    def moves(consumer: ConsumerInfo) -> bool:
+        owner = Owner.of(consumer.config)
+        return not consumer.config.get("sourcing") or (owner.stream, owner.domain) in readers
+
+    why = await why_harmful(queue.js, queue.info, stored=False, counts=moves)
+    if why and not await why_harmful(queue.js, queue.info, stored=False):
+        return f"{why}. A stream that sources from it counts only if it is switched in the same run, to 2.14 or newer"
+    return why
+
+
+async def _require_room_for_consumers(ready: t.Sequence[Ready], here: JetStream) -> None:
+    """A consumer that this site refuses would lose its position, and could leave a queue without a reader."""
+    mirrors = [(one.member.info, one.record.consumers) for one in ready if one.member.info and one.record.consumers]
+    if not mirrors:
+        return
+    account, limits = await here.start(), await ask_limits(here, [info for info, _consumers in mirrors])
+    for info, consumers in mirrors:
+        allowed = Allowance(info.config, account, (), here.line, {})
+        for whose, config in (("the account", allowed.limits), ("the mirror", info.config)):
+            if 0 < int(config.get("max_consumers") or 0) < len(consumers):
+                raise SiteError(
+                    f"stream {info.name}: its origin has {len(consumers)} consumers, and max_consumers of {whose} is"
+                    f" {config['max_consumers']} on this site. Raise it. Nothing was changed.",
+                    error="maximum_consumers_limit",
+                )
+        try:
+            ConsumerCheck(info.config, allowed, limits, counted=False).check(
+                [(one.name, one.config) for one in consumers]
+            )
+        except RestoreError as exc:
+            raise SiteError(f"{exc.message} Nothing was changed.", error=exc.error) from exc
 
 
 def _require_consumers(ready: t.Iterable[Ready]) -> None:

@@ -15,6 +15,7 @@ import dataclasses
 import time
 import typing as t
 
+from ..._base.notes import Note
 from ..._base.progress import meter
 from ..._base.text import count, listing
 from ..._base.times import format_ns, now
@@ -37,14 +38,15 @@ from ..members import Member, SiteBucket
 from ..notes import about
 from ..records import MOST_DELETED, Origin, Promotion, State
 from .candidates import Ready, parted, planned_promotion, silent_notes
-from .consumers import place_consumers
+from .consumers import place_consumers, review_consumers
+from .declaration import declaration_notes, declared_stream, site_notes
 from .fencing import free_subjects
 from .jobs import settle
 from .plan import Lost, local_sources, lost_at_least, lost_exactly
 from .promote import promote
 from .restore_as import back_up
 from .result import Promoted
-from .sourcing import Sourcing, find_sourcing
+from .sourcing import Sourcing, drop_starts, find_sourcing, recorded_sourcing
 
 _AT_ONCE = 16
 _LOOK_EVERY = 0.1
@@ -103,8 +105,10 @@ class TakeOver:
         return revision == self._revisions[member.name]
 
     async def complete(self, member: Member) -> None:
-        """Finish the note of a promotion whose run was killed before it could."""
+        """Finish a promotion whose run was killed after the stream had taken over."""
         if member.promotion is not None and member.promotion.state != "promoted":
+            js, sourcing = self._session.js, await recorded_sourcing(self._bucket, member.promotion, self._mirrors)
+            await drop_starts(js, await js.stream_info(member.name), sourcing)
             record = dataclasses.replace(member.promotion, state="promoted")
             self._revisions[member.name] = await self._bucket.store(record, self._revisions[member.name])
 
@@ -157,6 +161,7 @@ class TakeOver:
             result = planned_promotion(jobs.ready, lost, jobs.left)
             deletions = await find_deletions(one, here, other)
             warnings = (*result.warnings, *_parting_notes(one, other), *deletions.warnings, *jobs.warnings)
+            warnings += tuple(site_notes(self._session.js, here.info, one.record))
             deleted = deletions.gone.count + jobs.deleted
             result = dataclasses.replace(result, deleted=deleted, not_deleted=deletions.kept.pairs)
             found.append(dataclasses.replace(result, warnings=warnings))
@@ -210,9 +215,11 @@ class TakeOver:
             root=self._root,
         )
         await self.note(ready, "promoted", last_seq, sourcing)
-        warnings += [f"consumer {member.name} > {one.name}: {one.note}." for one in placed if one.note]
+        declared = {**declared_stream(ready.record), "sources": [*sourcing.sources, *sourcing.left_out]}
+        warnings += declaration_notes(stream.config, declared, has_starts=sourcing.has_starts(stream.config))
+        placed, changes = await review_consumers(js, member.name, ready.record.consumers, placed)
         warnings += [*silent_notes(ready), *_parting_notes(ready, other), *early.warnings, *deletions.warnings]
-        warnings += [*jobs.warnings, *unkept]
+        warnings += [*changes, *jobs.warnings, *unkept]
         warnings += interest_notes({one.name: one.config for one in ready.record.consumers}, info, stream.config)
         return Promoted(
             member.name,
@@ -250,7 +257,7 @@ def _before_parting(ready: Ready, other: int) -> Ready:
     return dataclasses.replace(ready, record=dataclasses.replace(ready.record, consumers=consumers), undelivered={})
 
 
-def _parting_notes(ready: Ready, other: int) -> list[str]:
+def _parting_notes(ready: Ready, other: int) -> list[Note]:
     text = (
         f"from sequence {other} on, it has other messages than its origin. The origin was"
         " created again, or restored. Its messages from there on count as lost; site_failback saves them."
@@ -274,7 +281,7 @@ class Deletions:
 
     gone: Ranges = dataclasses.field(default_factory=Ranges)
     kept: Ranges = dataclasses.field(default_factory=Ranges)
-    warnings: tuple[str, ...] = ()
+    warnings: tuple[Note, ...] = ()
 
 
 async def find_deletions(ready: Ready, here: Content, parted: int) -> Deletions:
@@ -331,7 +338,7 @@ async def carry_over_or_warn(
         return Deletions(gone, kept, _staying(here.info.name, kept, exc.message))
 
 
-def _staying(name: str, kept: Ranges, why: str) -> tuple[str, ...]:
+def _staying(name: str, kept: Ranges, why: str) -> tuple[Note, ...]:
     text = (
         f"it keeps {count(kept.count, 'message')} that its origin does not have: {why} They are"
         " listed in not_deleted. To delete one, run nats stream rmm."
@@ -355,7 +362,7 @@ class StandIns:
         self._awaited: dict[str, list[str]] = {}
         self._made: set[str] = set()
 
-    async def add(self, info: StreamInfo, origin: Origin) -> list[str]:
+    async def add(self, info: StreamInfo, origin: Origin) -> list[Note]:
         """Give a mirror its stand-in if it needs one, before it takes messages. Returns warnings."""
         if not is_queue(origin.config) or origin.name not in self._copies:
             return []
