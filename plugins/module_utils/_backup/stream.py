@@ -18,6 +18,7 @@ from .._base.lookup import exists, names_in
 from .._base.notes import Note
 from .._base.progress import meter
 from .._base.threads import Worker, in_thread
+from .._base.times import ZERO, parse_ns
 from .._nats.api import JetStream
 from .._nats.model import StreamInfo
 from .._nats.release_lines import ServerText
@@ -183,6 +184,11 @@ async def _compared(session: Session, source: Source, before: Manifest, path: st
                 error="stream_went_back",
             )
         return source
+    state = source.info.state
+    if not state.messages or parse_ns(state.first_ts) > max(
+        parse_ns(before.state.last_ts or ZERO), parse_ns(before.finished_at)
+    ):
+        return source  # it has no message that a consumer could get again
     back = consumers_back(before.consumers, source.consumers or ())
     notes = [
         Note(

@@ -19,6 +19,7 @@ from .._nats.api import JetStream
 from .._nats.errors import NatsError
 from .._nats.model import Json, StreamInfo
 from .._repository.checks.backup import Backup
+from .._repository.checks.compare import feeds_copy
 from .live.configuration import relaxed_warning, restore_config
 from .live.consumers import finish_consumers
 
@@ -132,7 +133,8 @@ def notes_on_loss(js: JetStream, backup: Backup, config: Json) -> list[Note]:
         # Compare the consumer's own count. The stream's sequence can be ahead although nothing was delivered.
         ahead = int(record.delivered["consumer_seq"]) > int(record.ack_floor["consumer_seq"])
         unlisted = record.num_ack_pending and (clustered_v2 or record.name not in listed)
-        if record.in_archive and (unlisted or (clustered_v2 and ahead)):
+        # A mirror or a sourcing stream ignores what it is sent again.
+        if record.in_archive and not feeds_copy(record.config) and (unlisted or (clustered_v2 and ahead)):
             what = "the backup of a cluster" if clustered_v2 else "an increment"
             notes.append(
                 Note(

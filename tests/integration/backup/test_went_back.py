@@ -126,3 +126,15 @@ def test_what_is_restored_is_not_missed_any_more(make_server: MakeServer, tmp_pa
     rounds.restore_account(server, place, set=later, on_conflict="replace")
     rounds.publish(server, "ORDERS.a", b"newest")
     assert night() == []
+
+
+def test_the_consumer_of_a_drained_queue_that_began_again_repeats_nothing(make_server, tmp_path):
+    server = make_server()
+    for jobs in (3, 1):
+        rounds.delete_all(server)
+        rounds.create_stream(server, "Q", retention="workqueue")
+        rounds.create_consumers(server, "Q", ["w"])
+        rounds.publish(server, "Q.a", *[b"job"] * jobs)
+        rounds.take(server, "Q", "w", jobs)
+        rounds.wait_messages(server, "Q", 0)
+        assert rounds.backup_account(server, tmp_path / "APP", sets=True)["warning_kinds"] == []

@@ -37,6 +37,11 @@ def _shown(value: t.Any) -> str:
     return "not set" if value in (*EMPTY, -1) else repr(value)
 
 
+def feeds_copy(config: Json) -> bool:
+    """Whether a mirror or a sourcing stream reads through the consumer."""
+    return bool(config.get("sourcing")) or config.get("ack_policy") == "flow_control"
+
+
 def keeps_position(config: Json) -> bool:
     """Whether a backup has to keep the consumer's position.
 

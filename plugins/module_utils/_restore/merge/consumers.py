@@ -18,7 +18,7 @@ import typing as t
 from ..._base.times import SECOND
 from ..._nats.model import Json
 from ..._nats.subjects import filters_of, overlaps, takes
-from ..._repository.checks.compare import keeps_position
+from ..._repository.checks.compare import feeds_copy, keeps_position
 from ..._repository.local.consumer_states import standing_at
 from ..._repository.local.merge_log import Merges
 from ..._snapshot.ranges import HIGHEST, Ranges
@@ -122,7 +122,7 @@ class Consumers:
         """The test for a message that the stream would keep. A queue drops what no consumer waits for."""
         if self._retention == "limits":
             return lambda _message: True
-        claims = [self._claim(one) for one in (*live, *self.lost(live)) if not _feeds_copy(one.config)]
+        claims = [self._claim(one) for one in (*live, *self.lost(live)) if not feeds_copy(one.config)]
         readers = functools.lru_cache(_MOST_KNOWN)(
             lambda subject: [one for one in claims if takes(one.config, subject)]
         )
@@ -138,7 +138,7 @@ class Consumers:
         queue = self._retention != "limits"
         # A server ignores the state of a consumer that is before its start.
         possible = Ranges(((int(config.get("opt_start_seq") or 1), HIGHEST),))
-        if _feeds_copy(config) or not (queue or keeps_position(config)):
+        if feeds_copy(config) or not (queue or keeps_position(config)):
             return Claim(config, Ranges())
         if self.redeliver:
             return Claim(config, possible)
@@ -258,11 +258,6 @@ class Consumers:
 
 def _pending(consumer: Consumer) -> Ranges:
     return Ranges.of(sorted(map(int, consumer.state.get("pending") or ())))
-
-
-def _feeds_copy(config: Json) -> bool:
-    """Whether a mirror or a source reads through it. That would store a returning message a second time."""
-    return bool(config.get("sourcing")) or config.get("ack_policy") == "flow_control"
 
 
 def _is_worker(config: Json) -> bool:
