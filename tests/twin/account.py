@@ -11,7 +11,7 @@ from .system import TAG
 HOUR = 3600 * SECOND
 KEYS = ("a", "b", "c")
 LONG_AGO = "2020-01-01T00:00:00Z"
-# What a copy has to allow, or it refuses messages of its origin and never gets past them.
+# A copy allows the headers of its origin, so that they have the same effect in both.
 _INHERITED = ("allow_rollup_hdrs", "allow_msg_ttl")
 
 
@@ -109,9 +109,9 @@ class Account:
 
     def _origin(self):
         config = self._written()
-        # Servers cannot copy from a stream that limits what its consumers have pending.
+        # Server bug `consumer_limits_stop_copies`.
         config.pop("consumer_limits", None)
-        # Before 2.14 a copy reads a queue without acknowledgements, and races with its workers.
+        # Before 2.14, server bug `copy_holds_no_interest`.
         if self._line < (2, 14) or self._chance(0.4):
             config.pop("retention", None)
         return self._add(config)

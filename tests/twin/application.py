@@ -17,7 +17,8 @@ from .worker import Memory, Worker
 class Application:
     """`pictures`: the streams at the last rest. `history`: every message that a stream was seen with, by sequence.
 
-    `apart`: streams that the application no longer uses, because the verb left them as they were after the loss.
+    `ends`: the highest sequence that each stream ever had. `apart`: streams that are at no known rest, between a loss
+    and its recovery. `keeping`: the consumers, with their streams, whose finished jobs may stay.
     """
 
     def __init__(self, system):
@@ -25,7 +26,8 @@ class Application:
         self.pictures = {}
         self.history = collections.defaultdict(dict)
         self.memories = collections.defaultdict(Memory)
-        self.apart = set()
+        self.ends = collections.Counter()
+        self.apart, self.keeping = set(), set()
         self.restored_at = 0.0
 
     async def do(self, step):
@@ -103,6 +105,7 @@ class Application:
         self.pictures = await self.system.pictures()
         for name, picture in self.pictures.items():
             self.history[name].update(picture.messages)
+            self.ends[name] = max(self.ends[name], picture.last_seq)
         return self.pictures
 
     async def wait_for_timers(self, *, rest=True):
@@ -158,11 +161,14 @@ class Application:
         copied = self._copied()
         for name, queue in self._queues().items():
             for message in queue.messages.values():
-                memories = [
-                    self.memories[name, consumer]
+                readers = [
+                    (name, consumer)
                     for consumer, info in queue.consumers.items()
                     if matches(filters_of(info["config"]), message.subject)
                 ]
+                if self.keeping.intersection(readers):
+                    continue
+                memories = [self.memories[reader] for reader in readers]
                 new = name in before and message.seq > before[name].last_seq
                 due = any(message.seq in one.fresh for one in memories) or (new and name in copied)
                 if due and all(message.seq in one.finished or message.seq <= one.start for one in memories):

@@ -12,15 +12,16 @@ from __future__ import annotations
 import collections
 import copy
 import dataclasses
-import re
 import time
 
 from .account import HOUR, KEYS
 from .application import Application
 from .case import Fault, arguments
-from .declaration import EDITS, START, Wish, declaration, own_fields, wishes
+from .declaration import EDITS, Wish, declaration, own_fields, wishes
 from .draw import Story
-from .picture import as_stored, filters_of, matches, message_differences, origins
+from .excuses import Rules
+from .picture import START, as_stored, fields_of, filters_of, matches, message_differences, origins
+from .reasons import OTHER_START, RESTORE, Scene, from_first_open, other_start
 from .system import until
 from .twins import Twins
 from .verbs import verb
@@ -114,14 +115,17 @@ class ApplyTwins(Twins):
     async def both(self, steps):
         for step in steps:
             picture = self.first.pictures.get(step.get("stream"))
-            # A cluster would keep the name of the consumer that it refuses, and no server would answer for it.
+            # Server bug `refused_consumer_stays`.
             queue = step["do"] == "join" and picture and picture.config["retention"] == "workqueue"
             refused = queue and _overlaps(picture, step["config"])
             if step["do"] != "backup" and not refused:
                 await super().both([step])
 
     def compare(self):
-        """Without what nobody notices: a pause that is over, and the field for which a stream is created again."""
+        """Without what nobody notices: a pause that is over, and the field for which a stream is created again.
+
+        `_Judge.starts` has compared where consumers start. The first twin can only move them by their deliver policy.
+        """
         kept = self.first.pictures, self.second.pictures
         for app in (self.first, self.second):
             app.pictures = {name: _noticed(one) for name, one in app.pictures.items()}
@@ -141,15 +145,63 @@ def _overlaps(picture, config):
 
 def _noticed(picture):
     config = {name: value for name, value in picture.config.items() if name != "persist_mode"}
-    consumers = {name: {**info, "config": own_fields(info["config"])} for name, info in picture.consumers.items()}
+    consumers = {name: {**info, "config": _without_start(info["config"])} for name, info in picture.consumers.items()}
     return dataclasses.replace(picture, config=config, consumers=consumers)
+
+
+def _without_start(config):
+    return {key: value for key, value in fields_of(own_fields(config)).items() if key not in OTHER_START}
+
+
+def _start_of(config):
+    return {"deliver_policy": "all"} | {key: value for key, value in fields_of(config).items() if key in OTHER_START}
+
+
+# A stream that is created again is restored from a backup.
+_RULES = Rules(RESTORE)
+
+
+@_RULES.rule("messages_redelivered", "recreated", excuses="work_again")
+def _created_again(scene, warning):
+    """A new consumer has one position, so it repeats what the old one had finished beyond a message that is to do."""
+    was, now = (one[warning.stream].consumers[warning.consumer] for one in (scene.before, scene.now))
+    memory = scene.moment.memories[warning.stream, warning.consumer]
+    refiltered = filters_of(was["config"]) != filters_of(now["config"])
+    return was["created"] != now["created"] and (memory.seen if refiltered else from_first_open(memory))
+
+
+@_RULES.rule("consumer_changed", "subjects_moved", excuses="work_again")
+def _renamed(scene, warning):
+    before, now = scene.before[warning.stream].consumers, scene.now[warning.stream].consumers
+    return now.keys() - before.keys() and {0, *scene.moment.memories[warning.stream, warning.consumer].seen}
+
+
+@_RULES.rule("consumer_changed", "declaration_fails", excuses="consumers_differ")
+def _moved(scene, warning):
+    wish = scene.options["wishes"][warning.stream].consumers[warning.consumer]
+    return other_start(scene, warning, wish)
+
+
+@_RULES.rule("consumer_idle", "no_listener")
+def _no_listener(scene, warning):
+    """Workers subscribe only during their steps."""
+    return scene.now[warning.stream].consumers[warning.consumer]["config"].get("deliver_subject")
+
+
+@_RULES.rule("consumer_idle", "filter_unmatched")
+def _unmatched(scene, warning):
+    now = scene.now[warning.stream]
+    subjects = [one.rstrip("*>") + key for one in now.config.get("subjects", ()) for key in KEYS]
+    filters = filters_of(now.consumers[warning.consumer]["config"])
+    return any(not any(matches([one], subject) for subject in subjects) for one in filters)
 
 
 @verb(1, VERBS, complete=(True, False), consent=(True, True, False))
 async def apply(twins, complete, consent):
     """`consent`: if the run refuses to lose messages, it is run again with `allow_data_loss`."""
     await twins.both(twins.case.middle)
-    before = (await twins.moment()).pictures
+    moment = await twins.moment()
+    before = moment.pictures
     old = wishes(await twins.first.look())
     new = copy.deepcopy(old)
     for step in twins.case.losses:
@@ -163,7 +215,9 @@ async def apply(twins, complete, consent):
     judge = _Judge(twins, before, result)
     await judge.replicas(old, new)
     await twins.second.look()
+    twins.admit(_RULES, result, Scene(twins, moment, before, {"wishes": new}))
     judge.deletions(new)
+    judge.starts(new)
     await run.again()
     await _by_hand(twins.first, old, new, result["steps"])
     await judge.take_up(new)
@@ -196,7 +250,7 @@ class _Run:
             return None
         await self._untouched("check mode")
         result = await twins.module(_APPLY, {**self._options, "prune_confirm": planned["confirm"]})
-        twins.log += [f"    {one}" for one in (*result.get("steps", ()), *result.get("warnings", ()))]
+        twins.log += [f"    {one}" for one in result.get("steps", ())]
         if result.get("failed"):
             raise Fault("apply_red", result["msg"])
         steps = [[(one["object"], one["action"], one["lost"]) for one in each["steps"]] for each in (planned, result)]
@@ -258,7 +312,7 @@ class _Judge:
 
     def __init__(self, twins, before, result):
         self._twins, self._app, self._before = twins, twins.second, before
-        self._steps, self._warnings = result["steps"], [str(one) for one in result.get("warnings", ())]
+        self._steps = result["steps"]
         self._memories = copy.deepcopy(twins.second.memories)
         self._lost = collections.defaultdict(list)
         for step in self._steps:
@@ -286,28 +340,28 @@ class _Judge:
             if after[name].config.get("persist_mode", "default") != new[name].config.get("persist_mode", "default"):
                 raise Fault("configs_differ", f"{name}: persist_mode")
 
+    def starts(self, new):
+        """Each consumer has the deliver policy that was declared."""
+        for name, wish in new.items():
+            for consumer, config in wish.consumers.items():
+                found = self._after[name].consumers[consumer]["config"]
+                self._twins.require_fields(name, _start_of(config), _start_of(found), consumer)
+
     async def take_up(self, new):
         """Tell both applications what has changed."""
-        twins, apart = self._twins, set()
-        for step in self._steps:
-            name = step["stream"]
-            if any(one["field"] not in _LIMITS for one in step["lost"]):
-                apart.add(name)
-            if step["action"] == "recreate" and not step["consumer"]:
-                self._app.restored_at = time.monotonic()
-                twins.named[name] = {"duplicates_possible"}
-                apart |= {name for text in self._warnings if name in text and "opt_start_seq" not in text}
+        twins = self._twins
+        if any(step["action"] == "recreate" and not step["consumer"] for step in self._steps):
+            self._app.restored_at = time.monotonic()
+        twins.loosen(name for name in new if twins.excuses.granted("copied_twice", name))
         for app in (twins.first, twins.second):
             await app.look()
             for step in (one for one in self._steps if one["consumer"] and one["stream"] in app.pictures):
-                apart |= await _take_up(app, self._before.get(step["stream"]), step)
-        for app in (twins.first, twins.second):
-            app.set_apart(apart & set(new), app.pictures)
+                _take_up(app, self._before.get(step["stream"]), step)
         await twins.each(lambda app: app.connect_copies())
         await twins.each(self._copy)
         await twins.each(lambda app: app.rest(app.pictures))
         for name, picture in twins.second.pictures.items():
-            # Servers drop what nobody waits for when they next look. Each twin has made them look at other times.
+            # Server bug `unwanted_dropped_late`. Each twin has made the servers check at other times.
             if picture.queue and name in self._before and message_differences(twins.first.pictures[name], picture):
                 twins.loose.add(name)
 
@@ -325,9 +379,10 @@ class _Judge:
 
     def deliveries(self):
         """After the drain: all work that was open has come, and finished work only with a warning."""
-        for name in (self._before.keys() & self._after.keys()) - self._app.apart:
+        for name in self._before.keys() & self._after.keys():
             before, after = self._before[name], self._after[name]
             got = {consumer: self._app.drained.get((name, consumer), set()) for consumer in after.consumers}
+            stranded = set()
             for consumer, message in self._open_work(name):
                 takers = [one for one, info in after.consumers.items() if _takes(info, message)]
                 if not (before.queue and after.queue):
@@ -335,17 +390,17 @@ class _Judge:
                     if not takers:
                         continue
                 if not any(message.seq in got[one] or after.consumers[one].get("paused") for one in takers):
-                    raise Fault("work_stranded", f"nobody gets {message} of {name}, which {consumer} had to do")
+                    stranded.add(message.seq)
+            counted = sum(one["messages"] for one in self._lost[name] if one["field"] not in _LIMITS)
+            if len(stranded) > counted:
+                raise Fault("work_stranded", f"nobody gets {sorted(stranded)} of {name}; the result counts {counted}")
             heirs = {
                 one["to"]: one["consumer"] for one in self._twins.case.losses if "to" in one and one["stream"] == name
             }
             for consumer, sequences in got.items():
                 earlier = heirs[consumer] if heirs.get(consumer) not in (None, *got) else consumer
                 twice = sequences & self._memories[name, earlier].finished if earlier in before.consumers else set()
-                # Equal warnings about several consumers are one sentence.
-                named = re.compile(rf"\b{name} > {earlier}[:,)].*second time")
-                if twice and not any(map(named.search, self._warnings)):
-                    raise Fault("work_again", f"{name} > {consumer} delivers {sorted(twice)} again, without a warning")
+                self._twins.excuses.require("work_again", name, twice, f"{name} > {consumer} repeats work", earlier)
 
     def _open_work(self, name):
         """Each message that is still there, with a consumer that had to deliver it, or that has got its subject."""
@@ -360,7 +415,7 @@ class _Judge:
                 endless = max(info["config"]["max_deliver"], now["config"]["max_deliver"]) < 0
                 open_ones = memory.seen - memory.finished if endless else ()
                 if info["config"]["ack_policy"] == "all":
-                    # A limit that takes a delivered message acknowledges it, and so all before it.
+                    # Server bug `removal_acknowledges`.
                     open_ones = {seq for seq in open_ones if seq > info["ack_floor"]["stream_seq"]}
                 skips = info["config"]["deliver_policy"] == "last_per_subject"
                 if message.seq in open_ones or (message.seq > info["delivered"]["stream_seq"] and not skips):
@@ -373,31 +428,26 @@ def _takes(info, message):
     return matches(filters_of(info["config"]), message.subject)
 
 
-async def _take_up(app, before, step):
-    """What the application knows of a changed consumer. Returns its stream if the application cannot go on with it."""
+def _take_up(app, before, step):
+    """What the application knows of a changed consumer."""
     stream, name = step["stream"], step["consumer"]
     picture = app.pictures[stream]
     info = picture.consumers.get(name)
     if info is None or step["action"] != "update":
         position = info and info["delivered" if info["config"]["ack_policy"] == "explicit" else "ack_floor"]
         app.memories[stream, name] = Memory(start=position["stream_seq"] if position else 0)
-        return set()
-    gained = [
-        seq for seq, one in picture.messages.items() if _takes(info, one) and not _takes(before.consumers[name], one)
-    ]
-    # The consumer can have passed them without showing it. In a work queue, the drain has to bring them all the same.
-    return (
-        {stream}
-        if gained and picture.config["retention"] != "workqueue" and _is_unsure(picture, info, gained)
-        else set()
-    )
-
-
-def _is_unsure(picture, info, gained):
-    ahead = [
-        one for seq, one in picture.messages.items() if seq > info["delivered"]["stream_seq"] and _takes(info, one)
-    ]
-    return len(ahead) != info["num_pending"] or (picture.queue and min(gained) <= info["delivered"]["stream_seq"])
+        return
+    # A consumer with a wider filter can have passed messages without showing it: server bug `position_not_shown`.
+    if picture.config["retention"] != "workqueue" and filters_of(info["config"]) != filters_of(
+        before.consumers[name]["config"]
+    ):
+        ahead = [
+            seq for seq, one in picture.messages.items() if seq > info["delivered"]["stream_seq"] and _takes(info, one)
+        ]
+        passed = ahead[: max(len(ahead) - info["num_pending"], 0)]
+        app.memories[stream, name].passed = {
+            seq for seq in passed if not _takes(before.consumers[name], picture.messages[seq])
+        }
 
 
 async def _by_hand(app, old, new, steps):

@@ -12,7 +12,7 @@ import copy
 from dataclasses import dataclass, field
 
 from .account import HOUR
-from .picture import declared, filters_of, is_queue, origins
+from .picture import START, declared, filters_of, is_queue, origins
 
 EDITS = {}
 _DURATIONS = {
@@ -23,7 +23,6 @@ _OF_BUCKETS = {"max_msgs_per_subject": "history", "max_bytes": "max_bucket_size"
 _LISTS = {"KV": "kv_buckets", "OBJ": "object_buckets"}
 # With these, a stream is more than what its publishers send.
 _SPECIAL = ("allow_msg_schedules", "allow_msg_counter", "subject_delete_marker_ttl", "allow_atomic", "no_ack", "sealed")
-START = ("deliver_policy", "opt_start_seq", "opt_start_time")
 
 
 @dataclass
@@ -198,7 +197,7 @@ def drop_stream(account, wish):
 
 @edit
 def add(account, wish, consumer, config):
-    # See `join`: such a consumer would leave messages that nobody waits for.
+    # Server bug `unwanted_dropped_late`.
     odd = config["ack_policy"] != "explicit" or config.get("deliver_policy") in (
         "by_start_sequence",
         "last_per_subject",
@@ -209,7 +208,7 @@ def add(account, wish, consumer, config):
 
 @edit
 def drop(account, wish, consumer):
-    # When its last worker leaves a queue that has a copy, a slow timer of the server drops the jobs.
+    # When the last worker leaves a copied queue, a slow timer drops the jobs: server bug `copy_takes_jobs`.
     if not (is_queue(wish.config) and _copied(account, wish)):
         wish.consumers.pop(consumer, None)
 

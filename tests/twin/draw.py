@@ -11,7 +11,7 @@ import random as randomness
 from .account import HOUR, KEYS, Account
 from .case import Case, line_of
 from .losses import LOSSES
-from .picture import is_queue
+from .picture import is_queue, origins
 from .verbs import VERBS
 
 VERSIONS = ("2.12.15", "2.14.10", "2.15.3")
@@ -81,7 +81,7 @@ class Story:
             {"do": "join"},
         ]
         if consumers and not late:
-            # When its last worker leaves a queue that has a copy, a slow timer of the server drops the jobs.
+            # When the last worker leaves a copied queue, a slow timer drops the jobs: server bug `copy_takes_jobs`.
             words = ("resume",) if is_queue(stream) and self._copied(stream) else ("leave", "resume")
             choices.append({"do": random.choice(words), "consumer": random.choice(consumers)})
         step = random.choice(choices)
@@ -107,7 +107,7 @@ class Story:
         name = f"w{len(consumers) + 1}"
         config = self.account.consumer(stream, name, self._key(stream, len(consumers)))
         if self._restored and is_queue(stream) and config["ack_policy"] == "none":
-            # A restored interest stream keeps its jobs until a restart, and no restore knows of a later consumer.
+            # Server bug `ack_none_keeps_jobs`. No restore can warn of a later consumer.
             config["ack_policy"] = "all"
         consumers.append(name)
         if "max_deliver" in config:
@@ -150,3 +150,12 @@ class Story:
         if random.random() < 0.1:
             headers["Trace"] = "a b: c"
         return extras | ({"headers": headers} if headers else {})
+
+
+class BackupStory(Story):
+    def case(self):
+        """Before 2.15, no backup has a stream in memory. So that is neither an origin nor a copy of another."""
+        for stream in self.account.streams if line_of(self._version) < (2, 15) else ():
+            if origins(stream) or self.account.copied(stream):
+                stream.pop("storage", None)
+        return super().case()

@@ -39,7 +39,7 @@ class Warned:
 
     def covers(self, item):
         """Whether a sequence is in its range. Keys and fields have no range."""
-        return self.first_seq is None or not isinstance(item, int) or self.first_seq <= item <= self.last_seq
+        return not isinstance(item, int) or (self.first_seq or 0) <= item <= (self.last_seq or item)
 
 
 def warnings_of(result):
@@ -76,15 +76,15 @@ class Excuses:
 
     def admit(self, rules, result, scene):
         """Judge each warning of a result, and grant what it excuses."""
+        needless = []
         for warning in warnings_of(result):
-            rule = rules.get((warning.code, warning.cause)) or rules.get((warning.code, None))
-            if not rule:
-                raise Fault("needless_warning", f"nothing in this case calls for {warning}")
-            kind, observe = rule
-            if not (bound := observe(scene, warning)):
-                raise Fault("needless_warning", f"the judge sees no reason for {warning}")
-            if kind:
+            kind, observe = rules.get((warning.code, warning.cause)) or rules.get((warning.code, None)) or (None, None)
+            if not (bound := observe and observe(scene, warning)):
+                needless.append(str(warning))
+            elif kind:
                 self._granted.append(Excuse(kind, warning, frozenset(filter(warning.covers, bound))))
+        if needless:
+            raise Fault("needless_warning", f"the judge sees no reason for {'; '.join(needless)}")
 
     def granted(self, kind, stream, consumer=None, origin=None):
         """A warning that names no consumer, or no origin, is about all of its stream."""

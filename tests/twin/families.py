@@ -13,7 +13,9 @@ from pathlib import Path
 from typing import NamedTuple
 
 from .apply import ApplyStory, ApplyTwins
-from .draw import Story
+from .draw import BackupStory
+from .ordinary.story import OrdinaryStory
+from .ordinary.twins import OrdinaryTwins
 from .sites.story import SiteStory
 from .sites.twins import SiteTwins
 from .twins import Twins
@@ -24,13 +26,14 @@ from .undo.twins import UndoTwins
 class Family(NamedTuple):
     """`story` draws its cases, and `twins` plays them. Both have its table of verbs as `verbs`."""
 
-    story: type[Story]
+    story: type
     twins: type[Twins]
 
 
 FAMILIES = {
     "apply": Family(ApplyStory, ApplyTwins),
-    "backups": Family(Story, Twins),
+    "backups": Family(BackupStory, Twins),
+    "ordinary": Family(OrdinaryStory, OrdinaryTwins),
     "sites": Family(SiteStory, SiteTwins),
     "undo": Family(UndoStory, UndoTwins),
 }

@@ -33,6 +33,7 @@ async def one_erased(twins, stream):
 async def created_again(twins, stream):
     """As by an application that creates its streams when it starts."""
     await deleted(twins, stream)
+    twins.reborn.setdefault(stream, {})
     config = next(one for one in twins.case.streams if one["name"] == stream)
     await twins.second.system.ask(f"STREAM.CREATE.{stream}", config)
 

@@ -10,6 +10,8 @@ import re
 from dataclasses import dataclass, replace
 
 SECOND = 10**9
+SOURCE = "Nats-Stream-Source"
+START = ("deliver_policy", "opt_start_seq", "opt_start_time")
 _NUID = re.compile(r"(?<=\.C\.)\w{22}$")
 
 
@@ -28,6 +30,12 @@ class Message:
         return dict(self.headers).get(name, "")
 
     @property
+    def source(self):
+        """The stream and the sequence from which it was sourced; an empty name for other messages."""
+        words = self.header(SOURCE).split(" ")
+        return (words[0].partition(":")[0], int(words[1])) if len(words) > 1 else ("", 0)
+
+    @property
     def size(self):
         """At least what it counts for `max_bytes`."""
         block = sum(len(name) + len(value) + 4 for name, value in self.headers)
@@ -41,8 +49,8 @@ class Message:
     def content(self):
         """Without what differs between twins: times, random names of chunks, the identity of an origin."""
         headers, data = dict(self.headers), self.data
-        if "Nats-Stream-Source" in headers:
-            headers["Nats-Stream-Source"] = " ".join(headers["Nats-Stream-Source"].split(" ")[:5])
+        if SOURCE in headers:
+            headers[SOURCE] = " ".join(headers[SOURCE].split(" ")[:5])
         if "Twin-Soon" in headers:
             headers.pop("Nats-Schedule", None)
         if self.subject.startswith("$O.") and ".M." in self.subject:
@@ -82,6 +90,15 @@ class Picture:
             for name, info in self.consumers.items()
         }
 
+    @property
+    def births(self):
+        return {name: (info["created"], info["config"].get("pause_until")) for name, info in self.consumers.items()}
+
+    def same(self, other):
+        """Whether nothing has happened between two pictures of one system."""
+        parts = ("created", "config", "last_seq", "messages", "positions", "births")
+        return all(getattr(self, part) == getattr(other, part) for part in parts)
+
 
 def is_queue(config):
     return config.get("retention", "limits") != "limits"
@@ -106,15 +123,18 @@ def filters_of(config):
 
 
 def declared(config):
-    """A configuration without the notes of servers and of the collection, and without where its sources start.
+    """A configuration without the metadata of servers."""
+    labels = config.get("metadata") or {}
+    return {**config, "metadata": {key: value for key, value in labels.items() if not key.startswith("_nats.")}}
 
-    A restore has to move these starts. What the stream copies afterwards shows whether it moved them rightly.
-    """
-    found = dict(config)
-    labels = found.pop("metadata", None) or {}
-    found["metadata"] = {key: value for key, value in labels.items() if not key.startswith(("_nats.", "natsops."))}
-    if "sources" in found:
-        found["sources"] = [{k: v for k, v in one.items() if not k.startswith("opt_start")} for one in found["sources"]]
+
+def fields_of(config):
+    """A configuration in which each label, and the start of each source, is a field that a bound can name."""
+    found = declared(config)
+    found |= {f"metadata {key}": value for key, value in found.pop("metadata").items()}
+    for entry in found.pop("sources", None) or ():
+        found[f"source {entry['name']}"] = {key: value for key, value in entry.items() if key not in START}
+        found[f"start of {entry['name']}"] = {key: value for key, value in entry.items() if key in START}
     return found
 
 

@@ -5,69 +5,80 @@
 
 from __future__ import annotations
 
-import re
 import time
 from dataclasses import dataclass, replace
 
 from .case import Fault
-from .picture import Picture, as_stored, declared, differences, message_differences, origins
+from .excuses import warnings_of
+from .picture import Picture, as_stored, declared, message_differences, origins
+from .reasons import RESTORE, Scene
 
 RESTORED, KEPT, LEFT = "restored", "kept", "left"
 
 
 async def restore(twins, moment, on_conflict, **which):
-    """Restore the second twin to `moment`. `which`: the options that name it."""
-    second = twins.second
+    """Restore the second twin to `moment`. `which`: the options that name it.
+
+    If the run leaves a conflict, the operator replaces that stream. So the application goes on with all of them.
+    """
     options = {"path": twins.repository, "safety_path": twins.safety, "on_conflict": on_conflict, **which}
-    live = second.pictures
+    verdicts = await _run(twins, moment, options, {})
+    if left := [name for name, one in verdicts.items() if one.in_conflict]:
+        chosen = sorted(twins.with_copies(left) & moment.saved.keys())
+        verdicts = await _run(twins, moment, {**options, "on_conflict": "replace", "streams": chosen}, verdicts)
+    await _catch_up(twins, verdicts)
+
+
+async def _run(twins, moment, options, earlier):
+    """Returns a verdict for each stream. Those that `options` do not select keep their `earlier` one."""
+    second = twins.second
+    live = await second.look()
     result = await twins.module("jetstream_account_restore", options)
     second.restored_at = time.monotonic()
-    entries = _entries(result, moment)
+    entries = _entries(result, moment, options.get("streams", moment.pictures))
     second.system.forget()
-    history = {name: dict(second.history[name]) for name in entries}
+    history = {name: dict(second.history[name]) for name in moment.pictures}
     await second.look()
     second.apart.clear()
     second.set_apart({name for name, entry in entries.items() if _fate(entry) == LEFT}, moment.pictures)
-    twins.first.apart = second.apart
     await second.connect_copies()
     await second.wait_for_timers(rest=False)
+    await twins.admit_recovery(RESTORE, result, Scene(twins, moment, live, options, history))
 
-    verdicts = {
-        name: Verdict(name, entry, on_conflict, moment, live, second.pictures.get(name), history[name], result)
-        for name, entry in entries.items()
-    }
+    verdicts = dict(earlier)
+    for name, entry in entries.items():
+        now, restored = second.pictures.get(name), name in earlier and _fate(earlier[name].entry) == RESTORED
+        verdicts[name] = Verdict(
+            name, twins, entry, options["on_conflict"], moment, live, now, history[name], result, restored
+        )
     flowed = _flowed(verdicts, history)
-    for name, verdict in verdicts.items():
-        twins.named[name] = verdict.named
-        if not verdict.judge(copies=name in flowed) or name in flowed:
+    for name in entries:
+        if not verdicts[name].judge(copies=name in flowed) or name in flowed:
             twins.loose.add(name)
-    second.set_apart({name for name in verdicts if _ahead(name, second, history, result)}, moment.pictures)
-    second.set_apart(
-        {name for name, verdict in verdicts.items() if keeps_jobs(verdict.entry) or verdict.copies_again},
-        moment.pictures,
-    )
+        elif _fate(entries[name]) == RESTORED and not twins.excuses.granted("jobs_stay", name):
+            twins.loose.discard(name)
+    second.set_apart(stranded(twins), moment.pictures)
     await _again(twins, options, verdicts, flowed)
-    await _catch_up(twins, verdicts)
+    return verdicts
+
+
+def stranded(twins):
+    """The copies that are beyond the end of an origin, as a warning says and the judge has seen."""
+    return {name for name in twins.second.pictures if twins.excuses.granted("copy_misses", name)}
 
 
 def _fate(entry):
     return {"created": RESTORED, "replaced": RESTORED, "unchanged": KEPT, "finished": KEPT}.get(entry["status"], LEFT)
 
 
-def keeps_jobs(entry):
-    """Whether the result says that a stream drops no jobs of consumers without acknowledgements until a restart."""
-    named = "restart_needed" in (entry.get("warning_kinds") or ())
-    return named and any("without acknowledgements" in one for one in entry["warnings"])
-
-
-def _entries(result, moment):
+def _entries(result, moment, names):
     entries = {one["stream"]: one for one in result.get("streams", ()) if one["stream"] in moment.pictures}
     red = [one for one in entries.values() if one["status"] == "failed"]
     if any(one.get("error") != "stream_exists" for one in red) or (result.get("failed") and not red and moment.saved):
         raise Fault("restore_red", result["msg"])
     if red and not result.get("failed"):
         raise Fault("restore_untrue", "the run is green although a stream failed")
-    for name in moment.pictures:
+    for name in names:
         if name in moment.saved and name not in entries:
             raise Fault("restore_untrue", f"the result does not name {name}")
         entries.setdefault(name, {"status": "skipped"})
@@ -77,29 +88,6 @@ def _entries(result, moment):
 def _ancestors(name, pictures):
     direct = {entry["name"] for entry in origins(pictures[name].config)}
     return direct.union(*(_ancestors(origin, pictures) for origin in direct))
-
-
-def _ahead(name, app, history, result):
-    """Whether a copy has read beyond the end of its restored origin, and the result says that it misses messages."""
-    copy = app.pictures.get(name)
-    if not copy or name in app.apart:
-        return False
-    marks = [one.header("Nats-Stream-Source").split(" ") for one in history[name].values() if one.seq <= copy.last_seq]
-    for origin in (entry["name"] for entry in origins(copy.config)):
-        read = (
-            copy.last_seq
-            if "mirror" in copy.config
-            else max((int(one[1]) for one in marks if one[0] == origin), default=0)
-        )
-        # A queue can drop a copy before the judge sees it. At rest, it had read all that its origin had.
-        kept = any(one["stream"] == name and _fate(one) == KEPT for one in result["streams"])
-        unseen = max(history[origin], default=0) if copy.queue and kept else 0
-        warned = [one for one in result["streams"] if "origin_went_back" in one.get("warning_kinds", ())]
-        texts = [text for one in warned for text in one["warnings"] if f"stream {name}:" in text]
-        for position, words in ((read, "will miss"), (max(read, unseen), "may miss")):
-            if position > app.pictures[origin].last_seq and any(words in text for text in texts):
-                return True
-    return False
 
 
 def _flowed(verdicts, history):
@@ -124,9 +112,13 @@ def _flowed(verdicts, history):
 
 @dataclass
 class Verdict:
-    """One stream: what the result says of it, and what the second twin had before and has `now`."""
+    """One stream: what the result says of it, and what the second twin had before and has `now`.
+
+    `restored`: by an earlier run.
+    """
 
     name: str
+    twins: object
     entry: dict
     on_conflict: str
     moment: object
@@ -134,6 +126,7 @@ class Verdict:
     now: Picture | None
     history: dict
     result: dict
+    restored: bool
 
     @property
     def wanted(self):
@@ -145,12 +138,22 @@ class Verdict:
 
     @property
     def named(self):
-        return set(self.entry.get("warning_kinds") or ())
+        return {one.code for one in warnings_of(self.result) if one.stream == self.name}
+
+    @property
+    def in_conflict(self):
+        return self.name in self.moment.saved and _fate(self.entry) == LEFT
+
+    @property
+    def between(self):
+        """Whether the result says, with reason, that the moment lies between two backups."""
+        return any(one.warning.code == "moment_between" for one in self.twins.excuses.granted("work_again", self.name))
 
     @property
     def continues(self):
         """Whether it is still the stream that the application went on with."""
-        return _fate(self.entry) == KEPT and self.live.created == self.wanted.created
+        kept = _fate(self.entry) == KEPT or self.name not in self.moment.saved
+        return bool(kept and self.live and self.live.created == self.wanted.created and not self.restored)
 
     @property
     def filling(self):
@@ -160,13 +163,11 @@ class Verdict:
     @property
     def uncertain(self):
         """Whether the backups cannot know the moment, and it may differ from the increment before."""
-        return bool(self.moment.earlier) and not _same(self.moment.earlier.pictures[self.name], self.wanted)
+        return bool(self.moment.earlier) and not self.moment.earlier.pictures[self.name].same(self.wanted)
 
     @property
     def copies_again(self):
-        """Whether the result says that it may copy messages of a source a second time."""
-        again = f"stream {self.name}: .*(copies the|may copy|will copy) .*a second time"
-        return any(re.match(again, text) for one in self.result.get("streams", ()) for text in one.get("warnings", ()))
+        return bool(self.twins.excuses.granted("copied_twice", self.name))
 
     def fault(self, kind, text):
         return Fault(kind, f"{self.name} is {self.entry['status']}, with the warnings {sorted(self.named)}: {text}")
@@ -175,7 +176,7 @@ class Verdict:
         """Raise what is wrong. Return whether the stream has to equal its twin from now on."""
         fate, status, live = _fate(self.entry), self.entry["status"], self.live
         if self.name not in self.moment.saved:
-            return False
+            return True
         may_replace = self.on_conflict == "replace" or (
             self.on_conflict == "replace_empty" and live and not live.last_seq
         )
@@ -190,8 +191,9 @@ class Verdict:
             raise self.fault("false_conflict", "nothing has happened to it")
         if fate == RESTORED:
             return self._judge_restored(copies)
-        if not self.now or self.now.created != live.created or declared(self.now.config) != declared(live.config):
+        if not self.now or self.now.created != live.created:
             raise self.fault("changed_without_consent", "it is not the stream that was there")
+        self.twins.require_fields(self.name, live.config, self.now.config)
         if not origins(live.config) and not live.queue and (lines := message_differences(live, self.now, as_stored)):
             raise self.fault("changed_without_consent", lines)
         return fate == KEPT and self._judge_kept()
@@ -199,7 +201,7 @@ class Verdict:
     def _touched(self):
         moments = [one for one in (self.moment.earlier, self.moment, self.moment.later) if one]
         return any(
-            name not in self.before or name in one.ticked or not _same(one.pictures[name], self.before[name])
+            name not in self.before or name in one.ticked or not one.pictures[name].same(self.before[name])
             for name in (self.name, *_ancestors(self.name, self.moment.pictures))
             for one in moments
         )
@@ -212,17 +214,26 @@ class Verdict:
             replace(self, now=replace(now, last_seq=wanted.last_seq))._judge_restored(copies)
             return False
         lines = message_differences(wanted, now, as_stored)
-        if self.uncertain or "moment_between" in self.named:
+        if self.uncertain or self.between:
             return self._judge_between(copies) and not lines
         if copies:
             self._require(wanted.messages, "messages_lost")
+            self._require_new_copies()
         elif lines:
             raise self.fault("messages_differ", "; ".join(lines[:6]))
         self._require_shape(wanted)
         return True
 
+    def _require_new_copies(self):
+        """What it had copied before the backup, and removed, must not come back."""
+        had = {(one.source, one.data) for seq, one in self.history.items() if seq <= self.wanted.last_seq and one.data}
+        for one in self.now.messages.values() if self.name not in self.twins.reborn else ():
+            origin, seq = one.source
+            if origin and one.seq > self.wanted.last_seq and (one.source, one.data) in had:
+                self.twins.excuses.require("copied_twice", self.name, [seq], f"{self.name} has {one}", origin=origin)
+
     def _skipped_to_origin(self):
-        """Whenever a mirror connects, it skips the sequences before the first message of its origin."""
+        """Server bug `mirror_skips_on_connect`."""
         origin = self.moment.pictures.get(self.wanted.config.get("mirror", {}).get("name"))
         return bool(origin) and self.wanted.last_seq < self.now.last_seq < min(
             origin.messages, default=origin.last_seq + 1
@@ -232,8 +243,8 @@ class Verdict:
         wanted, now = self.wanted, self.now
         earlier, later = (one.pictures[self.name] for one in (self.moment.earlier, self.moment.later))
         self._require_shape(earlier)
-        shape = declared(earlier.config) == declared(wanted.config) and _created(earlier) == _created(wanted)
-        if "moment_between" not in self.named:
+        shape = declared(earlier.config) == declared(wanted.config) and earlier.births == wanted.births
+        if not self.between:
             # Without an increment behind the moment, it is the backup before.
             whole = "new_messages" not in self.moment.later.saved[self.name]
             lines = message_differences(earlier if whole else wanted, now, as_stored)
@@ -301,40 +312,22 @@ class Verdict:
 
     def _require_count(self, needed):
         gone = self._unexplained(needed)
-        if gone and "messages_gone" not in self.named:
-            raise self.fault("false_green", f"it lacks {gone[:6]}")
-        most = len(
-            set(self.history) - set(self.now.messages) if self.moment.earlier else set(needed) - set(self.now.messages)
-        )
-        numbers = [int(word) for text in self.entry.get("warnings", ()) for word in re.findall(r"\b\d+\b", text)]
-        if gone and not any(len(gone) <= number <= most for number in numbers):
-            raise self.fault("false_green", f"no warning says that {len(gone)} messages are gone")
+        self.twins.excuses.require("false_green", self.name, [one.seq for one in gone], f"{self.name} lacks {gone[:6]}")
 
     def _require_shape(self, wanted):
         config, found = declared(wanted.config), declared(self.now.config)
-        if self.moment.earlier and "moment_between" in self.named:
+        if self.between:
             # A limit that was raised before the moment may be that of the later increment.
             later = self.moment.later.pictures[self.name].config
             for key in ("max_msgs", "max_msgs_per_subject", "max_bytes"):
                 raised = config[key] > 0 and not 0 < self.wanted.config[key] <= config[key]
                 if raised and found[key] == later[key]:
                     config[key] = later[key]
-        lines = differences("field", config, found)
-        lines += [f"consumer {name} is missing" for name in wanted.consumers if name not in self.now.consumers]
-        if lines:
-            raise self.fault("configs_differ", "; ".join(lines))
-
-
-def _created(picture):
-    return {name: (info["created"], info["config"].get("pause_until")) for name, info in picture.consumers.items()}
-
-
-def _same(one, other):
-    parts = [
-        (each.created, each.config, each.last_seq, each.messages, each.positions, _created(each))
-        for each in (one, other)
-    ]
-    return parts[0] == parts[1]
+        self.twins.require_fields(self.name, config, found)
+        if _fate(self.entry) == RESTORED:
+            self.twins.require_consumers(self.name, wanted, self.now)
+        elif missing := wanted.consumers.keys() - self.now.consumers.keys():
+            raise self.fault("consumers_differ", f"it lacks {sorted(missing)}")
 
 
 def _rolled_up(message, others):
@@ -382,13 +375,14 @@ async def _again(twins, options, verdicts, flowed):
         first = verdict.entry if verdict else {"status": "skipped"}
         filled = verdict and verdict.filling and after[name].last_seq > verdict.live.last_seq
         if filled and _fate(first) == LEFT and _fate(entry) == KEPT:
+            twins.admit(RESTORE, result, Scene(twins, verdict.moment, before, options))
             replace(verdict, entry=entry, before=before, now=after[name], result=result).judge(copies=True)
             finished |= entry["status"] == "finished"
         elif verdict and entry.get("error") == "stream_exists" and _follows_red_origin(verdict, verdicts, after):
             continue
         elif entry["status"] != (first["status"] if _fate(first) == LEFT else "unchanged"):
             raise Fault("second_run", f"{name} was {first['status']}, and is {entry['status']}: {entry.get('reason')}")
-    named = sum("stream" in one.entry for one in verdicts.values())
+    named = sum("stream" in verdicts[name].entry for name in options.get("streams", verdicts))
     if bool(result.get("changed")) != finished or len(result.get("streams", ())) < named:
         raise Fault("second_run", result["msg"])
     for name, now in after.items():
@@ -405,16 +399,30 @@ def _follows_red_origin(verdict, verdicts, pictures):
 async def _catch_up(twins, verdicts):
     """Where the restore kept what the application did since the backup, the first twin does it too."""
     first, second = twins.first, twins.second
+    for name, verdict in verdicts.items():
+        if name not in verdict.moment.saved and not verdict.continues:
+            await _lose_too(twins, name)
     for (stream, consumer), memory in list(second.memories.items()):
         if stream in second.pictures and not verdicts[stream].continues:
             own, last = first.memories[stream, consumer], second.pictures[stream].last_seq
             memory.start = own.start
             memory.seen, memory.finished = ({seq for seq in one if seq <= last} for one in (own.seen, own.finished))
     for step in twins.played_alone:
-        if verdicts[step["stream"]].continues and step["stream"] not in first.apart:
+        if verdicts[step["stream"]].continues:
             await first.do(step)
     await first.wait_for_timers()
     for name, verdict in verdicts.items():
         if _ancestors(name, verdict.moment.pictures) & twins.loose:
             twins.loose.add(name)
+    await twins.renew(stranded(twins))
     twins.compare()
+
+
+async def _lose_too(twins, name):
+    """No backup has a stream in memory before 2.15. The first twin suffers the same loss."""
+    system = twins.first.system
+    await system.ask(f"STREAM.DELETE.{name}")
+    if name in twins.second.pictures:
+        await system.ask(f"STREAM.CREATE.{name}", next(one for one in twins.case.streams if one["name"] == name))
+    system.forget()
+    await twins.first.look()

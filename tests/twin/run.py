@@ -22,6 +22,7 @@ from servers.ansible import CHECKOUT
 
 from .case import Case, Fault, Void
 from .families import FAMILIES, draw, play
+from .planted import PLANTED, plant
 from .shrink import shrink
 
 
@@ -49,12 +50,12 @@ class Run:
         self._lock = threading.Lock()
         self._deadline = time.monotonic() + options.seconds
         first = random.SystemRandom().randrange(10**9) if options.first is None else options.first
-        self._seeds = iter(options.seed or itertools.count(first))
+        self._seeds = iter(options.seed or itertools.islice(itertools.count(first), options.cases))
         self.counts, self.faults, self.voids = collections.Counter(), [], []
 
     def job(self):
         options = self._options
-        while options.seed or time.monotonic() < self._deadline:
+        while options.seed or options.cases or time.monotonic() < self._deadline:
             with self._lock:
                 seed = next(self._seeds, None)
             if seed is None or len(self.faults) >= options.most:
@@ -86,6 +87,7 @@ class Run:
         case = shrink(case, fails, options.shrink, options.jobs)
         saved = keep(words, "-small.json", case)
         other = f" --collection {options.collection}" if options.collection != CHECKOUT else ""
+        other += f" --plant {options.plant}" if options.plant else ""
         print(f"\n{report(case, *seen[str(case)])}")
         print(f"Replay: make twin TWIN_ARGS='{words}{other}'")
         print(f"As printed: make twin TWIN_ARGS='--case {saved.relative_to(CHECKOUT)}{other}'", flush=True)
@@ -95,17 +97,19 @@ def parse(words=None):
     parser = argparse.ArgumentParser(description=__doc__)
     add = parser.add_argument
     add("--seconds", type=float, default=600, help="begin no case after this time (600)")
+    add("--cases", type=int, help="play so many seeds, however long that takes")
     add("--seed", type=int, nargs="+", help="play only these seeds")
     add("--first", type=int, help="count seeds from this one, instead of from a fresh one")
     add("--case", type=Path, help="play the case in this file")
     add("--family", choices=sorted(FAMILIES), help="of verbs; by default the seed chooses")
-    verbs = sorted(name for family in FAMILIES.values() for name in family.story.verbs)
+    verbs = sorted({name for family in FAMILIES.values() for name in family.story.verbs})
     add("--verb", choices=verbs, help="skip the seeds that draw another one")
     add("--version", help="of nats-server; by default the seed chooses")
     add("--cluster", dest="servers", action="store_const", const=3, help="three servers; by default the seed chooses")
     add("--single", dest="servers", action="store_const", const=1, help="one server")
     add("--jobs", type=int, default=6, help="cases at once; most of a case is waiting (6)")
     add("--collection", type=Path, default=CHECKOUT, help="another checkout, whose modules are judged")
+    add("--plant", choices=sorted(PLANTED), help="judge a copy of the collection with this bug")
     add("--shrink", type=float, default=120, help="seconds for shrinking each kind of fault (120)")
     add("--most", type=int, default=10, help="end after so many faults (10)")
     return parser.parse_args(words)
@@ -114,9 +118,12 @@ def parse(words=None):
 def main(words=None):
     options, began = parse(words), time.monotonic()
     with tempfile.TemporaryDirectory(prefix="natsops-twin-") as directory:
-        link = Path(directory) / "ansible_collections" / "natsops" / "jetstream"
-        link.parent.mkdir(parents=True)
-        link.symlink_to(options.collection.resolve())
+        if options.plant:
+            plant(options.plant, options.collection, directory)
+        else:
+            link = Path(directory) / "ansible_collections" / "natsops" / "jetstream"
+            link.parent.mkdir(parents=True)
+            link.symlink_to(options.collection.resolve())
         run = Run(options, directory)
         if options.case:
             run.one(Case(**json.loads(options.case.read_text(encoding="utf-8"))), f"--case {options.case}")

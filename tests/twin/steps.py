@@ -97,7 +97,7 @@ async def batch(app, stream, keys, text):
 async def purge(app, stream, key="", keep=0, up_to=0):
     """`up_to`: so many of the oldest messages."""
     picture = app.pictures[stream]
-    # After a purge, consumers forget what they gave up. A timer of the replicas then drops it, at a random time.
+    # Server bug `purge_forgets_given_up`. A timer of the replicas then drops the job, at a random time.
     gives_up = any(one["config"]["max_deliver"] > 0 for one in picture.consumers.values())
     if (key or keep or up_to) and picture.queue and picture.config["num_replicas"] > 1 and gives_up:
         return "would leave messages to a timer"
@@ -105,10 +105,8 @@ async def purge(app, stream, key="", keep=0, up_to=0):
     if keep:
         body["keep"] = keep
     elif len(picture.messages) > up_to > 0:
-        # Only a sequence that exists. One beyond the end moves consumers past the next messages. After one that was
-        # erased, servers can miscount the stream for good.
         body["seq"] = sorted(picture.messages)[up_to]
-    # How many it counts depends on the blocks of the store.
+    # What it has removed shows in the pictures.
     return "error" in await app.system.ask(f"STREAM.PURGE.{stream}", body)
 
 
@@ -124,7 +122,7 @@ async def edit(app, stream, change):
     config = {**app.pictures[stream].config, **change}
     special = config.get("allow_msg_schedules") or config.get("allow_msg_counter")
     if config["sealed"] and special and len(app.system.nodes) > 1:
-        return "would break the stream"
+        return "would break the stream"  # server bug `seal_breaks_stream`
     answer = await app.system.ask(f"STREAM.UPDATE.{stream}", config)
     return outcome(answer)
 
@@ -136,12 +134,12 @@ async def join(app, stream, consumer, config):
     picture = app.pictures[stream]
     waits = config.get("opt_start_seq", 0) > picture.last_seq + 1
     if waits and picture.config["retention"] == "interest":
-        return "would leave messages that nobody waits for"
+        return "would leave messages that nobody waits for"  # server bug `unwanted_dropped_late`
     if picture.config["retention"] == "workqueue" and _overlaps(picture, config):
         return await app.system.create_refused_consumer(stream, consumer, config)
     answer = await app.system.create_consumer(stream, consumer, config)
     if "error" not in answer:
-        # Without single acknowledgements, servers keep all that is above the floor. Before 2.14, that begins at 0.
+        # Without single acknowledgements, all above the floor stays. See server bug `floor_starts_at_zero`.
         position = answer["delivered" if config["ack_policy"] == "explicit" else "ack_floor"]
         app.memories[stream, consumer] = Memory(start=position["stream_seq"])
     return outcome(answer)
@@ -155,11 +153,11 @@ def _overlaps(picture, config):
 
 @step
 async def leave(app, stream, consumer):
-    # A cluster keeps the name of a consumer that it has refused. That has no leader, so nobody answers its deletion.
+    # Server bug `refused_consumer_stays`: nobody would answer the deletion.
     if consumer not in app.pictures[stream].consumers:
         return "no such consumer"
     if len(app.system.nodes) > 1:
-        # Five seconds after a restore, a cluster creates the restored consumers again that it misses.
+        # Server bug `deleted_consumer_returns`.
         await asyncio.sleep(app.restored_at + 5.5 - time.monotonic())
     return outcome(await app.system.ask(f"CONSUMER.DELETE.{stream}.{consumer}"))
 

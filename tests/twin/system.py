@@ -10,6 +10,7 @@ import base64
 import collections
 import contextlib
 import json
+import re
 import time
 
 import nats.errors
@@ -20,7 +21,7 @@ from servers.config import Options
 from servers.server import Server
 
 from .case import Fault
-from .picture import Message, Picture
+from .picture import SOURCE, Message, Picture
 
 # Only a fault waits so long. A copy that has lost its origin tries again after 10, 20 and 30 seconds.
 PATIENCE = 90.0
@@ -30,6 +31,8 @@ NOT_FOUND = 10059
 NO_CONSUMER = 10014
 # The consumers through which copies read: those of servers, and those that a case creates.
 OF_COPIES = ("JS_MIRROR_", "JS_SRC_", "for-copy-")
+# The sixth field belongs to the server, and names one life of the origin. The manual says that a restore rewrites it.
+_IDENTITY = re.compile(r"^(Nats-Stream-Source: (?:[^ ]+ ){5})(.+)")
 
 
 class NotYet(str):
@@ -58,7 +61,7 @@ class System:
         self.endpoint = self.client = self.js = self._reader = None
         self._options = Options(version=version, tags=TAGS)
         self._servers = servers
-        self._read = {}
+        self._read, self._sources = {}, {}
         self._refused = set()
         self.hidden = set()
 
@@ -70,6 +73,14 @@ class System:
         """New servers with empty disks."""
         self.endpoint = Cluster(self._options, size=self._servers) if self._servers > 1 else Server(self._options)
         await asyncio.to_thread(self.endpoint.start)
+        await self.connect(self.endpoint)
+
+    async def restart(self):
+        await self.disconnect()
+        await asyncio.to_thread(self.endpoint.stop)
+        await asyncio.to_thread(self.endpoint.start)
+        if self._servers > 1:
+            await asyncio.to_thread(self.endpoint.settle, timeout=PATIENCE)
         await self.connect(self.endpoint)
 
     async def connect(self, endpoint):
@@ -104,6 +115,11 @@ class System:
         """Read every message again: somebody else may have put others under the same sequences."""
         self._read.clear()
 
+    def read_as(self, message, other):
+        """From now on, a sourced message has the header of the other."""
+        self._sources[message.time, message.header(SOURCE)] = other.header(SOURCE)
+        self.forget()
+
     async def ask(self, subject, body=None):
         """The answer of the API, also if it is an error."""
         return await self._reader.ask(subject, body, check=False)
@@ -115,7 +131,7 @@ class System:
         return answer
 
     async def create_refused_consumer(self, stream, name, config):
-        """A cluster does not always pass on the refusal of its members."""
+        """Server bug `refused_consumer_stays`. A cluster does not always pass on the refusal either."""
         self._refused.add((stream, name))
         with contextlib.suppress(asyncio.TimeoutError):
             if "error" not in await asyncio.wait_for(self.create_consumer(stream, name, config), 10):
@@ -159,10 +175,12 @@ class System:
             self.ask(f"CONSUMER.NAMES.{stream}"),
             *(self.ask(f"STREAM.MSG.GET.{stream}", {"seq": seq}) for seq in held if seq not in read),
         )
-        read.update({one["message"]["seq"]: _message(one["message"]) for one in answers if "message" in one})
+        read.update(
+            {one["message"]["seq"]: _message(one["message"], self._sources) for one in answers if "message" in one}
+        )
         names = [name for name in listing.get("consumers") or () if not name.startswith(OF_COPIES)]
         infos = await asyncio.gather(*(self.ask(f"CONSUMER.INFO.{stream}.{name}") for name in names))
-        # A cluster can go on listing a consumer that it has refused. Any other that does not run is about to.
+        # Server bug `refused_consumer_stays`. Any other consumer that does not run is about to.
         idle = {name for name, one in zip(names, infos) if self._does_not_run(one)}
         if starting := [name for name in idle if (stream, name) not in self._refused]:
             return NotYet(f"The consumers {starting} do not run")
@@ -213,7 +231,7 @@ class System:
         for stream in await self._details() if self._servers > 1 else ():
             name = stream["name"]
             state = stream["state"]
-            # Only the leader of an empty mirror skips to the start of its origin.
+            # Server bug `mirror_skips_on_connect`: only the leader of an empty mirror does.
             seen[name].append(state["messages"] and (state["messages"], state["last_seq"]))
             wanted[name] = stream["config"]["num_replicas"]
             for consumer in stream.get("consumer_detail", ()):
@@ -224,9 +242,11 @@ class System:
         return NotYet(f"Replicas differ: {odd}") if odd else True
 
 
-def _message(stored):
+def _message(stored, sources):
     lines = base64.b64decode(stored.get("hdrs") or "").decode().split("\r\n")[1:]
+    lines = [_IDENTITY.sub(lambda found: found[1] + "-" * len(found[2]), line) for line in lines]
     headers = tuple((name, value.strip()) for name, _colon, value in (line.partition(":") for line in lines if line))
+    headers = tuple((name, sources.get((stored["time"], value), value)) for name, value in headers)
     return Message(
         stored["seq"], stored["time"], stored["subject"], headers, base64.b64decode(stored.get("data") or "")
     )

@@ -6,6 +6,8 @@
 from __future__ import annotations
 
 import asyncio
+import collections
+import copy
 import dataclasses
 
 from servers.ansible import run_module
@@ -15,15 +17,12 @@ from .application import Application
 from .case import Fault, Void, arguments
 from .excuses import Excuses
 from .losses import LOSSES
-from .picture import declared, differences, filters_of, message_differences, origins
-from .system import System
+from .picture import declared, differences, fields_of, filters_of, message_differences, origins
+from .reasons import BACKUP, Scene
+from .system import System, until
 from .verbs import VERBS
 
-# Fields with which a restore puts a consumer back at its position. Its deliveries show whether it is there.
-_START = ("deliver_policy", "opt_start_seq", "opt_start_time")
 READER = {"ack_policy": "flow_control"}
-# The warnings which say that messages come again.
-_AGAIN = {"messages_redelivered", "consumer_changed", "moment_between"}
 
 
 class Refused(Exception):
@@ -38,6 +37,7 @@ class Moment:
     """
 
     pictures: dict
+    memories: dict
     result: dict = dataclasses.field(default_factory=dict)
     ticked: frozenset = frozenset()
     earlier: Moment | None = None
@@ -56,12 +56,14 @@ class Moment:
 
 
 class Twins:
-    """`named`: the kinds of warnings that the verb gave for each stream. Only they excuse a difference.
+    """`loose`: streams whose past, as the judge has seen it, is not that of their twin. Their work is still compared.
 
-    `loose`: streams that differ for such a reason. Their sequences are no longer compared, only their work.
+    `reborn`: for each stream that was created again, the memories of its workers from before. `lost`: streams that a
+    backup may miss. `incremental`: whether a backup can have increments. `backed_up`: each stream at its last backup.
     """
 
     verbs = VERBS
+    backup_rules = BACKUP
 
     def __init__(self, case, directory, collections):
         self.case = case
@@ -71,9 +73,9 @@ class Twins:
         self.repository = str(directory / "backups" / "APP")
         self.safety = str(directory / "safety")
         self.played_alone = []
-        self.named = {}
         self.excuses = Excuses()
-        self.loose = set()
+        self.loose, self.lost, self.reborn, self.incremental = set(), set(), {}, False
+        self.backed_up, self._needless, self._ids, self._judged = {}, [], {}, {}
         self.log, self.complaints = [], []
         self._saved, self._touched = set(), False
         self._environment = {"PYTHONPATH": str(collections)}
@@ -87,10 +89,47 @@ class Twins:
             if self._touched:
                 raise
             raise Void(f"before any module has run: {fault}") from fault
+        await self.story()
+        if self._needless:
+            raise self._needless[0]
+
+    async def story(self):
         await self.verbs[self.case.verb["do"]][0](self, **arguments(self.case.verb))
         await self.drain()
         await self.both(map(self._without_forgotten_id, self.case.after))
         await self.drain()
+
+    def admit(self, rules, result, scene):
+        """A needless warning fails the case only at its end, so that it hides no worse fault."""
+        try:
+            self.excuses.admit(rules, result, scene)
+            if result.get("warnings") and not result.get("warning_details"):
+                raise Fault("needless_warning", "the result has warnings, but none as data")
+        except Fault as fault:
+            self.log.append(str(fault))
+            self._needless.append(fault)
+        for name in self.second.pictures:
+            for excuse in self.excuses.granted("jobs_stay", name):
+                self.second.keeping |= {(name, consumer) for consumer in excuse.bound}
+                self.loosen([name])
+
+    async def admit_recovery(self, rules, result, scene):
+        for now, was in scene.moved_positions():
+            self.second.system.read_as(now, was)
+        scene.now = await self.second.look()
+        self.admit(rules, result, scene)
+
+    def with_copies(self, names):
+        found = set(names)
+        for config in self.case.streams:
+            found |= {config["name"] for entry in origins(config) if entry["name"] in found}
+        return found
+
+    def loosen(self, names):
+        """With their copies, and with the queues that they read."""
+        found = self.with_copies(names)
+        read = {entry["name"] for one in self.case.streams if one["name"] in found for entry in origins(one)}
+        self.loose |= found | {name for name, one in self.first.pictures.items() if name in read and one.queue}
 
     async def each(self, action):
         """Do it on both twins at once."""
@@ -119,6 +158,8 @@ class Twins:
                 self.log.append(str(step))
                 wanted, found = await self.each(lambda app, step=step: app.do(self._step_of(app, step)))
                 self.log[-1] += f" -> {found}"
+                if "message_id" in step:
+                    self._ids.setdefault(step["stream"], set()).add(step["message_id"])
                 if not self._same_answer(step, wanted, found):
                     raise Fault("answers_differ", f"{step}: {found} instead of {wanted}")
                 self.compare()
@@ -135,9 +176,9 @@ class Twins:
             self.log.append(f"alone: {step} -> {await self.second.do(step)}")
             self.played_alone.append(step)
 
-    async def suffer(self):
+    async def suffer(self, losses=None):
         await self.second.wait_for_timers()
-        for loss in self.case.losses:
+        for loss in self.case.losses if losses is None else losses:
             self.log.append(f"loss: {loss}")
             await LOSSES[loss["do"]](self, **arguments(loss))
             self.second.system.forget()
@@ -154,7 +195,8 @@ class Twins:
         connection = self.second.system.endpoint.connection() if connects else {}
         result = await self.run(name, {**options, **connection, "result_file": "none"}, check)
         for one in result.get("streams", ()):
-            self.log.append(f"    {one['stream']} {one['status']} {one.get('reason', '')} {one.get('warnings') or ''}")
+            self.log.append(f"    {one['stream']} {one['status']} {one.get('reason', '')}")
+        self.log += [f"    warning: {one}" for one in result.get("warning_details") or result.get("warnings", ())]
         return result
 
     async def backup(self, mode, **more):
@@ -164,6 +206,9 @@ class Twins:
         if result.get("failed"):
             raise Fault("backup_red", result["msg"])
         moment = dataclasses.replace(await self.moment(), result=result, ticked=ticked)
+        self.admit(self.backup_rules, result, Scene(self, moment, moment.pictures, options))
+        self.backed_up |= moment.pictures
+        self.incremental |= mode != "full"
         for name, picture in moment.pictures.items():
             entry = moment.saved.get(name)
             if not entry and not (
@@ -173,14 +218,14 @@ class Twins:
             if entry and name not in ticked and entry["messages"] != len(picture.messages):
                 raise Fault("backup_untrue", f"{entry['messages']} messages of {name}, not {len(picture.messages)}")
             whole = entry and entry["status"] == "transferred" and "new_messages" not in entry
-            if whole and mode == "incremental" and name in self._saved and "warning_kinds" not in entry:
+            if whole and mode == "incremental" and name in self._saved - self.lost and "warning_kinds" not in entry:
                 raise Fault("no_increment", f"{name}: {entry.get('full_reason')}")
         self._saved |= set(moment.saved)
         return moment
 
     async def moment(self):
         await self.each(lambda app: app.wait_for_timers())
-        return Moment(await self.second.look())
+        return Moment(await self.second.look(), copy.deepcopy(self.second.memories))
 
     def compare(self):
         """The twins have the same streams, messages and consumers."""
@@ -188,26 +233,44 @@ class Twins:
             if name not in self.first.pictures or name not in self.second.pictures:
                 raise Fault("streams_differ", f"only one twin has {name}")
             wanted, found = self._pair(name)
-            # Two lives of an origin can have markers, which have no data, at the same sequence.
-            copies = [
-                (*mark.split(" ")[:2], one.subject, one.header("KV-Operation"), one.data)
-                for one in found.messages.values()
-                if (mark := one.header("Nats-Stream-Source"))
-            ]
-            if len(set(copies)) < len(copies):
-                raise Fault("copied_twice", f"{name}: {list(found.messages.values())}")
+            self._require_copied_once(name, found)
             if name in self.loose or wanted.ticking or found.ticking:
                 continue
-            for kind, lines in (
-                ("messages_differ", message_differences(wanted, self._without_skip(wanted, found))),
-                ("configs_differ", differences("field", declared(wanted.config), declared(found.config))),
-                ("consumers_differ", differences("consumer", consumers_of(wanted), consumers_of(found))),
-            ):
-                if lines:
-                    raise Fault(kind, f"{name}: {'; '.join(lines[:6])}")
+            if lines := message_differences(wanted, self._without_skip(wanted, found)):
+                raise Fault("messages_differ", f"{name}: {'; '.join(lines[:6])}")
+            self.require_shape(name, wanted, found)
+
+    def _require_copied_once(self, name, picture):
+        # Two lives of an origin can have markers, which have no data, at the same sequence.
+        copies = collections.Counter(
+            (*one.source, one.subject, one.header("KV-Operation"), one.data) for one in picture.messages.values()
+        )
+        for (origin, seq, *_content), count in copies.items():
+            if origin and count > 1:
+                what = f"{name}: {list(picture.messages.values())}"
+                self.excuses.require("copied_twice", name, [seq], what, origin=origin)
+
+    def require_shape(self, name, wanted, found):
+        """Two pictures have the same configuration and consumers."""
+        self.require_fields(name, wanted.config, found.config)
+        self.require_consumers(name, wanted, found)
+        if others := found.consumers.keys() - wanted.consumers.keys():
+            raise Fault("consumers_differ", f"{name} has the consumers {sorted(others)}")
+
+    def require_consumers(self, name, wanted, found):
+        for consumer, config in consumers_of(wanted).items():
+            if consumer not in found.consumers:
+                raise Fault("consumers_differ", f"{name} lacks the consumer {consumer}")
+            self.require_fields(name, config, consumers_of(found)[consumer], consumer)
+
+    def require_fields(self, name, wanted, found, consumer=None):
+        wanted, found = fields_of(wanted), fields_of(found)
+        odd = [key for key in {*wanted, *found} if wanted.get(key) != found.get(key)]
+        what = f"{name}{f' > {consumer}' if consumer else ''}: {'; '.join(differences('field', wanted, found))}"
+        self.excuses.require("consumers_differ" if consumer else "configs_differ", name, odd, what, consumer)
 
     def _without_skip(self, wanted, found):
-        """Whenever a mirror connects to its origin, it skips to the first message there. Only a filter lets it lag."""
+        """Server bug `mirror_skips_on_connect`. Only a filter lets a mirror lag behind the start of its origin."""
         entry = found.config.get("mirror")
         origin = entry and filters_of(entry) and self.second.pictures.get(entry["name"])
         if origin and wanted.last_seq < found.last_seq < min(origin.messages, default=origin.last_seq + 1):
@@ -234,16 +297,22 @@ class Twins:
 
     async def _drain(self, stream, consumer):
         first = self.first.memories[stream, consumer]
-        had, held = set(self.second.memories[stream, consumer].seen), self._readable(stream, consumer)
+        own, held = copy.deepcopy(self.second.memories[stream, consumer]), self._readable(stream, consumer)
+        config, had = self.second.pictures[stream].consumers[consumer]["config"], own.seen
         wanted = await self.drain_first(stream, consumer)
         # A job that comes again ends as it did before. So the twins are equal again afterwards.
         found = await self.second.drain(stream, consumer, lambda seq: seq in first.finished or seq not in first.seen)
         self.log.append(f"drained {stream} > {consumer}: {[one.seq for one in found]}")
         what = f"{stream} > {consumer} delivers {[one.seq for one in found]} instead of {[one.seq for one in wanted]}"
         if stream in self.loose:
-            same = {(one.subject, one.data) for one in (message.content() for message in held.values())}
+            # A counter can have the same value twice. What an earlier drain has judged does not count.
+            fresh = (one.content() for seq, one in held.items() if seq > self._judged.get((stream, consumer), 0))
+            same = {(one.subject, one.data) for one in fresh}
+            if not self.second.pictures[stream].consumers[consumer].get("paused"):
+                self._judged[stream, consumer] = self.second.pictures[stream].last_seq
             got = {(one.subject, one.data) for one in found}
-            got |= {(held[seq].content().subject, held[seq].content().data) for seq in had if seq in held}
+            done = own.finished if config["max_deliver"] < 0 and config["ack_policy"] == "explicit" else had
+            got |= {(held[seq].content().subject, held[seq].content().data) for seq in done if seq in held}
             if any((one.subject, one.data) in same - got for one in wanted):
                 raise Fault("work_lost", what)
             return
@@ -252,23 +321,70 @@ class Twins:
         extra = {one.seq for one in set(found) - set(wanted)}
         if extra - had:
             raise Fault("work_invented", f"{what}, and it never had {sorted(extra - had)}")
-        if extra and not self.named.get(stream, set()) & _AGAIN:
-            raise Fault("work_again", f"{what}, without a warning")
+        self.excuses.require("work_again", stream, extra, what, consumer)
 
     def _readable(self, stream, consumer):
-        """The messages of the second twin that a consumer can get."""
-        return self.second.pictures[stream].messages
+        """The messages of the second twin that a consumer can get: none before the start that the application gave."""
+        info = self.first.pictures[stream].consumers.get(consumer)
+        start = info["config"].get("opt_start_seq", 0) if info else 0
+        return {seq: one for seq, one in self.second.pictures[stream].messages.items() if seq >= start}
+
+    async def renew(self, names):
+        """Follow the advice for copies that would miss messages: take their work, delete them, create them again."""
+        names = self.with_copies(names)
+        self.loosen(names)
+        configs = [one for one in self.case.streams if one["name"] in names]
+        for name in names:
+            for consumer in self.second.pictures[name].consumers:
+                await self._drain(name, consumer)
+        self.second.apart.clear()
+        if configs:
+            self.log.append(f"created again: {sorted(names)}")
+            await self.each(lambda app: _renew(app, configs))
 
     def tally(self):
-        """How strictly each stream was compared after the verb."""
-        return [
-            f"streams {'apart' if name in self.second.apart else 'loose' if name in self.loose else 'equal'}"
-            for name in self.first.pictures
-        ]
+        """How strictly each stream was compared after the verb, and which warnings have excused something."""
+        streams = [f"streams {'loose' if name in self.loose else 'equal'}" for name in self.first.pictures]
+        return streams + [f"excused by {one.code}/{one.cause}" for one in self.excuses.used]
+
+    def removed_ids(self, stream):
+        """The ids that the application has sent, and that no message has any more."""
+        held = {one.header("Nats-Msg-Id") for one in self.second.pictures[stream].messages.values()}
+        return self._ids.get(stream, set()) - held
 
     def _without_forgotten_id(self, step):
-        forgot = step["stream"] in self.loose or "duplicates_possible" in self.named.get(step["stream"], ())
+        """Server bug `removed_id_forgotten`."""
+        if "message_id" not in step or step["stream"] not in self.second.pictures:
+            return step
+        forgot = step["stream"] in self.loose or step["message_id"] in self.removed_ids(step["stream"])
         return {key: value for key, value in step.items() if key != "message_id"} if forgot else step
+
+
+async def _renew(app, configs):
+    for config in reversed(configs):
+        await app.system.ask(f"STREAM.DELETE.{config['name']}")
+    for config in configs:
+        for entry in (one for one in origins(config) if "consumer" in one):
+            await app.system.ask(f"CONSUMER.DELETE.{entry['name']}.{entry['consumer']['name']}")
+            await create_reader(app, entry)
+        await app.system.ask(f"STREAM.CREATE.{config['name']}", config)
+        await reach_origins(app, config["name"])
+    app.system.forget()
+    await app.connect_copies()
+
+
+async def reach_origins(app, stream):
+    """For a while, the origins still show the consumers of the deleted copy as connected."""
+
+    async def reached():
+        info = await app.system.ask(f"STREAM.INFO.{stream}")
+        if "error" in info:
+            return False
+        links = [one for one in (info.get("mirror"), *info.get("sources", ())) if one]
+        heard = [one for one in links if (one["active"] >= 0 and not one["lag"]) or one["name"] in app.apart]
+        return len(heard) == len(origins(info["config"]))
+
+    await until(reached, "copy_cut_off", f"the new {stream} reaches its origins")
 
 
 async def create_reader(app, entry):
@@ -282,12 +398,10 @@ async def create_reader(app, entry):
 
 
 def consumers_of(picture):
-    """Without their starts, and without pauses that are over."""
+    """Their configurations, without pauses that are over."""
     return {
         name: {
-            key: value
-            for key, value in declared(info["config"]).items()
-            if key not in _START and (key != "pause_until" or info.get("paused"))
+            key: value for key, value in declared(info["config"]).items() if key != "pause_until" or info.get("paused")
         }
         for name, info in picture.consumers.items()
     }

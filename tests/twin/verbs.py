@@ -15,7 +15,7 @@ from servers.binaries import nats_server
 
 from .case import Fault
 from .losses import everything_gone
-from .picture import origins
+from .picture import filters_of, matches, origins
 from .restore import restore
 
 VERBS = {}
@@ -68,7 +68,7 @@ async def moment(twins, on_conflict):
 
 async def _resume_again(twins, earlier, then):
     """Consumers come back as in the earlier increment. The operator ends the pauses that had ended by the moment."""
-    for name in (name for name in then.pictures if "moment_between" in twins.named.get(name, ())):
+    for name in (name for name in then.pictures if name in twins.second.pictures):
         for consumer, info in earlier.pictures[name].consumers.items():
             if info.get("paused") and not then.pictures[name].consumers.get(consumer, info).get("paused"):
                 await twins.second.do({"do": "resume", "stream": name, "consumer": consumer})
@@ -101,13 +101,22 @@ async def drill(twins, mode):
         return
     if not result.get("passed"):
         raise Fault("drill_failed", [one for one in result.get("streams", ()) if not one["identical"]] or result)
-    # A queue can hold a message that no consumer waits for. It does not come back, and the drill has to say so.
-    drilled = {
-        one["stream"]: one["messages"] + (one["gone"] if "no consumer waits" in " ".join(one["notes"]) else 0)
-        for one in result["streams"]
-        if not one.get("moment")
-    }
+    drilled = {one["stream"]: one for one in result["streams"] if not one.get("moment")}
     for name in backup.saved:
-        wanted = len(backup.pictures[name].messages)
-        if name not in drilled or (drilled[name] != wanted and name not in backup.ticked):
-            raise Fault("drill_untrue", f"it read {drilled.get(name)} messages of {name}, which has {wanted}")
+        picture, entry = backup.pictures[name], drilled.get(name)
+        # A message that no consumer of a queue waits for does not come back, and the drill has to count it.
+        count = entry and entry["messages"] + min(entry["gone"], _unwanted(backup, name))
+        if not entry or (count != len(picture.messages) and name not in backup.ticked):
+            raise Fault("drill_untrue", f"it read {count} messages of {name}, which has {len(picture.messages)}")
+
+
+def _unwanted(backup, name):
+    picture = backup.pictures[name]
+    readers = [(filters_of(info["config"]), backup.memories[name, one]) for one, info in picture.consumers.items()]
+    return picture.queue and sum(
+        all(
+            not matches(filters, one.subject) or seq <= memory.start or seq in memory.finished
+            for filters, memory in readers
+        )
+        for seq, one in picture.messages.items()
+    )

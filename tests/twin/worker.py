@@ -20,6 +20,7 @@ class Memory:
     """Sequences that a worker has `seen`, still `holds`, or has `finished`. Its consumer began behind `start`.
 
     `fresh`: those that it has finished since the last rest. `counts`: how often each was delivered.
+    `passed`: those that its consumer had skipped before it got a filter for them.
     """
 
     start: int = 0
@@ -27,6 +28,7 @@ class Memory:
     holds: set = field(default_factory=set)
     finished: set = field(default_factory=set)
     fresh: set = field(default_factory=set)
+    passed: set = field(default_factory=set)
     counts: dict = field(default_factory=dict)
 
 
@@ -71,7 +73,7 @@ class Worker:
         await self._give_back(info, range(info["ack_floor"]["stream_seq"] + 1, info["delivered"]["stream_seq"] + 1))
 
     async def refuse_again(self):
-        """A purge or a rollup makes servers forget that they were to deliver a message again, until `ack_wait` ends."""
+        """Server bug `purge_forgets_nak`. A rollup is a purge too."""
         if refused := sorted(self.memory.seen - self.memory.finished - self.memory.holds):
             await self._give_back((await self._look())[1], refused)
 
@@ -102,8 +104,6 @@ class Worker:
     async def answer(self, delivery, word):
         """`ack`, `nak`, `term`, or `hold` for no answer."""
         seq, memory, policy = delivery.message.seq, self.memory, self.config["ack_policy"]
-        # Where one acknowledgement counts for all before it, servers never forget that a message was refused.
-        word = "hold" if word == "nak" and policy == "all" else word
         if word == "hold" and policy != "none":
             return
         if policy != "none":
@@ -132,6 +132,7 @@ class Worker:
             return True
         filters, position = filters_of(self.config), info["delivered"]["stream_seq"]
         new = [one for one in picture.messages.values() if one.seq > position and matches(filters, one.subject)]
+        new = [one for one in new if one.seq not in self.memory.passed]
         return bool(new) and not 0 < self.config.get("max_ack_pending", 0) <= holds
 
     async def _pull(self):

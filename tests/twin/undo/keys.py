@@ -6,9 +6,34 @@
 from __future__ import annotations
 
 from ..case import Fault
-from ..picture import as_stored, differences, filters_of, matches, message_differences
+from ..excuses import Rules
+from ..picture import as_stored, differences, filters_of, matches, message_differences, origins
 
 _MODULE = "jetstream_kv_restore"
+_RULES = Rules()
+
+
+@_RULES.rule("moment_between", excuses="keys_differ")
+def _writes_missing(scene, warning):
+    """A write after the backup is gone. The bound is the keys that were written between the backup and the moment."""
+    twins, saved, live, options = scene
+    since = range(saved.last_seq + 1, twins.second.ends[warning.stream] + 1)
+    if "before" not in options or not (warning.stream in twins.reborn or set(since) - live.messages.keys()):
+        return None
+    # No key is empty: the warning is also true if the missing writes came after the moment.
+    return {"", *(_key(one) for seq, one in twins.first.history[warning.stream].items() if seq in since)}
+
+
+@_RULES.rule("key_unmatched")
+def _unmatched(scene, warning):
+    twins, saved, _live, options = scene
+    certain = values(saved.messages).keys() & values(twins.first.pictures[warning.stream].messages).keys()
+    return any(not any(matches([pattern], key) for key in certain) for pattern in options["keys"])
+
+
+@_RULES.rule("origin_differs")
+def _sourced(scene, warning):
+    return warning.origin in [entry["name"] for entry in origins(scene[2].config)]
 
 
 def _key(message):
@@ -38,6 +63,7 @@ async def restore_keys(twins, name, earlier, options):
     twins.outcomes.append(
         f"keys: {result.get('error') or ('exact' if result.get('moment', {}).get('exact') else 'between')}"
     )
+    twins.admit(_RULES, result, (twins, earlier.pictures[name], live, options))
     twins.part([{"stream": name}])
     if "changes" not in result or result.get("error") in ("nothing_selected", "bucket_full"):
         _judge_refusal(twins, name, options, result)
@@ -89,13 +115,13 @@ def _judge_values(twins, name, earlier, options, result, live):
     failed = {one["key"] for one in result["changes"] if one["status"] in ("failed", "conflict")}
     if bool(failed) != bool(result.get("failed")) or (failed and not _tight(live)):
         raise Fault("keys_red", f"{result.get('msg')}: {result['changes']}")
-    between = not result["moment"]["exact"] and "moment_between" in result["warning_kinds"]
     saved = earlier.pictures[name]
     since = [one for seq, one in twins.first.history[name].items() if seq > saved.last_seq]
     for key in sorted({*then, *had, *found, *values(saved.messages)}):
         possible = {then.get(key)}
         # What a purge of the stream removes leaves no revision, so nothing shows when it went.
         unseen = not any(_key(one) == key for one in twins.first.pictures[name].messages.values())
+        between = any(key in one.bound for one in twins.excuses.granted("keys_differ", name))
         if between or (unseen and "before" in options):
             possible |= {values(saved.messages).get(key), *(_value(one) for one in since if _key(one) == key)}
         if not options["prune"]:

@@ -9,10 +9,10 @@ import time
 from dataclasses import dataclass, replace
 
 from ..case import Fault
-from ..picture import Picture, as_stored, declared, differences, matches, message_differences, origins
-from ..restore import keeps_jobs, pushed_out
+from ..picture import Picture, as_stored, matches, message_differences, origins
+from ..reasons import MERGE, Scene
+from ..restore import pushed_out, stranded
 from ..system import NotYet, until
-from ..twins import consumers_of
 from .work import Work
 
 _MODULE = "jetstream_account_restore"
@@ -24,7 +24,7 @@ async def merge_account(twins, backup, options):
     if not set(options.get("streams", backup.saved)) <= set(backup.saved) or not backup.saved:
         options = {key: value for key, value in options.items() if key != "streams"}
     if not backup.saved:
-        _leave(twins, backup.pictures)
+        await _go_on_unmerged(twins)
         return
     options = {"path": twins.repository, "safety_path": twins.safety, "set": "latest", **options}
     options["on_conflict"] = "merge"
@@ -35,7 +35,7 @@ async def merge_account(twins, backup, options):
     live = second.pictures
     result = await twins.module(_MODULE, options)
     if result.get("error") == "nothing_selected" and not any(_selected(options, backup)):
-        _leave(twins, backup.pictures)
+        await _go_on_unmerged(twins)
         return
     second.restored_at = time.monotonic()
     entries = {name: one for name, one in _entries(result).items() if name in backup.saved}
@@ -46,38 +46,34 @@ async def merge_account(twins, backup, options):
     second.system.forget()
     seen = {name: second.history.pop(name) for name in list(second.history)}
     await second.look()
+    await twins.admit_recovery(MERGE, result, Scene(twins, backup, live, options, seen))
     merges = {}
     for name, picture in backup.pictures.items():
         entry = entries.get(name, {"status": "skipped"})
         twins.log.append(f"    {name}: {entry.get('merge')}")
-        twins.named[name] = set(entry.get("warning_kinds") or ())
         # A mirror that began again can take the returned end of its origin before its own turn.
         origin = picture.config.get("mirror", {}).get("name") if name in twins.reborn else None
         ends = entries.get(origin, {}).get("merge", {}).get("sequences") or [[0, 0]]
-        moves = name in unsettled or _copies_again(entry) or ends[-1][1] > live[name].last_seq
-        if _counts_again(live[name], seen[name], entries):
+        moves = name in unsettled or ends[-1][1] > live[name].last_seq
+        if twins.excuses.granted("copied_twice", name) or _counts_again(live[name], seen[name], entries):
             moves = True
             twins.parted.add(name)
         one = merges[name] = Merge(name, twins, entry, options, picture, live[name], seen[name], moves)
         twins.outcomes.append(f"merge: {entry.get('error') or entry['status']}")
         twins.outcomes += [f"history: {one.said['history']}"] if entry["status"] == "merged" else []
-    await _reconnect(twins, merges, result)
+    behind = await _reconnect(twins, merges)
     for name, one in merges.items():
         one.judge(plan.get(name, {}))
     await _again(twins, options, merges)
-    await _finish(twins, merges)
+    await _finish(twins, merges, behind)
 
 
 def _entries(result):
     return {one["stream"]: one for one in result.get("streams", ())}
 
 
-def _copies_again(entry):
-    return any("may yet copy returning messages" in text for text in entry.get("warnings", ()))
-
-
 def _counts_again(live, seen, entries):
-    """An interest stream only counts a copy that nobody waits for. It keeps no position, so it can count it again."""
+    """An interest stream only counts a copy that nobody waits for. Then server bug `source_position_lost`."""
     sources = live.config.get("sources", ())
     merged = any(entries.get(one["name"], {}).get("status") == "merged" for one in (live.config, *sources))
     return bool(sources) and merged and live.config["retention"] == "interest" and live.last_seq not in (0, *seen)
@@ -93,9 +89,10 @@ def _selected(options, backup):
     return (_takes(options, one.subject) for name in names for one in backup.pictures[name].messages.values())
 
 
-def _leave(twins, names):
-    twins.second.set_apart(set(names), twins.second.pictures)
-    twins.first.apart = twins.second.apart
+async def _go_on_unmerged(twins):
+    """No backup has anything that was selected."""
+    twins.loosen(twins.parted | {one["stream"] for one in twins.case.losses})
+    await twins.renew(twins.with_copies(twins.reborn) - twins.reborn.keys())
 
 
 async def _require_untouched(app, before, unsettled, kind):
@@ -106,22 +103,16 @@ async def _require_untouched(app, before, unsettled, kind):
             raise Fault(kind, f"{name} has changed: {'; '.join(lines[:6])}")
 
 
-async def _reconnect(twins, merges, result):
-    """Copies go on, unless the result names them, or the merge has left out their origin."""
-    texts = [
-        text
-        for one in result["streams"]
-        if "origin_went_back" in one.get("warning_kinds", ())
-        for text in one["warnings"]
-    ]
-    left = {name for name, one in merges.items() if one.left and name in twins.reborn}
-    left |= {name for name, one in merges.items() if one.unsettled and any(f"stream {name}:" in text for text in texts)}
-    left |= {name for name, one in merges.items() if one.entry.get("error") == "stream_is_mirror"}
-    left |= {name for name, one in merges.items() if keeps_jobs(one.entry) or _copies_again(one.entry)}
+async def _reconnect(twins, merges):
+    """Returns the copies that cannot go on: a warning names them, or their origin began again and was not merged."""
+    unmerged = {name for name, one in merges.items() if one.left and one.reborn}
+    behind = stranded(twins) | (twins.with_copies(unmerged) - unmerged)
+    behind |= {name for name, one in merges.items() if one.entry.get("error") == "stream_is_mirror"}
     twins.second.apart.clear()
-    _leave(twins, left)
+    twins.second.set_apart(behind, twins.second.pictures)
     await twins.second.connect_copies()
     await twins.second.wait_for_timers(rest=False)
+    return behind
 
 
 async def _again(twins, options, merges):
@@ -136,35 +127,36 @@ async def _again(twins, options, merges):
     await _require_untouched(twins.second, before, moving, "second_run")
 
 
-async def _finish(twins, merges):
+async def _finish(twins, merges, behind):
     """The workers take all that there is. After that, only a reason lets a stream differ from its twin."""
     first, second = twins.first, twins.second
-    used = {name: one for name, one in merges.items() if name not in second.apart}
-    excused = _excused(twins, used)
-    for name in (name for name, one in used.items() if one.unsettled and name not in excused):
+    twins.parted |= second.apart
+    excused = _excused(twins, merges)
+    for name in (name for name, one in merges.items() if one.unsettled and name not in excused):
 
         async def copied(name=name):
             found = (await second.look())[name].last_seq
             return found >= first.pictures[name].last_seq or NotYet(f"It ends at {found}")
 
         await until(copied, "copy_cut_off", f"{name} copies the live messages of its merged origin")
-    for one in used.values():
+    for one in merges.values():
         await Work(one).judge()
+    twins.excuses.revoke("work_again")
+    await twins.renew(behind)
     await twins.each(lambda app: app.rest(app.pictures))
-    excused |= _excused(twins, used)
-    for name, one in used.items():
+    excused |= _excused(twins, merges)
+    for name in merges:
         if name in excused and (
             message_differences(first.pictures[name], second.pictures[name]) or not twins.same_shape(name)
         ):
-            twins.loose |= twins.with_copies([name])
-            twins.loose |= {entry["name"] for entry in origins(one.live.config) if first.pictures[entry["name"]].queue}
+            twins.loosen([name])
     twins.compare()
 
 
-def _excused(twins, used):
-    excused = twins.with_copies(twins.parted | {name for name, one in used.items() if one.excuses})
+def _excused(twins, merges):
+    excused = twins.with_copies(twins.parted | {name for name, one in merges.items() if one.excuses})
     # While its copies waited, an origin that began again has dropped messages which they never get.
-    dropped = {name for name, one in used.items() if one.reborn and len(one.live.messages) < len(one.seen)}
+    dropped = {name for name, one in merges.items() if one.reborn and len(one.live.messages) < len(one.seen)}
     return excused | twins.with_copies(dropped) - dropped
 
 
@@ -235,11 +227,9 @@ class Merge:
         )
 
     def judge(self, plan):
-        if lines := differences("field", declared(self.live.config), declared(self.now.config)):
-            raise self.fault("configs_differ", "; ".join(lines))
-        wanted, found = consumers_of(self.live), consumers_of(self.now)
-        if lines := differences("consumer", wanted, {name: found[name] for name in found if name in wanted}):
-            raise self.fault("consumers_differ", "; ".join(lines))
+        self.twins.require_fields(self.name, self.live.config, self.now.config)
+        self.twins.require_consumers(self.name, self.live, self.now)
+        wanted, found = self.live.consumers, self.now.consumers
         self._judge_live()
         if self.left:
             self._judge_refusal()
@@ -279,7 +269,7 @@ class Merge:
         reason = {
             None: True,
             "stream_sealed": config["sealed"],
-            # A cluster keeps the name of a consumer that it has refused. Before 2.15, it looks like one that starts.
+            # Server bug `refused_consumer_stays`. Before 2.15, it looks like one that starts.
             "consumers_missing": self.twins.case.servers > 1 and self.twins.second.system.has_refused(self.name),
             "stream_is_mirror": "mirror" in config and self.name in self.twins.with_copies(self.twins.reborn),
         }
@@ -300,7 +290,7 @@ class Merge:
             raise self.fault("check_mode", f"the plan was {planned or plan}")
 
     def _judge_numbers(self):
-        said, named = self.said, self.twins.named[self.name]
+        said, named = self.said, self.entry.get("warning_kinds", ())
         listed = [seq for first, last in said["sequences"] for seq in range(first, last + 1)]
         found = (sorted(self.returned), len(self.returned), len(self.kept))
         if (listed, said["returned"], said["kept"]) != found and not self.unsettled:

@@ -27,7 +27,7 @@ class Pipeline:
     def __init__(self, system, line):
         self._system, self._line = system, line
         self.names = [one["name"] for one in line]
-        self.fed = 0
+        self.fed = self._arrived = 0
         self._stopping = False
 
     async def create(self):
@@ -36,6 +36,12 @@ class Pipeline:
             await self._system.ask(f"STREAM.CREATE.{config['name']}", config)
         for name in self.names[:-1]:
             await self._system.create_consumer(name, _WORKER, {"ack_policy": "explicit", "ack_wait": HOUR})
+
+    async def mark(self):
+        """Right before the backup: note up to which job all have reached the end. Returns the last job that was fed."""
+        arrived = set(await self._jobs(self.names[-1]))
+        self._arrived = min(set(range(1, len(arrived) + 2)) - arrived) - 1
+        return self.fed
 
     async def delete(self):
         for name in self.names:
@@ -125,12 +131,12 @@ class Pipeline:
         warned = not backup.get("consistent") and "not_consistent" in backup["warning_kinds"]
         excused = warned and sum(map(is_queue, self._line)) > 1
         twins.outcomes.append(f"pipeline: {'not consistent' if excused else 'consistent'}")
-        # A cluster keeps the name of a consumer that it has refused, and no backup can know its position.
+        # Server bug `refused_consumer_stays`: no backup can know its position.
         silent = twins.case.servers > 1 and any(twins.first.system.has_refused(name) for name in twins.first.pictures)
         if warned and not (excused or silent or "stream_skipped" in backup["warning_kinds"]):
             raise Fault("backup_untrue", f"a line with at most one queue is not consistent: {backup.get('warnings')}")
-        if excused:
-            return
         wanted, found = await asyncio.gather(first._finish(jobs), self._finish(jobs))
+        # Only a job that was on its way during the backup can have slipped between two queues.
+        wanted -= set(range(self._arrived + 1, jobs)) - found if excused else set()
         if wanted != found:
             raise Fault("work_lost", f"the jobs {sorted(wanted - found)[:20]} never reach {self.names[-1]}")

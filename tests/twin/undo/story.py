@@ -9,12 +9,12 @@ import dataclasses
 
 from ..account import KEYS
 from ..case import PHASES
-from ..draw import Story
+from ..draw import BackupStory
 from ..picture import is_queue, origins
 from .verbs import VERBS
 
 
-class UndoStory(Story):
+class UndoStory(BackupStory):
     verbs = VERBS
 
     def case(self):
@@ -96,8 +96,7 @@ class UndoStory(Story):
 def _without_late_deletions(case):
     """Servers delete given-up messages of some queues when they like, also on the first twin.
 
-    Each replica of an interest stream does. And after a partial purge or a rollup, the acknowledgement of a copy does.
-    A copy can also delete a message that a consumer holds back for `replay_policy: original`.
+    See server bug `replicas_drop_given_up`, server bug `purge_forgets_given_up` and server bug `replay_loses_job`.
     """
     steps = [step for phase in PHASES for step in getattr(case, phase)]
     forgetting = {one["stream"] for one in steps if one["do"] == "purge" and {"key", "keep", "up_to"} & set(one)}

@@ -5,14 +5,11 @@
 
 from __future__ import annotations
 
-import copy
 import dataclasses
-import re
 
-from ..case import Fault, Void, arguments
+from ..case import Fault, arguments
 from ..picture import declared, differences, origins
-from ..system import until
-from ..twins import Refused, Twins, consumers_of, create_reader
+from ..twins import Refused, Twins, consumers_of, create_reader, reach_origins
 from .keys import values
 from .verbs import VERBS
 
@@ -22,7 +19,6 @@ _WRITES = ("publish", "count", "schedule", "batch", "kv", "objects")
 class UndoTwins(Twins):
     """`parted`: streams of which the first twin cannot say what a merge makes of them. Their backups still can.
 
-    `reborn`: for each stream that was created again, the memories of its workers from before.
     `at_backup`: the memories of all workers. `by_value`: buckets with the values of their twins, at other revisions.
     """
 
@@ -30,34 +26,8 @@ class UndoTwins(Twins):
 
     def __init__(self, case, directory, collections):
         super().__init__(case, directory, collections)
-        self.parted, self.by_value, self.reborn, self.at_backup = set(), set(), {}, {}
-        self.outcomes, self._backed_up, self._before_start, self._written = [], {}, {}, set()
-
-    async def play(self):
-        """On 2.15, the leader of an empty mirror skips to the start of its origin alone. Its replicas break at that."""
-        try:
-            await super().play()
-        except Fault as fault:
-            if _broken(self.first) or _broken(self.second) - self._written:
-                raise Void(f"a mirror that a plain client has created: {fault}") from fault
-            raise
-
-    async def run(self, name, options, check=False):
-        result = await super().run(name, options, check)
-        if name.endswith("_restore") and not check:
-            alone = ("unchanged", "skipped")
-            self._written |= {one["stream"] for one in result.get("streams", ()) if one["status"] not in alone}
-        return result
-
-    def remember(self, backup):
-        self.at_backup = copy.deepcopy(self.second.memories)
-        self._backed_up = backup.pictures
-
-    def with_copies(self, names):
-        found = set(names)
-        for config in self.case.streams:
-            found |= {config["name"] for entry in origins(config) if entry["name"] in found}
-        return found
+        self.parted, self.by_value, self.at_backup = set(), set(), {}
+        self.outcomes, self._before_start = [], {}
 
     def part(self, steps):
         """The streams of these steps, and their copies, have other sequences than their twins from now on."""
@@ -73,7 +43,7 @@ class UndoTwins(Twins):
                 await self._create_again(**arguments(loss))
             else:
                 await self.alone([loss])
-            saved = self._backed_up.get(name)
+            saved = self.backed_up.get(name)
             others = name in self.reborn and saved and consumers_of(before) != consumers_of(saved)
             if others or before.last_seq > (saved.last_seq if saved else 0):
                 self.parted.add(name)  # it may have lost what no backup has
@@ -96,7 +66,7 @@ class UndoTwins(Twins):
         app.history.pop(stream)
         # Nobody knows when its copies notice.
         app.set_apart(self.with_copies([stream]) - {stream}, await app.look())
-        await _reach_origins(app, stream)
+        await reach_origins(app, stream)
         await app.connect_copies()
         joins = {
             one["consumer"]: one for one in reversed(self._steps()) if one["do"] == "join" and one["stream"] == stream
@@ -139,16 +109,14 @@ class UndoTwins(Twins):
 
     def compare(self):
         super().compare()
-        for name in self.by_value - self.second.apart:
+        for name in self.by_value:
             if lines := differences("key", *(values(one.messages) for one in self._pair(name))):
                 raise Fault("keys_differ", f"{name}: {'; '.join(lines[:6])}")
 
     def _readable(self, stream, consumer):
         """In a stream that began again, a message can be before the start that the application gave its consumer."""
-        picture = self.second.pictures[stream]
-        start = picture.consumers[consumer]["config"].get("opt_start_seq", 0) if stream in self.reborn else 0
         skipped = self._before_start.get((stream, consumer), ())
-        return {seq: one for seq, one in picture.messages.items() if seq >= start and one not in skipped}
+        return {seq: one for seq, one in super()._readable(stream, consumer).items() if one not in skipped}
 
     def same_shape(self, name):
         wanted, found = self._pair(name)
@@ -156,24 +124,6 @@ class UndoTwins(Twins):
 
     def tally(self):
         return [*super().tally(), *self.outcomes]
-
-
-def _broken(app):
-    return set(re.findall(r"failed to apply delete range \S+ for 'APP > (\S+)'", "\n".join(app.system.complaints())))
-
-
-async def _reach_origins(app, stream):
-    """For a while, the origins still show the consumers of the deleted copy as connected."""
-
-    async def reached():
-        info = await app.system.ask(f"STREAM.INFO.{stream}")
-        if "error" in info:
-            return False
-        links = [one for one in (info.get("mirror"), *info.get("sources", ())) if one]
-        heard = [one for one in links if (one["active"] >= 0 and not one["lag"]) or one["name"] in app.apart]
-        return len(heard) == len(origins(info["config"]))
-
-    await until(reached, "copy_cut_off", f"the new {stream} reaches its origins")
 
 
 async def _played(app, step):

@@ -25,7 +25,7 @@ async def merge(twins, mode, redeliver, only_hit, part):
     await twins.both(twins.case.middle)
     await twins.moment()
     backup = await twins.backup(mode)
-    twins.remember(backup)
+    twins.at_backup = backup.memories
     await twins.both(twins.case.late)
     await twins.suffer_accidents()
     await twins.go_on(twins.case.away)
@@ -54,6 +54,7 @@ async def keys(twins, stream, mode, to, chosen, prune):
     if stream in earlier.saved:
         await restore_keys(twins, stream, earlier, {"keys": chosen, "prune": prune, **which})
     twins.part(twins.case.late + twins.case.losses)
+    await twins.renew(twins.with_copies(twins.reborn) - twins.reborn.keys())
 
 
 @verb(1, VERBS, mode=_MODES, deleted=(False, True))
@@ -66,7 +67,7 @@ async def pipeline(twins, line, mode, deleted):
     async with second.running():
         if mode == "incremental":
             await twins.backup(mode, consistent=True)
-        certain = second.fed
+        certain = await second.mark()
         backup = await twins.backup(mode, consistent=True)
     if deleted:
         await second.delete()

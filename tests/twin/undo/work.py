@@ -8,9 +8,6 @@ from __future__ import annotations
 from ..picture import filters_of, matches, origins
 from ..worker import Memory
 
-# The warnings which say, without a number, that messages come again.
-_AGAIN = {"consumer_changed", "position_unproven"}
-
 
 class Work:
     def __init__(self, merge):
@@ -66,20 +63,14 @@ class Work:
 
     def _judge_consumer(self, consumer, came, needed, free):
         merge = self._merge
-        what = f"{consumer} delivers {sorted(came)}"
+        what = f"{self._name} > {consumer} delivers {sorted(came)}"
         # A copy that began again also takes what returns into its origin, and its limits make room for that.
         if merge.unsettled or (merge.reborn and origins(merge.live.config)):
             needed &= set(self._twins.second.pictures[self._name].messages)
-        if needed - came:
-            raise merge.fault("work_lost", f"{what}, without {sorted(needed - came)}")
-        said = next((one for one in merge.said.get("consumers", ()) if one["name"] == consumer), {})
+        excuses = self._twins.excuses
+        excuses.require("work_lost", self._name, needed - came, what, consumer)
         again = {seq for seq in came - free if seq in merge.now.messages}
-        texts = merge.entry.get("warnings", ())
-        named = self._twins.named[self._name] & {*_AGAIN, "messages_redelivered"} and any(
-            f"{self._name} > {consumer}" in text for text in texts
-        )
-        if len(again) > said.get("repeated", 0) and not named:
-            raise merge.fault("work_again", f"{what}, although it had finished {sorted(again)}")
+        excuses.require("work_again", self._name, again, what, consumer)
 
     def _expected(self, consumer):
         """The sequences that have to come, and those that may."""
@@ -111,7 +102,10 @@ class Work:
                 due = self._open_in_backup(consumer, message)
                 may = _unfinished(self._twins.at_backup[self._name, consumer], seq)
             else:
-                due = seq > live["delivered"]["stream_seq"] and _survives(info, message, merge.now)
+                # The loss has moved the consumer. Its worker knows what is still to do.
+                known = merge.backup.consumers.get(consumer, live)
+                due = _open(known if known["created"] == live["created"] else live, memory, message, merge.now)
+                due = due and _survives(info, message, merge.backup)
                 may = _unfinished(memory, seq)
             needed |= {seq} if due else set()
             free |= {seq} if due or may else set()
@@ -151,6 +145,6 @@ def _open(info, memory, message, picture):
 
 
 def _ended_by_loss(info, memory, message, picture):
-    """A server acknowledges a pending message that is removed. With `ack_policy: all`, that ends the earlier ones."""
+    """Server bug `removal_acknowledges`."""
     floor, removed = info["ack_floor"]["stream_seq"], memory.seen - memory.finished - set(picture.messages)
     return info["config"]["ack_policy"] == "all" and any(message.seq < seq <= floor for seq in removed)
