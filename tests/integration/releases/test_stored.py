@@ -283,7 +283,7 @@ def test_merge_notes(stored, make_server, tmp_path):
     server, safety = make_server(version=LINES["v2"]), shutil.move(stored / "merge" / "safety", tmp_path / "safety")
     put_store(server, stored / "merge" / "store")
     merged = seen(stored, "merged")["JOBS"]
-    assert "natsops.merged" in merged["config"]["metadata"] or list(stored.glob("merge/APP/.natsops-merges/*"))
+    assert "natsops.merged" in merged["config"]["metadata"] or list(stored.glob("merge/APP/merges/*"))
     oracle.ask(server, "STREAM.PURGE.JOBS", {"keep": 1})
     options = {"path": stored / "merge" / "APP" / "latest" / "JOBS", "on_conflict": "merge", "safety_path": safety}
     assert do("stream_restore", **server.connection(), **options)["status"] == "unchanged"

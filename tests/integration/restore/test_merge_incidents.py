@@ -76,7 +76,7 @@ def test_the_messages_alone_release_the_sets(account):
     repository = account.home / "repository" / "APP"
     for name in sets[1::-1]:
         account.merge_set(name)
-    for log in (*repository.glob(".natsops-merges/*"), *account.home.glob("safety/*/*/*/merges.json")):
+    for log in (*repository.glob("merges/*"), *account.home.glob("safety/*/*/*/merges.json")):
         log.unlink()
     for name in sets:
         account.assert_unchanged(path=str(repository / name / "S"))
@@ -235,5 +235,5 @@ def test_a_user_merges_from_a_read_only_repository(account):
         assert run_as_user("jetstream_account_restore", options)["summary"]["unchanged"] == 1
         repository.chmod(0o700)
         assert not works("jetstream_account_restore", options)["changed"]
-        (log,) = repository.glob(".natsops-merges/*")
+        (log,) = repository.glob("merges/*")
         assert log.stat().st_uid == log.parent.stat().st_uid == USER

@@ -5,7 +5,7 @@
 """The merge log of a stream: what past merges returned, where its messages cannot show that.
 
 A queue deletes the returned jobs, and no consumer shows which messages it skipped. The log of a stream in backup sets
-is `<account>/.natsops-merges/<hash>.json`. Any other backup has `merges.json` in its own directory. A log has no names
+is `<account>/merges/<hash>.json`. Any other backup has `merges.json` in its own directory. A log has no names
 and no message data, so an encrypted repository can store it in plain text.
 """
 
@@ -32,7 +32,7 @@ from .sets import LATEST, is_set_name
 if t.TYPE_CHECKING:
     from ..._nats.api import JetStream
 
-DIRECTORY = ".natsops-merges"
+DIRECTORY = "merges"
 _KEPT = 100
 _RANGES = ("returned", "redelivered")
 _RECORD = s.record(
