@@ -22,7 +22,7 @@ from .._cluster.findings.finding import CRITICAL, WARNING, Finding
 from .._cluster.findings.health import Held, by_item, find, on_silent_servers, unasked_accounts, without_server
 from .._cluster.findings.losses import Accepted, Earlier, find_losses
 from .._cluster.picture.inventory import newest, without_jetstream
-from .._cluster.picture.model import Picture, Stream, of_live
+from .._cluster.picture.model import Picture, of_live
 from .._cluster.picture.result import finding_values, picture_values, simulation_values
 from .._cluster.picture.views import Json, stream_view
 from .._cluster.simulation import select, simulate
@@ -118,17 +118,28 @@ async def info(context: Context) -> Outcome:
     return Outcome(False, values, warnings=tuple(warnings))
 
 
+def _merge_times(known: Known, accounts: t.Mapping[str, str], place: RemoteSets | None) -> t.Callable[[State], int]:
+    """Returns a lookup of the time of a stream's last merge, in the merge log beside its newest backup."""
+    paths = {(one.account, one.stream): one.path for one in newest(known[0], accounts)}
+
+    def last_merge(stream: State) -> int:
+        path, log = paths.get(stream.key, ""), list[merge_log.MergeRecord]()
+        if path and not is_address(path):
+            log = merge_log.load_if_possible(merge_log.log_path(path))
+        elif path and place:
+            log = place.merges(path.split("/")[-3], stream.stream)
+        return max((one.at for one in log if one.at >= stream.created), default=stream.traits.merged)
+
+    return last_merge
+
+
 def _with_merge_times(picture: Picture, known: Known) -> Picture:
-    """The picture with the time of each stream's last merge, from the merge logs beside its backups."""
-    paths = {(one.account, one.stream): one.path for one in newest(known[0], picture.accounts)}
-
-    def timed(stream: Stream) -> Stream:
-        path = paths.get((stream.account, stream.name))
-        log = merge_log.load_if_possible(merge_log.log_path(path)) if path and not is_address(path) else ()
-        times = [one.at for one in log if one.at >= time_ns(stream.created)]
-        return dataclasses.replace(stream, traits=stream.traits._replace(merged=max(times))) if times else stream
-
-    return dataclasses.replace(picture, streams=tuple(map(timed, picture.streams)))
+    """For `merged_at`. An object store is not asked, because that would take a request for each stream."""
+    last_merge = _merge_times(known, picture.accounts, None)
+    streams = (
+        dataclasses.replace(one, traits=one.traits._replace(merged=last_merge(of_live(one)))) for one in picture.streams
+    )
+    return dataclasses.replace(picture, streams=tuple(streams)) if known[0] else picture
 
 
 async def _strays(watch: Watch, picture: Picture, interval: float) -> list[strays.Stray]:
@@ -375,6 +386,7 @@ def losses(
         known,
         pictured,
         older=older,
+        last_merge=_merge_times(from_backups, accounts, place),
         known_elsewhere=known_elsewhere,
         unlisted=unlisted,
         accepted=[*given_up(context, accounts), *gone.given_up, *far.given_up],

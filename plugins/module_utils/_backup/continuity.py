@@ -61,6 +61,11 @@ def _merges(session: Session, info: StreamInfo, path: str) -> merge_log.Merges:
     return merge_log.in_effect(merge_log.load_if_possible(merge_log.log_path(path)), target, info)
 
 
+def logged_since(session: Session, manifest: Manifest, info: StreamInfo, path: str) -> bool:
+    """Whether the merge log has a merge of the stream after its backup in the directory `path`."""
+    return any(one.at > time_ns(manifest.started_at) for one in _merges(session, info, path))
+
+
 async def merged_since(session: Session, manifest: Manifest, info: StreamInfo, path: str) -> bool:
     """Whether a merge has rewritten the stream since its backup, and kept what that backup has.
 
@@ -73,7 +78,7 @@ async def merged_since(session: Session, manifest: Manifest, info: StreamInfo, p
     gained = gained_older(now, before, taken)
     if not gained and (manifest.created == info.created or not intact):
         return False
-    if intact and (gained or any(one.at > taken for one in _merges(session, info, path))):
+    if intact and (gained or logged_since(session, manifest, info, path)):
         return True
     if not gained and not (now.messages and now.first_ts <= before.last_ts < now.last_ts):
         return False

@@ -51,7 +51,7 @@ from .._repository.local.directory import (
 from .._repository.local.stream_directory import directory_of, foreign_entries
 from .._repository.manifest import Manifest, digest_of, load_manifest, tails_of
 from .._repository.results import StreamResult
-from .continuity import merged_since
+from .continuity import logged_since, merged_since
 from .options import BackupOptions, check_sizes
 from .preflight import (
     Source,
@@ -190,6 +190,8 @@ async def _compared(session: Session, source: Source, before: Manifest, path: st
     ):
         return source  # it has no message that a consumer could get again
     back = consumers_back(before.consumers, source.consumers or ())
+    if back and logged_since(session, before, source.info, path):
+        return source  # a merge that kept the stream's creation time
     notes = [
         Note(
             "consumer_went_back",

@@ -264,3 +264,19 @@ def test_the_merge_of_a_part_keeps_the_set_with_the_rest(account, part):
     assert [one["set"] for one in account.night()["vanished"]] == [first]
     account.merge_set(first)
     assert account.night()["vanished"] == []
+
+
+@BOTH
+@pytest.mark.parametrize("remote", [False, True], ids=["directory", "object store"])
+def test_a_redelivery_from_the_newest_backup_is_no_lost_position(account, remote):
+    repository = f"file://{account.home}/place" if remote else f"{account.home}/repository"
+    backup = {**account.endpoint.connection(), "path": f"{repository}/APP", "sets": True}
+    account.create()
+    rounds.create_consumers(account.endpoint, "S", ["W"])
+    account.send(5)
+    account.take("W", 3)
+    works("jetstream_account_backup", backup)
+    account.purge()
+    works("jetstream_account_restore", account.args(path=backup["path"], set="latest", redeliver=True))
+    assert account.losses(**({"backups": [], "place": repository} if remote else {})) == []
+    assert works("jetstream_account_backup", backup)["warning_kinds"] == []

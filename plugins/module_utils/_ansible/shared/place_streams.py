@@ -15,7 +15,7 @@ from ..._base.times import parse_ns
 from ..._cluster.findings.losses import Accepted, Earlier
 from ..._cluster.picture.inventory import KnownBackup
 from ..._repository.errors import BackupError
-from ..._repository.local.merge_log import Merges
+from ..._repository.local.merge_log import MergeRecord, Merges
 from ..._repository.manifest import Manifest
 from ..._repository.remote import merge_logs
 from ..._repository.remote.layout import read_set
@@ -64,6 +64,10 @@ class RemoteSets:
         found = self._sets[directory, name].get(stream)
         return of_manifest(*found, account_of(directory), merges) if found else None
 
+    def merges(self, directory: str, stream: str) -> list[MergeRecord]:
+        """The merge log of a stream. `directory`: that of its account."""
+        return merge_logs.load_if_possible(self._store, directory, stream)
+
     def vanished(self, accounts: t.Mapping[str, str]) -> Vanished:
         """The streams that the newest sets list as vanished. `accounts` maps ids to names."""
         known: list[KnownBackup] = []
@@ -74,7 +78,7 @@ class RemoteSets:
                     account = accounts.get(about.account, about.account_name or about.account)
                     given_up.append(Accepted(account, stream, until=parse_ns(gone.given_up) / 1e9))
                     continue
-                merges = merge_logs.load_if_possible(self._store, directory, stream)
+                merges = self.merges(directory, stream)
                 known.extend(filter(None, (self._backup(directory, name, stream, merges) for name in gone.sets)))
         return Vanished(tuple(known), tuple(given_up), ())
 

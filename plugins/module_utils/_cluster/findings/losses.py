@@ -16,7 +16,7 @@ import typing as t
 
 from ..._base.paths import is_transient
 from ..._base.text import count
-from ..._snapshot.states import Key, State, gained_older, is_merged, is_recreated, on_conflict_for
+from ..._snapshot.states import Key, State, gained_older, is_recreated, on_conflict_for
 from .. import commands
 from ..picture.holdings import moment
 from .finding import CRITICAL, WARNING, Finding
@@ -84,6 +84,7 @@ def find_losses(
     last: t.Iterable[Earlier],
     *,
     older: Older = _no_older,
+    last_merge: t.Callable[[State], int] = lambda stream: stream.traits.merged,
     known_elsewhere: t.Container[Key] = (),
     unlisted: str = "",
     accepted: t.Iterable[Accepted] = (),
@@ -92,7 +93,7 @@ def find_losses(
 
     `older` finds losses that came before the newest backup, and what brings them back. `known_elsewhere`: streams
     without a live copy that another finding names already. `unlisted`: names of live servers that did not list their
-    streams.
+    streams. `last_merge`: the time of a stream's last merge, which can have moved its consumers back.
     """
     present = {one.key: one for one in live}
     sources: dict[Key, list[Earlier]] = {}
@@ -118,7 +119,7 @@ def find_losses(
                 backup = _best_backup(now, group, earlier, older)
                 found.append(_finding(now, group, backup, unlisted, compared=compared, merges=merges))
         elif now is not None:
-            found.extend(_consumers(now, earlier))
+            found.extend(_consumers(now, earlier, last_merge))
     return found
 
 
@@ -266,14 +267,14 @@ def _confirm_command(state: State, gone_since: t.Iterable[Earlier]) -> str:
     return commands.run("assess", {"assess_given_up": [state.label]})
 
 
-def _consumers(now: State, earlier: t.Iterable[Earlier]) -> t.Iterator[Finding]:
+def _consumers(now: State, earlier: t.Iterable[Earlier], last_merge: t.Callable[[State], int]) -> t.Iterator[Finding]:
     """Consumers that are gone or went back, while their stream has all its messages."""
     back: dict[str, str] = {}
     for one in earlier:
         for name, floor in one.state.consumers.items():
             if name not in now.consumers:
                 back.setdefault(name, f"{name} is gone; {one.source} has it, acknowledged up to {floor}")
-            elif now.consumers[name] < floor and not (is_merged(now, one.state) or _may_be_merged(now, one)):
+            elif now.consumers[name] < floor and not (_may_be_merged(now, one) or last_merge(now) > one.taken * 1e9):
                 text = f"{name} has acknowledged up to {now.consumers[name]}; in {one.source} it was {floor}"
                 back.setdefault(name, text)
     if back:
