@@ -18,6 +18,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.argspec
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.masking import Secrets
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.result_file import bounded
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.notes import KINDS, NOTICES, Note, details, kinds
+from ansible_collections.natsops.jetstream.plugins.module_utils._render.report import markdown
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report import (
     add_warnings,
     make_report,
@@ -112,3 +113,10 @@ def test_a_report_has_the_data_with_the_account() -> None:
     add_warnings(report, ["Late."], first=True)
     assert report["warnings"] == ["Late.", "APP: Again."]
     assert report["warning_details"][1] == {**NOTE.to_result(), "account": "APP", "msg": "APP: Again."}
+
+
+def test_the_page_of_a_report_has_the_folded_warnings() -> None:
+    many = [Note("new_messages", f"Warning number {number}", stream=f"S{number}") for number in range(9)]
+    report = make_report({"verb": "restore", "started_at": now(), "warnings": details(many)})
+    assert len(report["warnings"]) == 2
+    assert all(one in markdown(report) for one in many)

@@ -9,7 +9,7 @@ from __future__ import annotations
 import dataclasses
 import typing as t
 
-from .text import and_more
+from .text import and_more, listing
 
 #: The codes for `warning_kinds` and `critical_warnings`. docs/errors.md says what each one means, and what to do.
 Kind = t.Literal[
@@ -214,4 +214,6 @@ class Critical:
         if not found:
             return ""
         words, text = ", ".join(kinds(found)), f"{found[0]}{and_more(len(found) - 1)}"
+        if others := sorted({note.stream for note in found} - {"", found[0].stream}):
+            text += f" Also affected: {listing(others, 5)}."
         return f"{text} This warning counts as an error. To accept it, add {words} to accept_warnings."

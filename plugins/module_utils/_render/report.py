@@ -54,6 +54,9 @@ def markdown(report: t.Mapping[str, t.Any]) -> str:
         "",
         f"Started {report['started_at']}, finished {report['finished_at']} ({text.duration(report['duration'])}).",
     ]
+    if report.get("warning_details"):
+        # A page has room for the warnings that the terminal only counts.
+        report = {**report, "warnings": list(dict.fromkeys(one["msg"] for one in report["warning_details"]))}
     for name in ("lost", "warnings", "next", "plan", "results", "evidence"):
         if report[name]:
             lines += ["", *(_table(name, report[name]) if name in TABLES else _list(name, report[name]))]

@@ -10,6 +10,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.notes import details
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import archive, backup
 
 from integration import rounds
@@ -50,7 +51,7 @@ def test_broken_continuity_is_a_warning(server: Server, tmp_path: Path) -> None:
     done = rounds.backup_account(server, tmp_path / "APP", sets=True, mode="incremental")
     assert rounds.of(done, "S")["warning_kinds"] == ["continuity_broken"]
     report = backup.conclude({"runs": [{"account": "APP", "backup": done}]})
-    assert [text for text in report["warnings"] if "it was created again" in text]
+    assert [one["account"] for one in details(report["warnings"]) if "it was created again" in one["msg"]] == ["APP"]
 
 
 @pytest.mark.parametrize("follows", [False, True], ids=["backup", "archive"])
@@ -63,7 +64,7 @@ def test_a_missing_permission_is_a_warning(server: Server, tmp_path: Path, follo
         done = rounds.backup_account(server, tmp_path / "APP", sets=True, mode="incremental", as_user="limited")
         report = backup.conclude({"runs": [{"account": "APP", "backup": done}]})
     assert done["warning_kinds"] == ["increment_denied"], done
-    for told in (report["warnings"], report["evidence"]):
+    for told in ([one["msg"] for one in details(report["warnings"])], report["evidence"]):
         assert [text for text in told if "$js.fc." in text.lower()], told
 
 

@@ -37,7 +37,7 @@ ELSEWHERE = {"api": "JS.other.API", "deliver": "deliver.app"}
 
 
 def test_origins_that_nobody_can_reach(make_server: MakeServer, tmp_path: Path) -> None:
-    """No such stream, no such stream in another account, no such domain: 5 seconds in all, three warnings."""
+    """No such stream, no such stream in another account, no such domain: 5 seconds in all, four lines."""
     server = make_server(accounts=SHARED)
     rounds.ask(server, "STREAM.CREATE.ORIGIN", {"name": "ORIGIN", "subjects": ["origin.>"]}, user="other")
     made: list[dict[str, Any]] = [{"name": "REACHED", "mirror": {"name": "ORIGIN", "external": ELSEWHERE}}]
@@ -52,11 +52,13 @@ def test_origins_that_nobody_can_reach(make_server: MakeServer, tmp_path: Path) 
     rounds.delete_all(server)
     result = rounds.restore_account(server, tmp_path / "APP")
     assert result["summary"]["created"] == 37
-    said = rounds.warnings(result)
-    assert [line.partition(" (")[0] for line in said] == ["12 streams"] * 3, said
-    absent, elsewhere, nowhere = said
-    assert "(ABSENT0, ABSENT1, ABSENT10, ABSENT11, ABSENT2 and 7 more): its origin GONE does not exist" in absent
-    assert "GONE0, GONE1, GONE10 and 9 more at JS.other.API does not exist" in elsewhere
+    absent, more_absent, nowhere, more_nowhere = rounds.warnings(result)
+    assert absent.startswith("stream ABSENT0: its origin GONE does not exist")
+    assert more_absent.startswith("23 more warnings origin_unreachable (origin_missing), about ABSENT1, ")
+    assert more_nowhere.startswith("11 more warnings origin_unreachable (no_answer), about NOWHERE1, ")
+    (elsewhere,) = (one for one in result["warning_details"] if one["stream"] == "ELSEWHERE3")
+    assert elsewhere["origin"] == "GONE3"
+    assert "GONE3 at JS.other.API does not exist" in elsewhere["msg"]
     assert "its origin FAR cannot be reached: nothing answers at $JS.nowhere.API" in nowhere
     assert "stream NOWHERE3: its origin FAR cannot" in rounds.of(result, "NOWHERE3")["warnings"][0]
     assert "warnings" not in rounds.of(result, "REACHED")

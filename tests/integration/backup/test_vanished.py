@@ -49,7 +49,10 @@ def test_a_backup_does_not_hide_a_loss(make_server: MakeServer, tmp_path: Path) 
         assert {one["stream"]: one["set"] for one in later["vanished"]} == dict.fromkeys(
             ("EMPTY", "GAPS"), first["set"]
         )
-        assert len([text for text in rounds.warnings(later) if "no longer exist" in text]) == 1
+        assert [one["stream"] for one in later["warning_details"] if one["code"] == "stream_deleted"] == [
+            "EMPTY",
+            "GAPS",
+        ]
     found = losses()
     assert {name: one["id"] for name, one in found.items()} == dict.fromkeys(
         ("APP > EMPTY", "APP > GAPS"), "stream_lost"
@@ -62,7 +65,7 @@ def test_a_backup_does_not_hide_a_loss(make_server: MakeServer, tmp_path: Path) 
     night = runbooks.run("backup", backup_keep={"last": 1}, jetstream_metrics={"dest": str(figures)})
     assert (night.code, night.report["outcome"]) == (0, "done"), night.output
     assert sets() == [first["set"], later["set"]]
-    assert "warning: APP: streams EMPTY, GAPS no longer exist" in night.output
+    assert all(f"warning: APP: stream {name} no longer exists" in night.output for name in ("EMPTY", "GAPS"))
     assert [one["stream"] for one in night.report["details"]["APP"]["vanished"]] == ["EMPTY", "GAPS"]
     assert re.search(
         r'^natsops_backup_problems\{.*"stream_deleted".*"warning"\} 2.0$', figures.read_text(), re.MULTILINE

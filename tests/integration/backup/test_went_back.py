@@ -71,7 +71,8 @@ def test_a_stream_that_went_back(make_server: MakeServer, tmp_path: Path) -> Non
         words = {"stream_went_back"} if number else {"stream_went_back", "consumer_went_back"}
         assert set(later["warning_kinds"]) == words
     failed = rounds.backup_account(server, place, sets=True, ok=False, critical_warnings=["stream_went_back"])
-    assert "ANEW, DISK went back" in failed["msg"]
+    assert "ANEW went back" in failed["msg"]
+    assert "Also affected: DISK." in failed["msg"]
     run_module("jetstream_backup_prune", {"path": str(place), "keep_last": 1})
     assert sets() == [first["set"], later["set"]]
     found = kit.run("cluster_info", server, backups=[str(place.parent)])["findings"]

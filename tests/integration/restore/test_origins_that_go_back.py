@@ -5,7 +5,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -68,8 +67,7 @@ def words(word: str, count: int) -> list[str]:
 
 
 def about(result: rounds.Result, stream: str) -> str:
-    lines = rounds.warnings(result)
-    return " ".join(line for line in lines if re.match(rf"(stream {stream}|\d+ streams \(.*\b{stream}\b.*\)):", line))
+    return " ".join(one["msg"] for one in result["warning_details"] if one["stream"] == stream)
 
 
 @pytest.mark.parametrize("how", ["replaced", pytest.param("made anew", marks=pytest.mark.slow)])
