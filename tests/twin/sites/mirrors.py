@@ -7,37 +7,20 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from ..account import HOUR
 from ..case import Fault, line_of
-from ..picture import as_stored, differences, filters_of, matches, origins
+from ..excuses import warnings_of
+from ..picture import as_stored, declared, differences
 from ..system import NotYet, until
+from .reasons import MIRRORS, REJOIN, Scene, obstacles
 
-LIMITS = ("max_msgs", "max_bytes", "max_msgs_per_subject")
 _RECOVERED = {"name": "RECOVERED", "subjects": ["recovered.>"], "allow_msg_ttl": True}
+_WORKER = {"ack_policy": "explicit", "ack_wait": HOUR}
 _STRIPPED = ("Nats-Expected-", "Nats-Batch-")
 
 
-class ReaderLeftBehind(Exception):
-    """A queue has moved without the copy that read all its jobs. The run is red with reason, and the case ends."""
-
-
-def require_green(twins, module, result):
-    if not result.get("failed"):
-        return
-    pictures, line = twins.first.pictures, line_of(twins.case.version)
-    unmoved = [one for name, one in pictures.items() if "mirror" in one.config or name in twins.refused]
-    read = {entry["name"] for one in unmoved for entry in origins(one.config)}
-    red = [one for one in result.get("streams", ()) if one["action"] == "failed"]
-    if red and all(
-        one["stream"] in read
-        and "cannot have a mirror" in one["reason"]
-        and _cannot_have_mirror(twins.second.pictures[one["stream"]], line)
-        for one in red
-    ):
-        raise ReaderLeftBehind
-    raise Fault(f"{module}_red", result["msg"])
-
-
 def as_mirrored(message):
+    """Server bug `mirror_strips_headers`."""
     return replace(message, headers=tuple(one for one in message.headers if not one[0].startswith(_STRIPPED)))
 
 
@@ -45,39 +28,57 @@ def _stored(picture):
     return {seq: as_stored(as_mirrored(one)) for seq, one in picture.messages.items()}
 
 
+async def _run(twins, module, **options):
+    result = await twins.site_module(module, **options)
+    twins.admit(MIRRORS, result, Scene(twins, twins.second.pictures, {}))
+    return result
+
+
 async def set_up(twins):
+    """The operator does on both twins what the plan asks for. Then each stream must get its mirror."""
     second = twins.second
     await twins.each(lambda app: app.wait_for_timers())
-    result = await twins.site_module("mirror", origin_domain="A")
-    if result.get("failed"):
-        raise Fault("setup_red", result["msg"])
-    refused = {one["stream"]: one["reason"] for one in result["refused"]}
-    for name, reason in refused.items():
-        if not _cannot_have_mirror(second.pictures[name], line_of(twins.case.version)):
-            raise Fault("false_refusal", f"{name} gets no mirror: {reason}")
-    second.mirrored, twins.refused = {one["stream"] for one in result["mirrors"]}, set(refused)
+    if any(obstacles(one, line_of(twins.case.version)) or _replaying(one) for one in second.pictures.values()):
+        await _follow_plan(twins, await _run(twins, "mirror", origin_domain="A", check=True))
+    result = await _run(twins, "mirror", origin_domain="A")
+    if result["refused"]:
+        raise Fault("false_refusal", str(result["refused"]))
+    second.mirrored = {one["stream"] for one in result["mirrors"]}
     made = set(await second.system.other.names())
-    if made != second.mirrored or made != second.pictures.keys() - refused.keys():
-        raise Fault("setup_untrue", f"the other site has {sorted(made)}, and {sorted(refused)} were refused")
+    if not made == second.mirrored == second.pictures.keys():
+        raise Fault("setup_untrue", f"the other site has {sorted(made)}")
     await _follow(twins)
 
 
-def _cannot_have_mirror(picture, line):
-    """Servers refuse what its mirror needs, or that would take jobs for which no worker waits."""
-    config = picture.config
-    if config.get("consumer_limits", {}).get("max_ack_pending"):
-        return True
-    if config.get("allow_msg_schedules") and line < (2, 14):
-        return True
-    filters = [filters_of(one["config"]) for one in picture.consumers.values()]
-    if not picture.queue or [] in filters or [">"] in filters:
-        return False
-    # What nobody is interested in is stored for the mirror. It counts for the limits meanwhile.
-    if config["retention"] == "interest" and max(config[key] for key in LIMITS) <= 0:
-        return not filters
-    if {"mirror", "sources", "subject_transform"} & set(config):
-        return True
-    return any("*" in subject or not any(matches(one, subject) for one in filters) for subject in config["subjects"])
+def _replaying(picture):
+    """Server bug `replay_loses_job`."""
+    configs = {name: one["config"] for name, one in picture.consumers.items() if picture.queue}
+    return {
+        name: one for name, one in configs.items() if one["replay_policy"] == "original" and one["ack_policy"] != "none"
+    }
+
+
+async def _follow_plan(twins, plan):
+    refused = {one["stream"] for one in plan["refused"]}
+    named = {(one.stream, one.consumer) for one in warnings_of(plan) if one.cause == "mirror_replay_original"}
+    for name, picture in twins.second.pictures.items():
+        steps, found = [], obstacles(picture, line_of(twins.case.version)) if name in refused else ()
+        for consumer, config in _replaying(picture).items():
+            if name not in refused and (name, consumer) not in named:
+                raise Fault("warning_missing", f"a mirror can delete jobs of {name} > {consumer}")
+            instant = {**declared(config), "replay_policy": "instant"}
+            steps += [{"do": "leave", "consumer": consumer}, {"do": "join", "consumer": consumer, "config": instant}]
+        if "consumer_limits_stop_copies" in found:
+            steps.append({"do": "edit", "change": {"consumer_limits": {}}})
+        if "copy_takes_jobs" in found:
+            exclusive = picture.config["retention"] == "workqueue"
+            steps += [{"do": "leave", "consumer": one} for one in picture.consumers if exclusive]
+            steps.append({"do": "join", "consumer": "w1" if exclusive else "rest", "config": _WORKER})
+        await twins.both({**step, "stream": name} for step in steps)
+        if "mirror_refuses_schedules" in found:
+            # Only an upgrade helps, so the application does without this stream.
+            await twins.each(lambda app, name=name: app.system.ask(f"STREAM.DELETE.{name}"))
+            await twins.each(lambda app: app.look())
 
 
 async def _follow(twins):
@@ -92,7 +93,7 @@ async def _mirrors(twins):
     second = twins.second
 
     async def expired():
-        found = {name: await second.system.other.picture(name) for name in sorted(second.mirrored - second.apart)}
+        found = {name: await second.system.other.picture(name) for name in sorted(second.mirrored)}
         brief = [one for mirror in found.values() for one in mirror.messages.values() if mirror.brief(one)]
         brief = [one for one in brief if not one.header("Twin-Soon")]
         return NotYet(f"They have {brief}") if brief else [found]
@@ -106,15 +107,11 @@ async def sync(twins):
     await twins.each(lambda app: app.wait_for_timers())
     if not second.mirrored:
         return {}
-    result = await twins.site_module("sync")
-    if result.get("failed"):
-        raise Fault("sync_red", result["msg"])
+    await _run(twins, "sync")
     await second.look()
     twins.compare()
     mirrors = await _mirrors(twins)
-    result = await twins.site_module("info")
-    if result.get("failed"):
-        raise Fault("status_red", result["msg"])
+    result = await _run(twins, "info")
     entries = {one["stream"]: one for one in result["streams"]}
     for name, mirror in mirrors.items():
         _judge_state(name, entries.get(name, {"state": "left out"}), second.pictures[name], mirror)
@@ -141,6 +138,8 @@ async def rejoin(twins, republish=False):
         await twins.require_fence()
     else:
         await system.revive()
+        for name in twins.anew:
+            await system.other.ask(f"STREAM.DELETE.{name}")
 
     async def quiet():
         found = await system.other.pictures()
@@ -149,16 +148,18 @@ async def rejoin(twins, republish=False):
     old = (await until(quiet, "timer_lost", "the site that returned fires its schedules"))[0]
     options = {"republish_to": "recovered.{subject}"} if republish else {}
     await system.ask(f"STREAM.CREATE.{_RECOVERED['name']}", _RECOVERED)
-    result = await twins.site_module("rejoin", here=True, safety_path=twins.safety, **options)
-    require_green(twins, "rejoin", result)
+    result = await twins.site_module(
+        "rejoin", here=True, streams=sorted(twins.left), safety_path=twins.safety, **options
+    )
+    twins.admit(REJOIN, result, Scene(twins, old, second.pictures))
     entries = {one["stream"]: one for one in result["streams"]}
     for name, last_seq in twins.left.items():
         entry = entries.get(name, {})
         own = [seq for seq in (old[name].messages if name in old else ()) if seq > last_seq]
-        # When it starts again, a stream can copy once more what it had copied and deleted.
+        # Server bug `source_position_lost`: after its restart, the old stream can still be copying.
         end = old[name].last_seq if name in old and old[name].config.get("sources") else float("inf")
         listed = [one["sequence"] for one in entry.get("diverged", ()) if one["sequence"] <= end]
-        if entry.get("action") != "rejoined" or (name not in second.apart and listed != own):
+        if entry.get("action") != "rejoined" or listed != own:
             raise Fault("rejoin_untrue", f"only the old site has the messages {own} of {name}, and it says {entry}")
     await _judge_republished(system, result, old, republish)
     second.mirrored, twins.left, twins.fenced = set(twins.left), {}, {}

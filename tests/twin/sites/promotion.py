@@ -8,77 +8,114 @@ from __future__ import annotations
 import time
 from dataclasses import replace
 
-from ..case import Fault, line_of
-from ..picture import filters_of, matches, origins
-from .mirrors import LIMITS, as_mirrored, require_equal_mirrors, require_green
+from ..case import Fault
+from ..picture import origins
+from .declarations import declare_again, declare_anew
+from .mirrors import as_mirrored, require_equal_mirrors
+from .reasons import LIMITS, PROMOTION, Scene
 
 # The limits of the draws that are far away are larger than this.
 _TIGHT = 10_000
-# What a server cannot do, and the words of the warning that has to say so.
-_WARNED = {"until a restart": "consumers without acknowledgements", "with positions set back": "now names that end"}
-# After these warnings, a stream can copy a message again at once.
-_MISPLACED = ("cannot back up such a stream", "among the messages that it has deleted")
 
 
 async def promote(twins, module, reached=None, synced=None):
     """If the origin is dead, `reached` has its streams as the mirrors last heard them, and `synced` as the sync did."""
     second = twins.second
-    if not second.mirrored | second.cut_off:
-        if reached:
-            second.apart |= set(second.pictures)
-            await second.system.exchange()
-            await second.look()
+    names = second.mirrored | second.cut_off
+    if not names:
         return
     last, old = second.pictures, await _with_fired(second, reached) if reached else second.pictures
     options = {"confirm": "A", "wait": 0.1} if reached else {}
-    result = await twins.site_module(module, safety_path=twins.safety, **options)
-    require_green(twins, module, result)
-    entries = {one["stream"]: one for one in result["streams"]}
-    moved = {name: entry for name, entry in entries.items() if entry["action"] == "promoted"}
-    for name in (second.mirrored | second.cut_off) - second.apart - moved.keys():
-        if entries.get(name, {}).get("action") != "kept" or "mirror" not in old[name].config:
-            raise Fault("promotion_untrue", f"{name} was not promoted: {entries.get(name)}")
+    result = await twins.site_module(module, safety_path=twins.safety, streams=sorted(names), **options)
+    moved = {one["stream"]: one for one in result["streams"] if one["action"] == "promoted"}
+    await _move_application(twins, module, moved, old)
+    twins.admit(PROMOTION, result, Scene(twins, old, second.pictures, synced))
+    for name in names - moved.keys():
+        twins.excuses.require("not_promoted", name, ["mirror"], f"{name} was not promoted")
+        if lost := old[name].messages.keys() - second.pictures[name].messages.keys():
+            raise Fault("messages_lost", f"the mirror {name} lacks {sorted(lost)}")
+    anew = old.keys() - moved.keys()
+    for name in moved:
+        _renumber(twins, name, old[name])
+    for name, entry in moved.items():
+        _judge_lost(name, entry, old[name], last[name], dead=bool(reached))
+        if synced:
+            await _remove_unknowable(twins, name, synced[name], old[name])
+        await _set_limits_back(twins, name, old[name])
+        twins.require_declared(name)
+        if _lost_position(twins, name, entry, old[name]):
+            anew |= twins.with_copies([name])
+        else:
+            twins.require_messages(name)
+        for one in entry["consumers"]:
+            info = (synced or old)[name].consumers.get(one["name"])
+            twins.again[name, one["name"]] = info and (info["ack_floor"]["stream_seq"], one["again"])
+    await declare_anew(twins, anew)
+    if module == "switch":
+        second.mirrored = moved.keys() - anew
+        await require_equal_mirrors(twins, {name: entry["last_seq"] for name, entry in moved.items()})
+    await declare_again(twins)
+    await twins.require_fence()
+    if module == "failover" and _survives_restart(twins):
+        await _restart(twins)
+    tight = [name for name in second.pictures if _counts_other_bytes(twins, name)]
+    await twins.both({"do": "edit", "stream": name, "change": {"max_bytes": _TIGHT * 100}} for name in tight)
 
+
+async def _move_application(twins, module, moved, old):
+    second = twins.second
     await second.system.exchange()
     second.restored_at = time.monotonic()
     second.mirrored, second.cut_off = set(), set()
-    twins.moves += 1
+    # Nothing waits for these until `declare_anew`.
+    second.apart |= old.keys() - moved.keys()
+    twins.begin_move()
     if module == "failover":
         twins.left = {name: entry["last_seq"] for name, entry in moved.items()}
-        if not reached:
+        if second.system.other.client:
             twins.fenced = {name: await second.system.other.picture(name) for name in moved}
-    misplaced = [name for name in moved.keys() - second.apart if any(twins.warned_of(name, one) for one in _MISPLACED)]
-    twins.leave_out("with unknown positions", misplaced, old)
-    used = sorted(moved.keys() - second.apart)
-    twins.leave_out("without a mirror", old.keys() - entries.keys(), old)
-    twins.leave_out("kept as mirrors", old.keys() - moved.keys(), old)
-    await second.look()
     await second.connect_copies()
     await twins.each(lambda app: app.wait_for_timers())
-    for name in used:
-        _renumber(twins, name, old[name])
-        if _needs_file(twins, old[name].config) and twins.warned_of(name, "storage"):
-            twins.in_files.add(name)
-    for name in used:
-        _judge_lost(name, moved[name], old[name], last[name], dead=bool(reached))
-        if synced:
-            await _remove_unknowable(twins, name, synced[name], old[name])
-        # With discard new, a stream can keep more messages than a lowered limit allows.
-        if synced or len(old[name].messages) > old[name].config["max_msgs"] > 0:
-            await _set_limits_back(twins, name, old[name])
+    await second.look()
+
+
+def _lost_position(twins, name, entry, old):
+    """Whether a stream has copied messages again, or will miss some, within the bounds of a warning."""
+    now = twins.second.pictures[name]
+    again = [one for seq, one in now.messages.items() if seq > entry["last_seq"] and one.source[0]]
+    for one in again:
+        twins.excuses.require("copied_again", name, [one.source[1]], f"{name} has {one}", origin=one.source[0])
+    if not again and twins.excuses.granted("copies_missed", name):
         twins.require_messages(name)
-        twins.again[name] = {one["name"]: one["again"] for one in moved[name]["consumers"]}
+        return True
+    # Each new copy can push out one message, or all as a rollup.
+    gone, rollup = old.messages.keys() - now.messages.keys(), any(one.header("Nats-Rollup") for one in again)
+    room = (now.last_seq - entry["last_seq"]) * any(now.config[key] > 0 for key in LIMITS)
+    if again and len(gone) > room and not rollup:
+        raise Fault("messages_lost", f"{name} lacks {sorted(gone)} after its promotion")
+    return bool(again)
+
+
+def _survives_restart(twins):
+    """Whether there are sources, and a restart alone would change nothing. Server bug `source_position_lost`."""
+    pictures = twins.second.pictures.values()
+    scene = Scene(twins, twins.second.pictures, twins.second.pictures)
+    sources = [(one.config["name"], each["name"]) for one in pictures for each in one.config.get("sources", ())]
+    configs = [info["config"] for one in pictures for info in one.consumers.values()]
+    volatile = any(one.queue or one.config["storage"] == "memory" for one in pictures) or any(
+        one.get("mem_storage") for one in configs
+    )
+    return (
+        sources and not volatile and (scene.line >= (2, 15) or not any(scene.removed_copies(*one) for one in sources))
+    )
+
+
+async def _restart(twins):
+    twins.log.append("the new site restarts")
+    await twins.second.system.restart()
+    await twins.second.connect_copies()
+    await twins.second.rest(twins.second.pictures)
     twins.compare()
-    for reason, words in _WARNED.items():
-        twins.leave_out(reason, [name for name in used if twins.warned_of(name, words)], old)
-    holding = [name for name in used if _holds_finished(twins, second.pictures[name], moved[name])]
-    twins.leave_out("that keep finished jobs", holding, old)
-    twins.filling = [name for name in used if twins.warned_of(name, "that no consumer takes")]
-    if module == "switch":
-        second.mirrored = set(moved)
-        await require_equal_mirrors(twins, {name: entry["last_seq"] for name, entry in moved.items()})
-    await twins.require_fence()
-    twins.leave_out("that count bytes or sequences", {name for name in used if _counts(twins, name)}, old)
 
 
 async def _with_fired(second, reached):
@@ -91,24 +128,8 @@ async def _with_fired(second, reached):
     return found
 
 
-def _needs_file(twins, config):
-    return config["storage"] == "memory" and config.get("allow_msg_counter") and line_of(twins.case.version) < (2, 15)
-
-
-def _holds_finished(twins, picture, entry):
-    """Before 2.14, a consumer with `ack_policy: all` holds the messages that lie before its start."""
-    if picture.config["retention"] != "interest" or line_of(twins.case.version) >= (2, 14):
-        return False
-    configs = [(picture.consumers[one["name"]]["config"], one["start"]) for one in entry["consumers"]]
-    return any(
-        config["ack_policy"] == "all" and seq < start and matches(filters_of(config), message.subject)
-        for config, start in configs
-        for seq, message in picture.messages.items()
-    )
-
-
 def _renumber(twins, name, old):
-    """A mirror never gets a deleted tail. So the new site can give these sequences to other messages."""
+    """Server bug `mirror_lacks_deleted_tail`: the new site can give these sequences to other messages."""
     second = twins.second
     last = second.pictures[name].last_seq
     if last >= old.last_seq:
@@ -144,32 +165,25 @@ async def _remove_unknowable(twins, name, synced, old):
         return
     twins.log.append(f"deleted since the sync, and back in {name}: {back}")
     for seq in back:
-        await second.system.ask(f"STREAM.MSG.DELETE.{name}", {"seq": seq, "no_erase": True})
+        await second.remove(name, seq)
     await second.rest(second.pictures)
-    if set(back) & second.pictures[name].messages.keys():
-        twins.leave_out("that deny deletions", {name}, second.pictures)
-        twins.unknowable[name] = set(back)
 
 
 async def _set_limits_back(twins, name, old):
     """A promotion raises limits for what the dead site may have deleted. The operator does what the warning says."""
     second = twins.second
     config = second.pictures[name].config
-    limits = {key: old.config[key] for key in LIMITS if twins.warned_of(name, f"its {key} is ")}
-    if limits:
+    if limits := {key: old.config[key] for key in LIMITS if config[key] != old.config[key]}:
+        twins.excuses.require("configs_differ", name, limits, f"{name} has other limits than {limits}")
         await second.system.ask(f"STREAM.UPDATE.{name}", {**config, **limits})
         await second.rest(second.pictures)
 
 
-def _counts(twins, name):
-    """Whether it will behave otherwise than its twin, because its headers are shorter or its sequences lower."""
-    picture, shifted = twins.first.pictures[name], {name for name, one in twins.numbering.items() if one}
-    sources = [entry for entry in origins(picture.config) if entry["name"] in shifted]
-    if 0 < picture.config["max_bytes"] < _TIGHT:
-        if sources or any(as_mirrored(one) != one for one in picture.messages.values()):
-            return True
-        if name in shifted | twins.in_files:
-            return True
-    starts = [(entry["name"], entry) for entry in sources]
-    starts += [(name, one["config"]) for one in picture.consumers.values() if name in shifted]
-    return any(one.get("opt_start_seq", 0) > twins.first.pictures[origin].last_seq + 1 for origin, one in starts)
+def _counts_other_bytes(twins, name):
+    """Whether a tight `max_bytes` would keep other messages than on its twin, whose headers or records are longer."""
+    wanted, found = twins.first.pictures[name], twins.second.pictures[name]
+    return 0 < wanted.config["max_bytes"] < _TIGHT and (
+        any(twins.numbering[one["name"]] for one in (wanted.config, *origins(wanted.config)))
+        or any(as_mirrored(one) != one for one in wanted.messages.values())
+        or wanted.config["storage"] != found.config["storage"]
+    )

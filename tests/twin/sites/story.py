@@ -20,7 +20,7 @@ class SiteStory(Story):
     def __init__(self, seed, version=None, servers=None):
         # Two clusters and their twin are nine servers.
         super().__init__(seed, version, servers or randomness.Random(f"servers {seed}").choice((3, *[1] * 11)))
-        self._shared = set()
+        self._shared, self._mirrored = set(), False
         for stream in self.account.streams:
             plain = stream.get("subjects") and not {"sources", "subject_transform"} & set(stream)
             if stream.get("retention") == "workqueue" and plain and self._random.random() < 0.3:
@@ -33,12 +33,13 @@ class SiteStory(Story):
         early = [self._join(one) for one in streams for _number in range(self._first_consumers(one))]
         early += [self._write(one, key) for one in streams if is_queue(one) and "subjects" in one for key in KEYS]
         early += self._steps(1, 5)
+        self._mirrored = True
         middle = self._steps(2, 6)
         if random.random() < 0.3:
             middle += [{"do": "sync"}, *self._steps(1, 3)]
         killed = verb.get("origin") in ("killed", "cut")
         late = self._steps(1, 4, late=True) if killed and random.random() < 0.8 else []
-        away = []
+        away, self._restored = [], True
         if verb["do"] == "failback":
             rejoin = {"do": "rejoin", "republish": len(late) % 2 == 1}
             away = [*self._steps(2, 5), *self._removals(), rejoin, *self._steps(0, 2)]
@@ -55,7 +56,7 @@ class SiteStory(Story):
         return [{"do": "erase", "stream": name, "index": random.choice((-1, 0, 1))}]
 
     def _some(self, stream, late):
-        """A partial purge or a rollup makes consumers forget what they gave up. A mirror's consumer then drops it."""
+        """Server bug `purge_forgets_given_up`, which the acknowledgement of a mirror sets off."""
         steps = super()._some(stream, late)
         if self._gives_up_jobs(stream):
             return [step for step in steps if not _purges_part(step)]
@@ -71,8 +72,8 @@ class SiteStory(Story):
 
     def _join(self, stream):
         step = super()._join(stream)
-        if is_queue(stream):
-            # While the server delays a job, no consumer holds it. The mirror's acknowledgement then deletes it.
+        if is_queue(stream) and (self._mirrored or self.account.copied(stream)):
+            # Server bug `replay_loses_job`. The setup has to name those that are there before it.
             step["config"].pop("replay_policy", None)
         return step
 
@@ -81,7 +82,7 @@ class SiteStory(Story):
         if "max_msgs" in change and stream.get("retention") == "interest":
             # With a size limit, it can have a mirror only if its consumers take all subjects.
             return {}
-        # No server starts again with a sealed stream that has schedules or counters.
+        # Server bug `seal_breaks_stream`.
         special = stream.get("allow_msg_schedules") or stream.get("allow_msg_counter")
         return {} if special and "sealed" in change else change
 

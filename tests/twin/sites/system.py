@@ -13,6 +13,7 @@ from servers import process
 from servers.sites import Sites
 
 from ..application import Application
+from ..picture import filters_of, matches
 from ..system import TAGS, NotYet, System, until
 
 _OF_THE_COLLECTION = "KV_natsops-"
@@ -23,7 +24,7 @@ class Site(System):
         return [name for name in await super().names() if not name.startswith(_OF_THE_COLLECTION)]
 
     async def create_refused_consumer(self, stream, name, config):
-        """A cluster would keep its name. A switch refuses as long as a consumer does not answer."""
+        """Server bug `refused_consumer_stays`. A switch refuses as long as a consumer does not answer."""
         return "refused" if len(self.nodes) > 1 else await super().create_refused_consumer(stream, name, config)
 
 
@@ -54,6 +55,11 @@ class TwoSites(Site):
     def forget(self):
         super().forget()
         self.other.forget()
+
+    async def restart(self):
+        await super().restart()
+        if self.other.client:
+            await asyncio.to_thread(self._sites.wait_joined)
 
     async def exchange(self):
         """The application connects to the other site."""
@@ -94,13 +100,14 @@ class MirroredApplication(Application):
     `cut_off`: those whose mirrors are behind a cut link. As queues, they keep their finished jobs for them.
     """
 
-    def __init__(self, system):
+    def __init__(self, system, excuses):
         super().__init__(system)
+        self._excuses = excuses
         self.mirrored, self.cut_off = set(), set()
         self.dying = False
 
     async def do(self, step):
-        """With a limit for each subject, a mirror would drop an older message in place of one that is erased."""
+        """Server bug `mirror_misses_deletion`: with a limit for each subject, a message is erased on both sites."""
         before = self.pictures.get(step["stream"])
         answer = await super().do(step)
         limited = before and not before.queue and before.config["max_msgs_per_subject"] > 1
@@ -109,9 +116,32 @@ class MirroredApplication(Application):
                 await self.system.other.ask(f"STREAM.MSG.DELETE.{step['stream']}", {"seq": seq, "no_erase": True})
         return answer
 
+    async def remove(self, name, seq):
+        """Where deletions are denied, a purge takes the oldest message of a subject."""
+        if "error" in await self.system.ask(f"STREAM.MSG.DELETE.{name}", {"seq": seq, "no_erase": True}):
+            await self.system.ask(f"STREAM.PURGE.{name}", {"filter": self.history[name][seq].subject, "seq": seq + 1})
+
+    async def look(self):
+        """Removes the finished jobs that a warning has announced, as the restart would that it asks for."""
+        await super().look()
+        staying = [(name, seq) for name, queue in self._queues().items() for seq in self._staying(name, queue)]
+        for name, seq in staying:
+            await self.remove(name, seq)
+        return await super().look() if staying else self.pictures
+
+    def _staying(self, name, queue):
+        for seq, message in queue.messages.items() if self._excuses.granted("finished_jobs_stay", name) else ():
+            readers = [
+                one for one, info in queue.consumers.items() if matches(filters_of(info["config"]), message.subject)
+            ]
+            memories, holders = [self.memories[name, one] for one in readers], set(readers or ["the mirror"])
+            finished = all(seq in one.finished or seq <= one.start for one in memories)
+            if finished and self._excuses.unexcused("finished_jobs_stay", name, holders) != holders:
+                yield seq
+
     def _readers(self):
         counts = super()._readers()
-        counts.update(self.mirrored - self.apart)
+        counts.update(self.mirrored)
         return counts
 
     def _copied(self):
@@ -124,7 +154,7 @@ class MirroredApplication(Application):
         await super().rest(before)
 
         async def copied():
-            for name in sorted(self.mirrored - self.apart):
+            for name in sorted(self.mirrored):
                 info = await self.system.other.ask(f"STREAM.INFO.{name}")
                 last = max(self.pictures[name].messages, default=0)
                 if "error" in info or info["state"]["last_seq"] < last:

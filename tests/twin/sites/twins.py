@@ -8,7 +8,6 @@ from __future__ import annotations
 import asyncio
 import collections
 import json
-import re
 from dataclasses import replace
 
 import nats.errors
@@ -17,23 +16,21 @@ from ..application import Application
 from ..case import Fault, arguments, line_of
 from ..picture import differences, origins
 from ..twins import Twins
-from .mirrors import ReaderLeftBehind, as_mirrored, rejoin, sync
+from .mirrors import as_mirrored, rejoin, sync
 from .numbering import Numbering
+from .reasons import PROMOTION
 from .system import MirroredApplication, Site, TwoSites
 from .verbs import VERBS
 
 #: Steps that are none of the application.
 OPERATOR = {"sync": sync, "rejoin": rejoin}
-# Where a stream lies is a matter of each site. Where it once began, its messages show.
-_OF_THE_SITE = ("placement", "first_seq")
 
 
 class SiteTwins(Twins):
-    """`moves`: how often the streams have moved. `again`: how many messages each consumer may get again, as named.
+    """`moves`: how often the streams have moved. `anew`: the streams that were deleted and declared again.
 
+    `again`: for each consumer, its floor as the promotion could know it, and how many messages it says come again.
     After a failover, `left` has the last sequence that each stream took along, and `fenced` the living old streams.
-    `in_files`: streams that were in memory, where their servers could not have promoted them. `refused`: those
-    that got no mirror. `filling`: those that will keep new messages which nobody takes, as a warning says.
     """
 
     verbs = VERBS
@@ -41,41 +38,42 @@ class SiteTwins(Twins):
     def __init__(self, case, directory, collections_path):
         super().__init__(case, directory, collections_path)
         self.first = Application(Site("first", case.version, case.servers))
-        self.second = MirroredApplication(TwoSites("second", case.version, case.servers))
-        self.first.apart = self.second.apart
-        self.moves, self.again, self.left, self.fenced = 0, {}, {}, {}
-        self.in_files, self.refused, self.filling = set(), set(), []
+        self.second = MirroredApplication(TwoSites("second", case.version, case.servers), self.excuses)
+        self.moves, self.again, self.left, self.fenced, self.anew = 0, {}, {}, {}, set()
         self.numbering = collections.defaultdict(Numbering)
-        self.unknowable, self._reasons, self._warnings, self._ended = {}, {}, [], False
+        self._starts = {}
 
-    async def play(self):
-        try:
-            await super().play()
-        except ReaderLeftBehind:
-            self.leave_out("with a reader left behind", self.first.pictures, self.first.pictures)
-        else:
-            await self.require_fence()
-        self._ended = True
+    async def story(self):
+        await super().story()
+        await self.require_fence()
 
-    async def site_module(self, name, *, here=False, **options):
-        """Run a module on the site without the streams, or `here` on the one with them."""
+    async def site_module(self, name, *, here=False, check=False, **options):
+        """Run a module on the site without the streams, or `here` on the one with them. It must succeed."""
         system = self.second.system
         site, origin = (system, system.other) if here else (system.other, system)
         options |= {**site.endpoint.connection(), "origin": origin.endpoint.connection(), "result_file": "none"}
-        result = await self.run(f"jetstream_site_{name}", options)
-        self._warnings = [one["event"]["msg"] if isinstance(one, dict) else one for one in result.get("warnings", ())]
-        self.log += [f"    {line}" for line in (*result.get("streams", ()), *self._warnings)]
+        result = await self.run(f"jetstream_site_{name}", options, check)
+        self.log += [f"    {line}" for line in (*result.get("streams", ()), *result.get("warning_details", ()))]
         system.forget()
+        if result.get("failed"):
+            raise Fault(f"{name}_red", result["msg"])
         return result
 
-    def warned_of(self, stream, words):
-        """Equal warnings about several streams are one sentence."""
-        return any(words in text and re.search(rf"\b{stream}\b", text.partition(":")[0]) for text in self._warnings)
+    def begin_move(self):
+        """Each move has to name its own differences."""
+        self.moves += 1
+        for kind, _rule in PROMOTION.values():
+            self.excuses.revoke(kind)
 
-    def leave_out(self, reason, names, pictures):
-        """The application goes on without these streams, and without those that depend on them."""
-        self.second.set_apart(set(names), pictures)
-        self._reasons = dict.fromkeys(self.second.apart, reason) | self._reasons
+    def forget(self, name):
+        """Both twins have deleted this stream."""
+        self.anew.add(name)
+        self.second.apart.discard(name)
+        self.again = {key: one for key, one in self.again.items() if key[0] != name}
+        for known in (self.left, self.fenced, self.numbering, self.first.history, self.second.history):
+            known.pop(name, None)
+        self.first.system.forget()
+        self.second.system.forget()
 
     async def both(self, steps):
         for step in steps:
@@ -85,19 +83,20 @@ class SiteTwins(Twins):
                 await super().both([self._with_new_id(step)])
 
     def _blocked_by_mirror(self, step):
-        """Before 2.14, a work queue takes the consumer of its mirror for a worker, and refuses new ones."""
+        """Server bug `mirror_blocks_workers`."""
         if step["do"] != "join" or step["stream"] not in self.second.mirrored or line_of(self.case.version) >= (2, 14):
             return False
         return self.second.pictures[step["stream"]].config["retention"] == "workqueue"
 
     def _with_new_id(self, step):
-        """A mirror forgets the ids of messages."""
+        """Server bug `mirror_forgets_ids`."""
         return {**step, "message_id": f"{step['message_id']}-{self.moves}"} if "message_id" in step else step
 
     def _step_of(self, app, step):
         if app is self.first or "opt_start_seq" not in step.get("config", ()):
             return step
         start = self.numbering[step["stream"]].second(step["config"]["opt_start_seq"])
+        self._starts[step["stream"], step["consumer"], start] = step["config"]["opt_start_seq"]
         return {**step, "config": {**step["config"], "opt_start_seq": start}}
 
     def _same_answer(self, step, wanted, found):
@@ -110,7 +109,9 @@ class SiteTwins(Twins):
             found = (numbering.first(found[0]), found[1])
         elif step["do"] == "kv" and isinstance(found, int) and not isinstance(found, bool):
             found = numbering.first(found)
-        elif step["do"] == "erase" and (numbering or step["stream"] in self.in_files):
+        elif step["do"] == "erase" and (
+            numbering or not self.excuses.unexcused("configs_differ", step["stream"], ["storage"])
+        ):
             # The error differs between a deleted message and one that never was, and between the kinds of storage.
             return isinstance(wanted, str) == isinstance(found, str)
         return wanted == found
@@ -119,15 +120,24 @@ class SiteTwins(Twins):
         wanted, found = super()._pair(name)
         if not self.moves:
             return wanted, found
-        if name in self.in_files:
-            found = replace(found, config={**found.config, "storage": "memory"})
+        found = replace(found, consumers={key: self._as_joined(name, one) for key, one in found.consumers.items()})
         shifted = any(self.numbering[entry["name"]] for entry in origins(wanted.config))
-        return _view(wanted, Numbering(), shifted), _view(found, self.numbering[name], shifted)
+        view = _view(found, self.numbering[name], shifted)
+        if "mirror" in wanted.config and self.numbering[name].first(found.last_seq) == wanted.last_seq:
+            view = replace(view, last_seq=wanted.last_seq)  # neither mirror has the deleted tail of its origin
+        return _view(wanted, Numbering(), shifted), view
+
+    def _as_joined(self, name, info):
+        """Undoes `_step_of`."""
+        start = self._starts.get((name, info["name"], info["config"].get("opt_start_seq")))
+        return {**info, "config": {**info["config"], "opt_start_seq": start}} if start else info
+
+    def require_declared(self, name):
+        self.require_shape(name, *self._pair(name))
 
     def require_messages(self, name):
         """A stream that has just moved has the messages of its twin."""
         wanted, found = ({seq: one.content() for seq, one in side.messages.items()} for side in self._pair(name))
-        found = {seq: one for seq, one in found.items() if seq in wanted or name not in self.unknowable}
         if lines := differences("message", wanted, found):
             kind = "messages_lost" if wanted.keys() - found.keys() else "messages_back"
             raise Fault(kind, f"{name} after its promotion: {'; '.join(lines[:6])}")
@@ -146,8 +156,8 @@ class SiteTwins(Twins):
 
     async def drain(self):
         await super().drain()
-        self.leave_out("until a restart", self.filling, self.second.pictures)
-        self.again, self.filling = {}, []
+        self.excuses.revoke("work_again")
+        self.again = {}
 
     async def _drain(self, stream, consumer):
         first, numbering = self.first.memories[stream, consumer], self.numbering[stream]
@@ -165,22 +175,25 @@ class SiteTwins(Twins):
         extra = {one.seq for one in set(found) - set(wanted)}
         if extra - had:
             raise Fault("work_invented", f"{what}, and it never had {sorted(extra - had)}")
-        if len(extra) > (named := self.again.get(stream, {}).get(consumer, 0)):
+        floor, named = self.again.get((stream, consumer), (0, 0))
+        self.excuses.require(
+            "work_again", stream, [seq for seq in map(numbering.second, extra) if seq <= floor], what, consumer
+        )
+        if len(extra) > named:
             raise Fault("work_again", f"{what}, and the result says that {named} come again")
 
     def tally(self):
+        names = [one["name"] for one in self.case.streams]
         return [
-            f"site streams apart, {self._reasons.get(name, 'without a mirror')}"
-            if name in self.second.apart
-            else "site streams equal, renumbered"
-            if self.numbering[name]
-            else "site streams equal"
-            for name in (self.first.pictures if self._ended else ())
+            *super().tally(),
+            *("streams declared anew" for _name in self.anew),
+            *("streams renumbered" for name in names if self.numbering[name]),
+            *("streams refused" for name in names if name not in self.first.pictures),
         ]
 
 
 def _replaced(picture, consumer):
-    """A consumer that began with the last message of each subject gets those between them after a move."""
+    """Server bug `last_per_subject_forgotten`."""
     if picture.consumers[consumer]["config"]["deliver_policy"] != "last_per_subject":
         return set()
     return picture.messages.keys() - {one.subject: seq for seq, one in sorted(picture.messages.items())}.values()
@@ -195,7 +208,6 @@ def _view(picture, numbering, shifted):
     messages = [_renumbered(as_mirrored(one), numbering) for one in picture.messages.values()]
     return replace(
         picture,
-        config={key: value for key, value in picture.config.items() if key not in _OF_THE_SITE},
         last_seq=numbering.end(picture.last_seq),
         messages={one.seq: _with_own_sequence(one) if shifted else one for one in messages},
     )

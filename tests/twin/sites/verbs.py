@@ -29,7 +29,7 @@ async def failover(twins, origin):
     """`origin`: it lives, it is killed, or its link is cut some steps before it is killed."""
     await _begin(twins)
     synced = await sync(twins)
-    if origin == "alive":
+    if origin == "alive" or not synced:
         await _wind_up(twins)
         await promote(twins, "failover")
         return
@@ -74,7 +74,7 @@ async def _begin(twins):
 async def _wind_up(twins):
     """A schedule that is about to fire when the streams move. Whichever site fires it, it fires once."""
     for name, picture in twins.second.pictures.items():
-        if picture.config.get("allow_msg_schedules") and name in twins.second.mirrored - twins.second.apart:
+        if picture.config.get("allow_msg_schedules") and name in twins.second.mirrored:
             text = f"due-{twins.moves}"
             await twins.both([{"do": "schedule", "stream": name, "key": "b", "text": text, "soon": True}])
 
