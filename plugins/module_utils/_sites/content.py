@@ -418,10 +418,11 @@ async def reported(js: JetStream, info: StreamInfo) -> dict[str, int]:
     for key, source in reported_sources(info).items():
         if source.get("seq"):
             found[key] = int(source["seq"])
-        elif not source.get("external"):
+        # A server reports the last copy that it has stored. An interest stream only counts those that nobody wants.
+        if not source.get("external") and (key not in found or info.config.get("retention") == "interest"):
             origin = await js.find_stream(str(source["name"]))
             if origin is not None and has_all(info, source, origin):
-                found[key] = origin.last_seq
+                found[key] = max(origin.last_seq, found.get(key, 0))
     return found
 
 

@@ -109,6 +109,20 @@ def test_a_last_message_that_no_mirror_ever_got(version, name, own_consumer, tmp
         assert until_copied(b, "orders.new") == [*before, "orders.new"]
 
 
+def test_an_interest_stream_does_not_copy_again_what_nobody_wanted(version, tmp_path):
+    with Sites(version) as sites:
+        a, b = sites.origin, sites.standby
+        make(a, retention="interest")
+        mirror_kit.consumer(a, "COPY", "worker", filter_subject="orders.wanted.*")
+        kit.publish(a, "orders.wanted.old", 1)
+        kit.publish(a, "orders.unwanted", 2)
+        app.wait_last(a, "COPY", 2)
+        mirror_kit.mirror(sites)
+        kit.run("switch", b, a, tmp_path)
+        assert until_copied(b, "orders.wanted.new") == ["orders.wanted.old", "orders.wanted.new"]
+        assert kit.state(b, "COPY")[1] == 3
+
+
 def test_an_interest_stream_keeps_what_only_its_copy_wants(version, tmp_path):
     with Sites(version) as sites:
         a, b = sites.origin, sites.standby

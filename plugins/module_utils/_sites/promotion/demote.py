@@ -220,7 +220,10 @@ class Demotion:
             done = await restore_as_mirror(
                 self._there, backup, changes, self._root, self._restores, until=demoted.usable
             )
-            self.warnings += follower_notes(done, name)
+            for note in follower_notes(done, name):
+                # Up to the last common sequence, the mirror gets the same messages again.
+                last = note.sequences[1] if note.kind == "origin_went_back" and note.sequences else None
+                self.warnings += [note] if last is None or last > demoted.common_seq else []
             await self._equal_or_anew(member, wanted)
         else:
             await self._require_unchanged(old)
