@@ -377,3 +377,96 @@ async def replay_loses_job(c):
     )
     await c.copy()
     return await c.reaches(messages=0)
+
+
+# ------------------------------------------------------------
+# What a move to another site cannot carry
+
+
+@bug()
+async def mirror_strips_headers(c):
+    """A mirror stores a message without the conditions of its publisher."""
+    await c.stream()
+    await c.copy()
+    await c.publish("a", {"Nats-Expected-Stream": "S"})
+    await c.reaches("C", messages=1)
+    return (await c.state("C"))["bytes"] < (await c.state())["bytes"]
+
+
+@bug()
+async def mirror_forgets_ids(c):
+    """A promoted mirror does not know the ids of the messages that it has."""
+    await c.stream()
+    await c.copy()
+    await c.publish("a", {"Nats-Msg-Id": "1"})
+    await c.reaches("C", messages=1)
+    await asyncio.sleep(1)
+    await c.ask("STREAM.DELETE.S")
+    await c.ask("STREAM.UPDATE.C", name="C", subjects=["S.*"])
+    return not (await c.publish("a", {"Nats-Msg-Id": "1"})).get("duplicate")
+
+
+@bug()
+async def mirror_lacks_deleted_tail(c):
+    """A mirror ends at the last message of its origin, not at its last sequence."""
+    await c.stream()
+    await c.publish("ab")
+    await c.ask("STREAM.MSG.DELETE.S", seq=2)
+    await c.copy()
+    return not await c.reaches("C", seconds=2, last_seq=2)
+
+
+@bug()
+async def mirror_misses_deletion(c):
+    """A mirror keeps a deleted message. Its limit for each subject then drops one that its origin keeps."""
+    await c.stream(max_msgs_per_subject=2)
+    await c.copy(mirror={"name": "S"}, max_msgs_per_subject=2)
+    await c.publish("aa")
+    await c.reaches("C", last_seq=2)
+    await c.ask("STREAM.MSG.DELETE.S", seq=2)
+    await c.publish("a")
+    return await c.reaches("C", first_seq=2) and await c.reaches(first_seq=1)
+
+
+@bug(V12)
+async def mirror_refuses_schedules(c):
+    """A mirror does not store a message with a schedule."""
+    await c.stream(allow_msg_schedules=True, allow_rollup_hdrs=True)
+    await c.copy(mirror={"name": "S"}, allow_rollup_hdrs=True)
+    await c.publish("a", {"Nats-Schedule": "@at 2200-01-01T00:00:00Z", "Nats-Schedule-Target": "S.b"})
+    return await c.reaches(messages=1) and not await c.reaches("C", seconds=2, messages=1)
+
+
+@bug(V12)
+async def mirror_blocks_workers(c):
+    """A work queue takes the consumer of its mirror for a worker, and refuses new ones."""
+    await c.stream(retention="workqueue")
+    await c.copy()
+    return "error" in await c.consumer()
+
+
+@bug(V12, V14)
+async def no_memory_snapshot(c):
+    """A stream in memory has no snapshot."""
+    await c.stream(storage="memory")
+    return "error" in await c.system.ask("STREAM.SNAPSHOT.S", {"deliver_subject": "chunks"})
+
+
+@bug(V14, V15)
+async def consumer_cannot_move(c):
+    """CONSUMER.RESET, which is new in 2.14, refuses a consumer whose start depends on the time of its creation."""
+    await c.stream()
+    await c.publish("ab")
+    await c.consumer(deliver_policy="new")
+    return "error" in await c.system.ask("CONSUMER.RESET.S.w", {"seq": 2})
+
+
+@bug()
+async def last_per_subject_forgotten(c):
+    """No state has the messages that a `last_per_subject` consumer has yet to skip. It gets them after a restart."""
+    await c.stream()
+    await c.publish("abb")
+    await c.consumer(deliver_policy="last_per_subject", filter_subject="S.*")
+    await c.take(b"+ACK")
+    await c.system.restart()
+    return (await c.take()).metadata.sequence.stream == 2

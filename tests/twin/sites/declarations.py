@@ -45,6 +45,7 @@ async def declare_anew(twins, names):
         twins.forget(name)
     for picture in pictures:
         config = declared(picture.config)
+        config.pop("placement", None)  # it can name the cluster of the other site
         twins.log.append(f"declared anew: {config['name']}")
         if "mirror" in config:
             twins.numbering[config["name"]] = twins.numbering[config["mirror"]["name"]]

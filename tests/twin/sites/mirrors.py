@@ -24,8 +24,17 @@ def as_mirrored(message):
     return replace(message, headers=tuple(one for one in message.headers if not one[0].startswith(_STRIPPED)))
 
 
-def _stored(picture):
-    return {seq: as_stored(as_mirrored(one)) for seq, one in picture.messages.items()}
+def with_own_sequence(message):
+    headers = dict(message.headers)
+    if words := message.header("Nats-Stream-Source").split():
+        headers["Nats-Stream-Source"] = " ".join([words[0], str(message.seq), *words[2:]])
+    return replace(message, headers=tuple(headers.items()))
+
+
+def _stored(twins, picture):
+    exact = twins.excuses.unexcused("position_differs", picture.config["name"], picture.messages)
+    messages = (one if one.seq in exact else with_own_sequence(one) for one in picture.messages.values())
+    return {one.seq: as_stored(as_mirrored(one)) for one in messages}
 
 
 async def _run(twins, module, **options):
@@ -114,13 +123,13 @@ async def sync(twins):
     result = await _run(twins, "info")
     entries = {one["stream"]: one for one in result["streams"]}
     for name, mirror in mirrors.items():
-        _judge_state(name, entries.get(name, {"state": "left out"}), second.pictures[name], mirror)
+        _judge_state(twins, name, entries.get(name, {"state": "left out"}), second.pictures[name], mirror)
     return {name: entries[name]["state"] for name in mirrors}
 
 
-def _judge_state(name, entry, origin, mirror):
+def _judge_state(twins, name, entry, origin, mirror):
     said = f"{name} is {entry['state']} ({entry.get('reason')})"
-    wanted, found = _stored(origin), _stored(mirror)
+    wanted, found = _stored(twins, origin), _stored(twins, mirror)
     if lines := differences("message", wanted, {seq: one for seq, one in found.items() if seq in wanted}):
         kind = "status_untrue" if entry["state"] == "current" else "mirror_lacks"
         raise Fault(kind, f"{said}. Its mirror has {'; '.join(lines[:6])}")
@@ -184,9 +193,9 @@ async def require_equal_mirrors(twins, ends):
         if "mirror" not in mirror.config or mirror.consumers:
             raise Fault("fence_leaks", f"the old {name} has {sorted(mirror.consumers)} and {mirror.config}")
         # A schedule that has fired since is a deletion like any other. The mirror does not learn of it.
-        found = {seq: one for seq, one in _stored(mirror).items() if not mirror.brief(mirror.messages[seq])}
+        found = {seq: one for seq, one in _stored(twins, mirror).items() if not mirror.brief(mirror.messages[seq])}
         origin = twins.second.pictures[name]
         if origin.config["max_msgs"] > 0 and origin.last_seq > ends.get(name, origin.last_seq):
             found = {seq: one for seq, one in found.items() if seq >= min(origin.messages, default=origin.last_seq)}
-        if lines := differences("message", _stored(origin), found):
+        if lines := differences("message", _stored(twins, origin), found):
             raise Fault("mirror_differs", f"the old {name} is a mirror now, and has {'; '.join(lines[:6])}")

@@ -190,16 +190,29 @@ def _(scene, warning):
     return scene.in_memory(warning.stream) and scene.removed_copies(warning.stream, warning.origin)
 
 
-@PROMOTION.rule("origin_went_back", "copies_kept", "headers_set_back")
-def _lost_tails(scene, warning):
+@PROMOTION.rule("origin_went_back", "copies_kept")
+def _lost_tail(scene, warning):
     """Server bug `mirror_lacks_deleted_tail`."""
-    names = [warning.origin] if warning.origin else [one["name"] for one in origins(scene.old[warning.stream].config)]
-    return {seq for name in names for seq in range(scene.new[name].last_seq + 1, scene.old[name].last_seq + 1)}
+    return range(scene.new[warning.origin].last_seq + 1, scene.old[warning.origin].last_seq + 1)
+
+
+@PROMOTION.rule("origin_went_back", "will_miss")
+def _(scene, warning):
+    """A mirror that stays on the old site has read the lost tail."""
+    mirror = scene.old[warning.stream]
+    return "mirror" in mirror.config and mirror.last_seq in _lost_tail(scene, warning)
+
+
+@PROMOTION.rule("origin_went_back", "headers_set_back", excuses="position_differs")
+def _(scene, warning):
+    """The copies of a lost tail. The old site keeps their headers, also as a mirror."""
+    copies = {seq: one.source for seq, one in scene.old[warning.stream].messages.items() if one.source[0]}
+    return {seq for seq, (origin, position) in copies.items() if position > scene.new[origin].last_seq}
 
 
 @PROMOTION.rule("origin_went_back", "not_restored", excuses="copies_missed")
 def _(scene, warning):
-    return scene.in_memory(warning.stream) and _lost_tails(scene, warning)
+    return scene.in_memory(warning.stream) and _lost_tail(scene, warning)
 
 
 # ------------------------------------------------------------

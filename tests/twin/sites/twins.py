@@ -16,7 +16,7 @@ from ..application import Application
 from ..case import Fault, arguments, line_of
 from ..picture import differences, origins
 from ..twins import Twins
-from .mirrors import as_mirrored, rejoin, sync
+from .mirrors import as_mirrored, rejoin, sync, with_own_sequence
 from .numbering import Numbering
 from .reasons import PROMOTION
 from .system import MirroredApplication, Site, TwoSites
@@ -60,9 +60,9 @@ class SiteTwins(Twins):
         return result
 
     def begin_move(self):
-        """Each move has to name its own differences."""
+        """Each move has to name its own differences. Only a header that was set back stays so."""
         self.moves += 1
-        for kind, _rule in PROMOTION.values():
+        for kind in {kind for kind, _rule in PROMOTION.values()} - {"position_differs"}:
             self.excuses.revoke(kind)
 
     def forget(self, name):
@@ -209,15 +209,8 @@ def _view(picture, numbering, shifted):
     return replace(
         picture,
         last_seq=numbering.end(picture.last_seq),
-        messages={one.seq: _with_own_sequence(one) if shifted else one for one in messages},
+        messages={one.seq: with_own_sequence(one) if shifted else one for one in messages},
     )
-
-
-def _with_own_sequence(message):
-    headers = dict(message.headers)
-    if words := message.header("Nats-Stream-Source").split():
-        headers["Nats-Stream-Source"] = " ".join([words[0], str(message.seq), *words[2:]])
-    return replace(message, headers=tuple(headers.items()))
 
 
 async def _pull(system, stream, config):
