@@ -86,6 +86,9 @@ ci:
   - integration/cluster/test_stale_survivor.py
   - integration/cluster/test_faults_cluster.py::test_servers_change_in_a_restore
   - integration/site/test_fence.py
+  - integration/site/test_declarations_after_moves.py::test_settings_that_a_mirror_lacks_and_notes_of_earlier_releases
+  - integration/site/test_queue_readers.py::test_consumers_that_replay_at_the_original_pace_are_named
+  - integration/site/test_declarations_after_moves.py::test_consumers_keep_their_deliver_policies_and_positions[2.15.3-1]
   # Regression tests for data loss.
   - integration/connection/test_account_limits.py::test_a_site_without_a_free_connection_is_alive
   - integration/chaos/test_sample.py::test_faults_that_were_found
