@@ -85,7 +85,7 @@ async def _follow_plan(twins, plan):
             steps.append({"do": "join", "consumer": "w1" if exclusive else "rest", "config": _WORKER})
         await twins.both({**step, "stream": name} for step in steps)
         if "mirror_refuses_schedules" in found:
-            # Only an upgrade helps, so the application does without this stream.
+            # Only an upgrade ends the server bug `mirror_refuses_schedules`. The application does without this stream.
             await twins.each(lambda app, name=name: app.system.ask(f"STREAM.DELETE.{name}"))
             await twins.each(lambda app: app.look())
 

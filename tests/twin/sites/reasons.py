@@ -150,7 +150,7 @@ def _(scene, warning):
 
 @PROMOTION.rule("consumer_changed", "declaration_fails", excuses="consumers_differ")
 def _(scene, warning):
-    """Server bugs `consumer_cannot_move` and `snapshot_lacks_consumer`."""
+    """Server bug `consumer_cannot_move`, and server bug `snapshot_lacks_consumer`."""
     name, consumer = warning.stream, warning.consumer
     wanted, found = (side[name].consumers[consumer]["config"] for side in (scene.twins.first.pictures, scene.new))
     fixed = scene.line < (2, 14) or wanted["deliver_policy"] in ("new", "last", "last_per_subject")
@@ -173,7 +173,7 @@ def _(scene, warning):
 
 @PROMOTION.rule("restart_needed", "unconsumed_subjects", excuses="finished_jobs_stay")
 def _(scene, warning):
-    """Server bugs `ack_none_keeps_jobs` and `copy_holds_no_interest`. The reader is the mirror."""
+    """Server bug `ack_none_keeps_jobs`, and server bug `copy_holds_no_interest`. The reader is the mirror."""
     queue = scene.old[warning.stream]
     return queue.config["retention"] == "interest" and scene.line < (2, 14) and unserved(queue) and {"the mirror"}
 

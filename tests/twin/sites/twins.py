@@ -121,7 +121,8 @@ class SiteTwins(Twins):
         if not self.moves:
             return wanted, found
         found = replace(found, consumers={key: self._as_joined(name, one) for key, one in found.consumers.items()})
-        shifted = any(self.numbering[entry["name"]] for entry in origins(wanted.config))
+        renumbered = self.with_copies(key for key, one in self.numbering.items() if one)
+        shifted = any(entry["name"] in renumbered for entry in origins(wanted.config))
         view = _view(found, self.numbering[name], shifted)
         if "mirror" in wanted.config and self.numbering[name].first(found.last_seq) == wanted.last_seq:
             view = replace(view, last_seq=wanted.last_seq)  # neither mirror has the deleted tail of its origin

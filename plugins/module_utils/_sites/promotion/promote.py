@@ -43,6 +43,7 @@ from .sourcing import (
     move_readers,
     needs_starts,
     recorded_sourcing,
+    shown_positions,
 )
 
 #: Publishers and workers wait during a restore. A larger stream rather keeps a configuration that differs.
@@ -69,13 +70,14 @@ async def promote(
     started = {**wanted, "sources": sourcing.started} if sourcing.sources else wanted
     warnings = [*sourcing.warnings, *await move_readers(js, info.name, sourcing)]
     fixed = fixed_at_creation(info.config, taken)
-    misleading = await misleading_copies(js, info.name, sourcing)
+    copies = await shown_positions(js, info.name, sourcing)
+    misleading = await misleading_copies(js, sourcing, copies)
     in_files = info.config.get("storage") != "memory" and bool(info.state.messages)
     # An update looks for schedules only in files that were written while schedules were allowed. A mirror has none.
     hidden = bool(wanted.get("allow_msg_schedules")) and in_files
-    ahead = any(one.sequence > sourcing.positions[key] for key, one in misleading.items())
+    ahead = any(one.sequence > sourcing.positions[key] for key, one in copies.items())
     keys = await keys_at_risk(js, wanted, misleading)
-    starts = await needs_starts(js, info.name, sourcing)
+    starts = await needs_starts(js, info, sourcing, copies)
     substitutes = interest and any(restorable(one.config, js.line) for one in (await js.consumers(info.name)).items)
     # A mirror never gets a deleted tail, and the last copies of a source can have been there.
     end = origin.last_seq if misleading or starts else 0

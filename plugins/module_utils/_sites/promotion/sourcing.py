@@ -161,11 +161,15 @@ async def _within(bucket: SiteBucket, ready: Ready, info: StreamInfo, source: Js
     return min(position, max(promotion.last_seq, await last_until(js, origin, time_ns(info.state.last_ts))))
 
 
-async def misleading_copies(js: JetStream, name: str, sourcing: Sourcing) -> dict[str, Copied]:
+async def shown_positions(js: JetStream, name: str, sourcing: Sourcing) -> dict[str, Copied]:
+    """The last copy of each source that has a position."""
+    keys = set(map(source_key, sourcing.sources)) & sourcing.positions.keys()
+    return (await last_copies(await content_of(js, name), keys))[0] if keys else {}
+
+
+async def misleading_copies(js: JetStream, sourcing: Sourcing, copies: t.Mapping[str, Copied]) -> dict[str, Copied]:
     """The last copies that show wrong positions, if the server would go by them."""
     sources = {source_key(one): one for one in sourcing.sources}
-    keys = sources.keys() & sourcing.positions.keys()
-    copies = (await last_copies(await content_of(js, name), keys))[0] if keys else {}
     found = {}
     for key, copy in copies.items():
         source, position = sources[key], sourcing.positions[key]
@@ -185,20 +189,15 @@ async def _has_more(js: JetStream, source: Json, after: int, until: int) -> bool
     return await js.find_stream(name) is not None and await has_message(js, name, source, after, until)
 
 
-async def needs_starts(js: JetStream, name: str, sourcing: Sourcing) -> bool:
+async def needs_starts(js: JetStream, info: StreamInfo, sourcing: Sourcing, copies: t.Mapping[str, Copied]) -> bool:
     """Whether the stream would copy messages again after a restart, unless its sources keep their starts.
 
     A server goes by the last copy of a source, and without one by the time of the stream's last message. From 2.15 on,
     it ignores a copy that names the other site's stream.
     """
     sources = {source_key(one): one for one in sourcing.sources if not one.get("consumer")}
-    keys = sources.keys() & sourcing.positions.keys()
-    if not keys:
-        return False
-    here = await content_of(js, name)
-    copies, _whole = await last_copies(here, keys)
-    by_time = not js.line.source_identity and time_ns(here.info.state.last_ts) > 0
-    for key in keys:
+    by_time = not js.line.source_identity and time_ns(info.state.last_ts) > 0
+    for key in sources.keys() & sourcing.positions.keys():
         blind = await _of_another(js, sources[key], copies[key]) if key in copies else not by_time
         if blind and await _has_more(js, sources[key], 0, sourcing.positions[key]):
             return True
@@ -253,12 +252,10 @@ async def drop_starts(js: JetStream, info: StreamInfo, sourcing: Sourcing) -> St
     """Give the sources their declared starts back, unless the stream still depends on them."""
     if not sourcing.has_starts(info.config):
         return info
-    if not await reaches_origins(js, info, _REACH):
-        # A source that connects later finds its position only in its last copy.
-        copies, _whole = await last_copies(await content_of(js, info.name), sourcing.positions.keys())
-        if sourcing.positions.keys() - copies.keys():
-            return info
-    if await needs_starts(js, info.name, sourcing):
+    reached = await reaches_origins(js, info, _REACH)
+    copies = await shown_positions(js, info.name, sourcing)
+    # A source that connects later finds its position only in its last copy.
+    if (not reached and sourcing.positions.keys() - copies.keys()) or await needs_starts(js, info, sourcing, copies):
         return info
     return await js.update_stream({**info.config, "sources": list(sourcing.sources)})
 
