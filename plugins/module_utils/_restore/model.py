@@ -67,6 +67,8 @@ class RestoreOptions:
     created: str = ""
     #: Set the positions of its sources. A drill has no origins, and compares the messages byte for byte.
     places_sources: bool = True
+    #: Look for streams of other accounts that copy from it. Between two sites, the mirrors would be taken for such.
+    unseen_followers: bool = True
     #: Stores the merge log of a stream, if its backup is only a temporary copy from an object store.
     upload_log: t.Callable[[str], None] | None = None
 

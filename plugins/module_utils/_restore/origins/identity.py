@@ -69,7 +69,7 @@ async def with_followers(js: JetStream, job: RestoreJob, plan: Plan, followers: 
     plan, old = plan.with_result(pinned=tuple(pinned)), plan.existing
     if old is None or old.created == plan.created or is_queue(plan.config) or not js.line.source_identity:
         return plan
-    if not (plan.backup.up_to and await has_unseen_copies(js, job.target)):
+    if not (plan.backup.up_to and job.options.unseen_followers and await has_unseen_copies(js, job.target)):
         return plan
     text = (
         f"stream {plan.name}: a stream in another account or domain copies from this account. If it sources from"

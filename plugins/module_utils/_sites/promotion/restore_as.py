@@ -63,6 +63,7 @@ async def restore_as(
         safety_backup=True,
         safety_path=root,
         origins=False,
+        unseen_followers=False,
         consumers_ahead="leave_out",
         edit=edit,
     )
