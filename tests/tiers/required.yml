@@ -28,6 +28,10 @@ quick:
   - integration/restore/test_merge_applications.py::test_skipped_work_is_named_and_can_be_redelivered_later[V2-60]
   - integration/restore/test_merge_incidents.py::test_two_losses_before_a_repair[oldest first-limits-V2]
   - integration/restore/test_merge_incidents.py::test_a_scheduled_backup_follows_a_killed_merge[reserved-merge-V2]
+  # Sourcing streams.
+  - integration/restore/test_sourcing_streams.py::test_a_lost_account_twice[single-limits]
+  - integration/restore/test_sourcing_streams.py::test_only_the_origin_of_a_single_server[merge]
+  - integration/restore/test_sourcing_streams.py::test_an_ordinary_restore_has_no_warning[single]
   # Full quotas.
   - integration/restore/test_full_quotas.py::test_drawn_cases_on_the_default_server
   # A bucket under another name.

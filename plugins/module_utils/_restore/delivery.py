@@ -23,6 +23,7 @@ from .._base.files import scratch_file
 from .._base.notes import Note
 from .._base.threads import in_thread
 from .._base.times import format_ns
+from .._nats.account_limits import replicas_of
 from .._nats.api import JetStream
 from .._nats.model import Json, StreamInfo, is_queue
 from .._nats.subjects import takes
@@ -457,7 +458,9 @@ class Delivery:
         pauses = self._js.line.pauses_consumers and time_ns(config.get("pause_until")) < time.time_ns()
         if len(passed) < len(own) and pauses:
             consumer = dataclasses.replace(consumer, config={**config, "pause_until": self._pause()})
-        if passed and self.config.get("retention") == "workqueue":
+        # From 2.15 on, the store notes a position when it gets the message. Only other replicas need it for longer.
+        noted = self._js.line.writes_v2 and replicas_of(self.config) == 1
+        if passed and self.config.get("retention") == "workqueue" and not noted:
             state = {**state, "redelivered": {**(state.get("redelivered") or {}), **passed}}
             consumer = states.keeping_given_up(dataclasses.replace(consumer, state=state), marks=True)
         return consumer

@@ -108,11 +108,7 @@ def notes_on_loss(js: JetStream, backup: Backup, config: Json) -> list[Note]:
     notes = []
     name = config["name"]
     window = int(config.get("duplicate_window") or 0) / 1e9
-    newest = backup.state.last_ts
-    if backup.derived and backup.manifest and _seconds_since(newest) > time.time() - 1:
-        # A moment without messages does not know when its last one came.
-        newest = backup.manifest.finished_at
-    recent = _seconds_since(newest) < window
+    recent = _seconds_since(backup.state.last_ts) < window
     if backup.format == "V2" and not js.line.rebuilds_dedup_window and recent and backup.state.messages:
         notes.append(
             Note(

@@ -228,15 +228,3 @@ def test_a_source_with_its_own_consumer_copies_nothing_twice(story, tmp_path, pu
     story.put("a", b"2")
     rounds.wait_for(lambda: oracle.stream_info(server, "COPY")["state"]["last_seq"] > 1, 30, "the copy to go on")
     assert rounds.ask(server, "STREAM.MSG.GET.COPY", {"seq": 2})["message"]["data"] == "Mg=="
-
-
-def test_a_moment_without_messages_warns_of_forgotten_ids(story):
-    rounds.create_stream(story.server, "S", duplicate_window=3600 * 10**9)
-    story.put("a", b"1")
-    rounds.ask(story.server, "STREAM.PURGE.S")
-    story.back_up()
-    story.note()
-    story.put("a", b"2")
-    story.back_up()
-    rounds.delete(story.server, ["S"])
-    assert "duplicates_possible" in rounds.restore_stream(story.server, story.path, until=story.moment)["warning_kinds"]

@@ -285,7 +285,7 @@ def test_a_live_stream_that_sources_from_what_is_restored(server: Server, tmp_pa
     rounds.publish(server, "ORIGIN.x", b"newer")
     rounds.wait_messages(server, "LIVE", 22)
     assert rounds.messages(server, "LIVE") == 22
-    assert any("LIVE" in line and "opt_start_seq" in line for line in rounds.warnings(result))
+    assert "opt_start_seq" not in json.dumps([config_of(server, "LIVE"), rounds.warnings(result)])
     assert "natsops" not in json.dumps(config_of(server, "LIVE"))
 
 

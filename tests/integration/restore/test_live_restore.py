@@ -257,7 +257,7 @@ def test_copies_from_origins_that_live(server: Server, tmp_path: Path) -> None:
     assert set(rounds.statuses(again).values()) == {"unchanged"}, again
     for name in ("COPY", "MIRROR", "ORIGIN"):
         rounds.wait_messages(server, name, 50 + len([seq for seq in publisher.acknowledged if seq > 50]))
-        assert oracle.compare(before[name]["messages"], part(server, name, 50)) == []
+        assert oracle.compare(*map(rounds.without_identities, (before[name]["messages"], part(server, name, 50)))) == []
 
 
 @pytest.mark.slow

@@ -46,9 +46,10 @@ def test_a_cluster_is_not_asked_to_seal_what_it_cannot(make_server, make_cluster
 
 @pytest.mark.parametrize(
     ("version", "erased", "warned"),
-    [("2.14.10", (), False), ("2.14.10", (1,), True), ("2.14.10", (2,), True), ("2.15.3", (1, 2, 3), True)],
+    [("2.14.10", (), False), ("2.14.10", (2,), False), ("2.15.2", (), True), ("2.15.3", (1, 3), False)],
 )
 def test_a_warning_comes_where_ids_are_forgotten(make_server, tmp_path, version, erased, warned):
+    """The id of a removed message needs no warning: every restart of the server forgets it too."""
     server = make_server(version=version)
     rounds.create_stream(server, "S", duplicate_window=3600 * 10**9)
 
@@ -63,7 +64,7 @@ def test_a_warning_comes_where_ids_are_forgotten(make_server, tmp_path, version,
     rounds.delete_all(server)
     restored = rounds.restore_account(server, tmp_path / "APP")
     publish_all()
-    assert oracle.stream_info(server, "S")["state"]["last_seq"] == 3 + len(erased)
+    assert oracle.stream_info(server, "S")["state"]["last_seq"] == 3 + (3 if warned else len(erased))
     assert ("duplicates_possible" in restored["warning_kinds"]) == warned
 
 

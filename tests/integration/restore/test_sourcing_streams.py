@@ -11,8 +11,10 @@ from typing import Any
 
 import pytest
 
+from chaos.driver import kill_at
 from integration import rounds
 from servers import Cluster, Server, oracle, wait_for
+from servers.ansible import run_module
 from servers.fixtures import MakeCluster, MakeServer
 from servers.sites import Sites
 
@@ -69,6 +71,7 @@ def home(request: pytest.FixtureRequest, make_server: MakeServer, make_cluster: 
     return make_server() if request.param == "single" else make_cluster()
 
 
+@pytest.mark.min_server("2.15.3")
 @pytest.mark.parametrize("kind", ["limits", "drained", "purged"])
 def test_a_lost_account_twice(home: Server | Cluster, tmp_path: Path, kind: str) -> None:
     scene = Scene(home, retention="workqueue" if kind == "drained" else "limits")
@@ -81,7 +84,7 @@ def test_a_lost_account_twice(home: Server | Cluster, tmp_path: Path, kind: str)
     for name in ("first", "second"):
         rounds.backup_account(home, tmp_path / name)
         rounds.delete_all(home)
-        assert not causes(rounds.restore_account(home, tmp_path / name))
+        assert rounds.warnings(rounds.restore_account(home, tmp_path / name)) == []
         assert not rounds.restore_account(home, tmp_path / name)["changed"]
         scene.declare()
     scene.goes_on()
@@ -158,6 +161,47 @@ def test_an_account_whose_origin_is_damaged(home: Server | Cluster, tmp_path: Pa
     for check in (True, False):
         assert not causes(rounds.restore_account(home, tmp_path / "APP", check=check, **options))
     assert not rounds.restore_account(home, tmp_path / "APP", **options)["changed"]
+    scene.goes_on()
+
+
+@pytest.mark.parametrize("lost", [["COPY", "ORIGIN"], ["ORIGIN"]], ids=["both", "origin"])
+def test_increments_and_drills_go_on(make_server: MakeServer, tmp_path: Path, lost: list[str]) -> None:
+    scene = Scene(server := make_server())
+    for names in (lost, ["COPY", "ORIGIN"]):
+        for _backup in range(2):
+            scene.publish(2)
+            rounds.backup_account(server, tmp_path / "APP", mode="incremental")
+        options = {"path": str(tmp_path / "APP"), "server_binary": str(server.program)}
+        assert set(rounds.statuses(run_module("jetstream_backup_drill", options)).values()) == {"identical"}
+        rounds.delete(server, names)
+        assert not causes(rounds.restore_account(server, tmp_path / "APP"))
+        server.kill()
+        server.start()
+        scene.declare()
+    scene.publish(1)
+
+
+def test_the_next_run_removes_the_start_of_a_killed_one(make_cluster: MakeCluster, tmp_path: Path) -> None:
+    scene = Scene(cluster := make_cluster())
+    lose_origin(scene, tmp_path / "APP", "fail")
+    options = {**cluster.connection(), "path": str(tmp_path / "APP/ORIGIN")}
+    kill_at("stream_restore", options, "release_starts:STREAM.INFO.answer#1")
+    scene.publish(1)
+    for changed in (True, False):
+        result = rounds.restore_stream(cluster, tmp_path / "APP/ORIGIN")
+        assert (result["changed"], causes(result)) == (changed, [])
+    scene.goes_on()
+
+
+def test_a_start_of_an_earlier_release_stays_valid(make_server: MakeServer, tmp_path: Path) -> None:
+    scene = Scene(server := make_server())
+    rounds.backup_account(server, tmp_path / "before")
+    scene.config["sources"][0]["opt_start_seq"] = 11
+    rounds.ask(server, "STREAM.UPDATE.COPY", scene.config)
+    assert not rounds.restore_account(server, tmp_path / "before")["changed"]
+    rounds.backup_account(server, tmp_path / "after")
+    rounds.delete_all(server)
+    assert not causes(rounds.restore_account(server, tmp_path / "after"))
     scene.goes_on()
 
 

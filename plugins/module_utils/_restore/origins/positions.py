@@ -388,6 +388,8 @@ async def remove_placeholders(js: JetStream, info: StreamInfo, replicas: int, ti
             # The stream's limits may have deleted it.
             if exc.err_code not in (_DELETE_FAILED, _NOT_FOUND):
                 raise
+    if str(info.state.first_seq) in words:
+        info = dataclasses.replace(info, state=(await js.stream_info(info.name)).state)
     return info
 
 
