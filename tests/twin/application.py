@@ -17,8 +17,8 @@ from .worker import Memory, Worker
 class Application:
     """`pictures`: the streams at the last rest. `history`: every message that a stream was seen with, by sequence.
 
-    `ends`: the highest sequence that each stream ever had. `apart`: streams that are at no known rest, between a loss
-    and its recovery. `keeping`: the consumers, with their streams, whose finished jobs may stay.
+    `ends`: the highest sequence that each stream ever had; `subject_ends`: that of each of its subjects. `apart`: streams
+    that are at no known rest, between a loss and its recovery. `keeping`: consumers whose finished jobs may stay.
     """
 
     def __init__(self, system):
@@ -26,7 +26,7 @@ class Application:
         self.pictures = {}
         self.history = collections.defaultdict(dict)
         self.memories = collections.defaultdict(Memory)
-        self.ends = collections.Counter()
+        self.ends, self.subject_ends = collections.Counter(), collections.defaultdict(collections.Counter)
         self.apart, self.keeping = set(), set()
         self.restored_at = 0.0
 
@@ -106,6 +106,7 @@ class Application:
         for name, picture in self.pictures.items():
             self.history[name].update(picture.messages)
             self.ends[name] = max(self.ends[name], picture.last_seq)
+            self.subject_ends[name] |= {one.subject: seq for seq, one in picture.messages.items()}
         return self.pictures
 
     async def wait_for_timers(self, *, rest=True):

@@ -21,7 +21,7 @@ from .declaration import EDITS, Wish, declaration, own_fields, wishes
 from .draw import Story
 from .excuses import Rules
 from .picture import START, as_stored, fields_of, filters_of, matches, message_differences, origins
-from .reasons import OTHER_START, RESTORE, Scene, from_first_open, other_start
+from .reasons import NOTHING, OTHER_START, RESTORE, Scene, from_first_open, other_start
 from .system import until
 from .twins import Twins
 from .verbs import verb
@@ -173,7 +173,7 @@ def _created_again(scene, warning):
 @_RULES.rule("consumer_changed", "subjects_moved", excuses="work_again")
 def _renamed(scene, warning):
     before, now = scene.before[warning.stream].consumers, scene.now[warning.stream].consumers
-    return now.keys() - before.keys() and {0, *scene.moment.memories[warning.stream, warning.consumer].seen}
+    return now.keys() - before.keys() and {NOTHING, *scene.moment.memories[warning.stream, warning.consumer].seen}
 
 
 @_RULES.rule("consumer_changed", "declaration_fails", excuses="consumers_differ")

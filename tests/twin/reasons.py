@@ -5,24 +5,23 @@
 
 from __future__ import annotations
 
-import collections
-
 from .case import line_of
 from .excuses import Rules
 from .picture import START, filters_of, matches, origins
 
 #: The fields of a consumer that got another deliver policy.
 OTHER_START = {*START, "metadata natsops.start"}
+#: No message has this sequence. It keeps the bound of a true warning from being empty.
+NOTHING = 0
 _COMMON = Rules()
 
 
 class Scene:
-    """The second twin as it was `saved`, `before` the run, and `now`. `history`: all that it stored before the run."""
+    """The second twin as it was `saved`, `before` the run, and `now`."""
 
-    def __init__(self, twins, moment, before, options, history=None):
+    def __init__(self, twins, moment, before, options):
         self.twins, self.moment, self.before, self.options = twins, moment, before, options
         self.saved, self.now = (moment.earlier or moment).pictures, twins.second.pictures
-        self.history = collections.defaultdict(dict, history or twins.second.history)
         self.line, self.clustered = line_of(twins.case.version), twins.case.servers > 1
         self.merges = options.get("on_conflict") == "merge"
 
@@ -87,8 +86,8 @@ class Scene:
         origin = entry["name"]
         if not filters_of(entry):
             return self.twins.second.ends[origin]
-        known = [*self.saved[origin].messages.values(), *self.history[origin].values()]
-        return max((one.seq for one in known if matches(filters_of(entry), one.subject)), default=0)
+        ends = self.twins.second.subject_ends[origin].items()
+        return max((seq for subject, seq in ends if matches(filters_of(entry), subject)), default=0)
 
 
 def from_first_open(memory):
@@ -119,6 +118,13 @@ def _new_identity(scene, warning):
     moved = scene.reborn(warning.origin) or origin.last_seq < scene.twins.second.ends[warning.origin]
     forced = scene.clustered or moved or scene.needs_v2(warning.origin)
     return forced and {f"start of {warning.origin}"}
+
+
+@_COMMON.rule("consumer_not_archived", "left_out")
+@_COMMON.rule("consumer_changed", "recreated")
+def _declared_twice(scene, warning):
+    """Server bug `second_create_hides_consumers`."""
+    return scene.clustered and scene.line >= (2, 15) and warning.stream in scene.twins.declared_twice
 
 
 ORDINARY_RESTORE, ORDINARY_MERGE = Rules(_COMMON), Rules(_COMMON)
@@ -160,7 +166,9 @@ def _finished_again(scene, warning):
     found, offset = set(), scene.offset(warning.stream)
     for picture, info, memory in scene.states(warning):
         rewinds = info["config"]["ack_policy"] != "explicit" or info["config"]["max_deliver"] == 1
-        own = {*memory.seen, *picture.messages} if rewinds else from_first_open(memory)
+        own = (
+            {*memory.seen, *picture.messages} if rewinds or _beside_snapshot(picture, info) else from_first_open(memory)
+        )
         found |= {seq + offset for seq in own} if picture is scene.before[warning.stream] else own
     return found
 
@@ -244,9 +252,8 @@ def _not_in_snapshot(scene, warning):
 
 @_RARE.rule("consumer_changed", "recreated", "recreated_at_start", "restored", excuses="work_again")
 def _recreated(scene, warning):
-    # Sequence 0 is no message: the warning is also true of a consumer that repeats nothing.
     again = {seq for _picture, _info, memory in scene.states(warning) for seq in from_first_open(memory)}
-    return _not_in_snapshot(scene, warning) and {0, *again}
+    return _not_in_snapshot(scene, warning) and {NOTHING, *again}
 
 
 def other_start(scene, warning, wanted):
@@ -359,7 +366,7 @@ def _between(scene, warning):
     ):
         return None
     since = (one.seen - moment.earlier.memories[key].finished for key, one in moment.memories.items() if key[0] == name)
-    return {0}.union(*since)
+    return {NOTHING}.union(*since)
 
 
 @MERGE.rule("option_unmatched", "subjects", "exclude_subjects")
@@ -383,6 +390,7 @@ def _late_ack(scene, warning):
 # Backups
 
 ORDINARY_BACKUP = Rules()
+ORDINARY_BACKUP.rule("consumer_not_archived", "left_out")(_declared_twice)
 
 
 @ORDINARY_BACKUP.rule("stream_deleted")

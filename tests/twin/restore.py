@@ -43,7 +43,7 @@ async def _run(twins, moment, options, earlier):
     second.set_apart({name for name, entry in entries.items() if _fate(entry) == LEFT}, moment.pictures)
     await second.connect_copies()
     await second.wait_for_timers(rest=False)
-    await twins.admit_recovery(RESTORE, result, Scene(twins, moment, live, options, history))
+    await twins.admit_recovery(RESTORE, result, Scene(twins, moment, live, options))
 
     verdicts = dict(earlier)
     for name, entry in entries.items():

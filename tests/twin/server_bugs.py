@@ -284,6 +284,16 @@ async def snapshot_lacks_consumer(c):
 
 
 @bug(V15, servers=3)
+async def second_create_hides_consumers(c):
+    """If a stream is created twice before it has a consumer, its snapshots have none."""
+    await c.stream(num_replicas=3)
+    await c.stream(num_replicas=3)
+    await c.consumer()
+    await c.snapshot_and_restore()
+    return not await soon(c.lists, 6)
+
+
+@bug(V15, servers=3)
 async def deleted_consumer_returns(c):
     """Up to five seconds after a restore, a cluster creates the restored consumers again that it misses."""
     await c.stream()

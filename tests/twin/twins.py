@@ -75,7 +75,7 @@ class Twins:
         self.played_alone = []
         self.excuses = Excuses()
         self.loose, self.lost, self.reborn, self.incremental = set(), set(), {}, False
-        self.backed_up, self._needless, self._ids, self._judged = {}, [], {}, {}
+        self.backed_up, self._needless, self._judged = {}, [], {}
         self.log, self.complaints = [], []
         self._saved, self._touched = set(), False
         self._environment = {"PYTHONPATH": str(collections)}
@@ -158,8 +158,6 @@ class Twins:
                 self.log.append(str(step))
                 wanted, found = await self.each(lambda app, step=step: app.do(self._step_of(app, step)))
                 self.log[-1] += f" -> {found}"
-                if "message_id" in step:
-                    self._ids.setdefault(step["stream"], set()).add(step["message_id"])
                 if not self._same_answer(step, wanted, found):
                     raise Fault("answers_differ", f"{step}: {found} instead of {wanted}")
                 self.compare()
@@ -347,16 +345,13 @@ class Twins:
         streams = [f"streams {'loose' if name in self.loose else 'equal'}" for name in self.first.pictures]
         return streams + [f"excused by {one.code}/{one.cause}" for one in self.excuses.used]
 
-    def removed_ids(self, stream):
-        """The ids that the application has sent, and that no message has any more."""
-        held = {one.header("Nats-Msg-Id") for one in self.second.pictures[stream].messages.values()}
-        return self._ids.get(stream, set()) - held
-
     def _without_forgotten_id(self, step):
         """Server bug `removed_id_forgotten`."""
         if "message_id" not in step or step["stream"] not in self.second.pictures:
             return step
-        forgot = step["stream"] in self.loose or step["message_id"] in self.removed_ids(step["stream"])
+        held = {one.header("Nats-Msg-Id") for one in self.second.pictures[step["stream"]].messages.values()}
+        sent = {one.get("message_id") for one in (*self.case.early, *self.case.middle, *self.case.away)}
+        forgot = step["stream"] in self.loose or step["message_id"] in sent - held
         return {key: value for key, value in step.items() if key != "message_id"} if forgot else step
 
 

@@ -20,14 +20,16 @@ _RARELY = (False, False, False, True)
 
 
 class OrdinaryTwins(Twins):
-    """`taken`: what the workers of the second twin got between a loss and its merge."""
+    """`taken`: what the workers of the second twin got between a loss and its merge. `requested`: what `redeliver` may
+    repeat. `declared_twice`: streams that were declared again before they had a consumer.
+    """
 
     verbs = VERBS
     backup_rules = ORDINARY_BACKUP
 
     def __init__(self, case, directory, collections_path):
         super().__init__(case, directory, collections_path)
-        self.taken, self.requested, self._round = {}, {}, 0
+        self.taken, self.requested, self.declared_twice, self._round = {}, {}, set(), 0
 
     def steps(self, phase):
         steps = (dict(one) for one in getattr(self.case, phase))
@@ -160,6 +162,7 @@ async def merge(twins, backup, busy, noticed_late):
     await twins.suffer(twins.steps("losses"))
     # A backup without messages has nothing to merge, so the stream keeps its new sequences. Its twin begins again too.
     drained = {name for name in reborn if not backup.pictures[name].messages}
+    twins.declared_twice |= set(reborn)
     for name in drained:
         await twins.first.system.ask(f"STREAM.DELETE.{name}")
     for app, names in ((twins.first, drained), (second, reborn)):

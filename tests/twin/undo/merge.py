@@ -46,7 +46,7 @@ async def merge_account(twins, backup, options):
     second.system.forget()
     seen = {name: second.history.pop(name) for name in list(second.history)}
     await second.look()
-    await twins.admit_recovery(MERGE, result, Scene(twins, backup, live, options, seen))
+    await twins.admit_recovery(MERGE, result, Scene(twins, backup, live, options))
     merges = {}
     for name, picture in backup.pictures.items():
         entry = entries.get(name, {"status": "skipped"})
