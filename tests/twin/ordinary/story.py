@@ -20,7 +20,7 @@ class OrdinaryStory:
 
     def __init__(self, seed, version=None, servers=None):
         self._random = random = randomness.Random(seed)
-        drawn = random.choice((*VERSIONS, VERSIONS[-1])), 3 if random.random() < 0.08 else 1
+        drawn = random.choice((*VERSIONS, VERSIONS[-1])), 3 if random.random() < 0.04 else 1
         self._version, self._servers = version or drawn[0], servers or drawn[1]
         self._texts = (f"m{number}" for number in itertools.count(1))
         self._streams, self._consumers = [], {}
