@@ -128,7 +128,7 @@ def _merge_times(known: Known, accounts: t.Mapping[str, str], place: RemoteSets 
             log = merge_log.load_if_possible(merge_log.log_path(path))
         elif path and place:
             log = place.merges(path.split("/")[-3], stream.stream)
-        return max((one.at for one in log if one.at >= stream.created), default=stream.traits.merged)
+        return max((one.at for one in log if one.at >= stream.created and not one.plain), default=stream.traits.merged)
 
     return last_merge
 

@@ -52,6 +52,8 @@ async def restore_stream(
     job = RestoreJob(backup, options, account, replaced, check, turn, may_be_empty=target is not None)
     job = dataclasses.replace(job, backup=await interrupted_backup(job) or backup)
     result = await _after_unfinished_merges(session, job)
+    if result.status in ("created", "replaced"):
+        await log.note_restore(job)
     if options.on_conflict == "merge" and not check:
         result = dataclasses.replace(result, warnings=(*result.warnings, *await log.publish(job)))
     if target is None:

@@ -237,3 +237,17 @@ def test_a_user_merges_from_a_read_only_repository(account):
         assert not works("jetstream_account_restore", options)["changed"]
         (log,) = repository.glob("merges/*")
         assert log.stat().st_uid == log.parent.stat().st_uid == USER
+
+
+@BOTH
+def test_a_restored_queue_releases_its_set_although_its_jobs_are_finished(account):
+    account.create("OTHER")
+    account.create(retention="workqueue")
+    rounds.create_consumers(account.endpoint, "S", ["W"])
+    account.send(3)
+    first = account.night()["set"]
+    rounds.delete(account.endpoint, ["S"])
+    assert protected(account.night()) == [first]
+    rounds.restore_account(account.endpoint, account.home / "repository" / "APP", set=first)
+    assert account.drain("W") == [1, 2, 3]
+    assert account.night()["warning_kinds"] == []

@@ -39,7 +39,7 @@ _RECORD = s.record(
     {
         **dict.fromkeys(("target", "backup", *_RANGES), s.text),
         **dict.fromkeys(("at", "previous", "last_seq", "complete_until"), s.count),
-        "recreated": s.flag,
+        **dict.fromkeys(("recreated", "plain"), s.flag),
     },
     only=True,
 )
@@ -66,6 +66,8 @@ class MergeRecord:
     redelivered: Ranges = dataclasses.field(default_factory=Ranges)
     #: All messages of the backup up to this time returned; 0 if options or limits left some out.
     complete_until: int = 0
+    #: It was a plain restore of a protected backup. Only the release of that backup depends on the record.
+    plain: bool = False
 
     def completes(self, manifest: Manifest) -> bool:
         """Whether the merge returned everything that the stream lacked of this backup."""

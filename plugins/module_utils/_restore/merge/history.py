@@ -12,7 +12,6 @@ from __future__ import annotations
 
 import dataclasses
 import enum
-import os
 
 from ..._backup.continuity import around
 from ..._base.threads import in_thread
@@ -24,13 +23,10 @@ from ..._nats.subjects import overlaps
 from ..._repository.checks.backup import Backup
 from ..._repository.errors import RestoreError
 from ..._repository.local.merge_log import Merges
-from ..._repository.local.sets import listed_sets
-from ..._repository.local.sets import newest as newest_set
-from ..._repository.local.vanished import unconfirmed
 from ..._snapshot.ranges import Ranges
 from ..._snapshot.states import CLOCKS_NS, time_ns
 from ..recover.recreated import same_birth
-from .resume import set_of
+from .log import is_protected
 from .stored import Stop, Stored
 
 
@@ -107,7 +103,7 @@ async def _among_incarnations(
     shift = last.sequence - (twin.sequence if twin else 0)
     # A namesake elsewhere has older messages too. But this stream was restored after the backup was taken.
     restored = max(time_ns(info.created), merged_at(info.config), *(one.at for one in merges)) > newest
-    follows = time < time_ns(backup.state.first_ts) and (restored or _was_lost(backup))
+    follows = time < time_ns(backup.state.first_ts) and (restored or is_protected(backup))
     if shift <= 0 or not (twin or follows):
         return None
     end = backup.up_to + shift
@@ -120,13 +116,6 @@ async def _among_incarnations(
     if twin and await _ends_alike(js, shifted, info, first.between(1, first.first)) is False:
         return None
     return shifted, history
-
-
-def _was_lost(backup: Backup) -> bool:
-    """Whether the repository protects this backup, because a later one found its messages missing."""
-    account, name = os.path.split(set_of(backup))
-    gone = unconfirmed(newest_set(listed_sets(account))).get(backup.stream) if name else None
-    return gone is not None and name in gone.sets
 
 
 async def _compare(js: JetStream, stored: Stored, info: StreamInfo, held: Ranges, merges: Merges) -> History:

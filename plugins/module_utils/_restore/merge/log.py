@@ -10,6 +10,12 @@ is rolled back. Afterwards it is copied to the repository, where backups and run
 
 from __future__ import annotations
 
+import contextlib
+import functools
+import os
+import time
+
+from ..._backup.continuity import removes_messages
 from ..._base.notes import Note
 from ..._base.threads import in_thread
 from ..._nats.api import JetStream
@@ -18,9 +24,13 @@ from ..._nats.model import StreamInfo
 from ..._repository.checks.backup import Backup
 from ..._repository.local import merge_log, safety
 from ..._repository.local.merge_log import MergeRecord, Merges
+from ..._repository.local.set_file import Vanished
+from ..._repository.local.sets import listed_sets, newest
+from ..._repository.local.vanished import unconfirmed
 from ..._snapshot.states import time_ns
 from ..._store.place import StoreError
 from ..job import RestoreJob
+from .resume import set_of
 
 
 def id_of(backup: Backup) -> str:
@@ -45,8 +55,37 @@ def earlier_merges(js: JetStream, job: RestoreJob, info: StreamInfo) -> Merges:
         for note in job.replaced.directory.notes(safety.PUT_BACK)
         if note.cluster == merge_log.place_of(js)
     ]
-    stored = merge_log.load(merge_log.log_path(job.backup.path))
+    stored = [one for one in merge_log.load(merge_log.log_path(job.backup.path)) if not one.plain]
     return merge_log.in_effect((*_on_this_host(job), *rollbacks, *stored), own, info)
+
+
+def is_protected(backup: Backup) -> bool:
+    """Whether the repository keeps this backup, because a later one found its messages missing."""
+    account, name = os.path.split(set_of(backup))
+    gone = _losses(account).get(backup.stream) if name else None
+    return gone is not None and name in gone.sets
+
+
+@functools.lru_cache(1)
+def _losses(account: str) -> dict[str, Vanished]:
+    return unconfirmed(newest(listed_sets(account)))
+
+
+async def note_restore(job: RestoreJob) -> None:
+    """Record the complete restore of a protected backup whose messages can be gone again before the next backup.
+
+    If that fails, the backup set stays protected.
+    """
+    backup, session = job.backup, job.replaced.session
+    # A drill, which places no sources, restores into a sandbox.
+    complete = job.options.selection.everything and job.options.places_sources and job.name == backup.stream
+    with contextlib.suppress(OSError, NatsError):
+        if complete and removes_messages(backup.config) and is_protected(backup):
+            info = await session.js.stream_info(job.name)
+            at = time_ns(info.answered_at) or time.time_ns()
+            own, created = target(session.js, job), time_ns(info.created)
+            record = MergeRecord(own, at, created, backup.up_to, id_of(backup), complete_until=at, plain=True)
+            merge_log.add(merge_log.log_path(backup.path), [record])
 
 
 async def publish(job: RestoreJob) -> list[Note]:
