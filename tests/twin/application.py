@@ -17,7 +17,7 @@ from .worker import Memory, Worker
 class Application:
     """`pictures`: the streams at the last rest. `history`: every message that a stream was seen with, by sequence.
 
-    `ends`: the highest sequence that each stream ever had; `subject_ends`: that of each of its subjects. `apart`: streams
+    `ends`: the highest sequence that each stream ever had; `subject_ends`: that of each subject. `apart`: streams
     that are at no known rest, between a loss and its recovery. `keeping`: consumers whose finished jobs may stay.
     """
 

@@ -95,6 +95,7 @@ class Twins:
 
     async def story(self):
         await self.verbs[self.case.verb["do"]][0](self, **arguments(self.case.verb))
+        assert not self.second.apart, f"the verb has left out {self.second.apart}"
         await self.drain()
         await self.both(map(self._without_forgotten_id, self.case.after))
         await self.drain()

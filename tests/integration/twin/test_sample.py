@@ -28,6 +28,17 @@ def test_the_twins_stay_equal(seed, servers):
     assert error is None, f"{report(case, twins, error)}\nShrink it: {replay}"
 
 
+# At commit f58c5f7, the application cannot declare a merged stream (1, 11) or a restored sourcing stream (5, 13).
+@pytest.mark.parametrize(
+    ("seed", "servers"), [*((one, 1) for one in (1, 5, 10, 11, 13, 48)), pytest.param(116, 3, marks=pytest.mark.slow)]
+)
+def test_an_ordinary_account_survives_two_losses(seed, servers):
+    case = draw(seed, servers=servers, family="ordinary")
+    twins, error = play(case, collections_path())
+    words = f"--seed {seed} --family ordinary {'--cluster' if servers > 1 else '--single'}"
+    assert error is None, f"{report(case, twins, error)}\nShrink it: make twin TWIN_ARGS='{words}'"
+
+
 @pytest.mark.parametrize("seed", [388434702, 388434712, 388434736])
 def test_the_twins_stay_equal_after_an_apply(seed):
     case = draw(seed, family="apply")
