@@ -16,3 +16,4 @@ bugfixes:
   - >-
     In a cluster of nats-server 2.10, a restored consumer with the deliver policy ``new`` no longer skips the messages
     that waited for its first delivery.
+  - A merged sourcing stream no longer copies messages again whose copies it had overwritten or finished.

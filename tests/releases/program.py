@@ -54,12 +54,14 @@ def shape(value, place=""):
 
 def fill(server):
     """An account with gaps, headers, a work queue, a bucket, a source, and consumers that have read a part."""
-    # A restore warns while ids of messages are in this window, however slow the machine is.
     window = {"duplicate_window": 3600 * 10**9}
     rounds.create_stream(server, "ORDERS", max_msgs=1000, metadata={"owner": "shop"}, **window)
     rounds.create_stream(server, "JOBS", retention="workqueue", **window)
     rounds.create_stream(server, "GONE", **window)
     rounds.create_stream(server, "COPY", sources=[{"name": "ORDERS"}])
+    # Restores and drills warn about this consumer, so their results have the fields of warnings.
+    rounds.create_stream(server, "NEWS", retention="interest")
+    rounds.create_consumers(server, "NEWS", ["reader"], ack_policy="none")
     oracle.run(_create_bucket(server))
     rounds.create_consumers(server, "ORDERS", ["billing"])
     rounds.create_consumers(server, "JOBS", ["worker"])
@@ -225,7 +227,7 @@ class Program:
             )
             for verb in ("backup", "verify", "drill", "assess"):
                 self.playbook(f"runbook {verb}", runbooks, verb)
-            rounds.delete(server, ["GONE"])
+            rounds.delete(server, ["GONE", "NEWS"])
             self.playbook("runbook restore", runbooks, "restore", restore_account="APP")
             shutil.move(runbooks.reports, self.stored / "reports")
 

@@ -91,14 +91,13 @@ class Delivery:
         """Read what is needed. Changes nothing. Raises InvalidBackupError and NatsError.
 
         `fates`: of the consumers of other streams. `sources`: set their positions too. `merged`: the snapshot has
-        the live consumers and positions, and only the identities of its origins can be outdated. `sends`: false if
-        the stream has its data already.
+        the live consumers, and only sources can need a correction. `sends`: false if the stream has its data already.
         """
         backup, sources = self.backup, sources and bool(self.config.get("sources"))
         if sources or self.config.get("mirror"):
             # Before it is sent, its positions move consumers on its origins, and may be written into a new snapshot.
             await require_digest(backup)
-        if merged and not (sources and await self._has_younger_origin()):
+        if merged and not (sources and await self._may_mislead()):
             return
         changes_retention = self.config.get("retention") != backup.config.get("retention")
         added = self._unmovable() if sends and not merged else {}
@@ -128,8 +127,11 @@ class Delivery:
                 " Use another backup."
             ) from exc
 
-    async def _has_younger_origin(self) -> bool:
-        """Whether an origin was created or restored after the first message. Only then must all be read."""
+    async def _may_mislead(self) -> bool:
+        """Whether a last copy can be gone, or older than its origin. Only then must a merge read all messages."""
+        state = self.backup.state
+        if state.messages < state.last_seq - state.first_seq + 1:
+            return True
         for source in self.config["sources"] if self._js.line.source_identity else ():
             with contextlib.suppress(*UNSEEN):
                 origin = await api_of(self._js, source).find_stream(source["name"])
@@ -361,7 +363,7 @@ class Delivery:
         backup, remembers = self.backup, self._js.line.source_identity
         traces = await in_thread(lambda stop: read_traces(snapshot, backup.up_to, stop))
         for one in await find_positions(self._js, backup, self.config, traces):
-            if merged and not (one.origin and one.is_outdated):
+            if merged and not (one.origin and (one.is_outdated or (one.proven and _shown(one) < one.seq))):
                 continue
             if one.source.get("consumer"):
                 # It goes on where the consumer of the user stands.

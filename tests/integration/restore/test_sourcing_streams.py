@@ -248,3 +248,23 @@ def test_an_ordinary_restore_has_no_warning(home: Server | Cluster, tmp_path: Pa
     scene.publish(1)
     rounds.wait_messages(home, "MIRROR", 11)
     assert not causes(rounds.restore_account(home, tmp_path / "APP", on_conflict="replace"))
+
+
+@pytest.mark.parametrize("version", ["2.14.10", "2.15.3"])
+def test_a_merge_does_not_copy_an_overwritten_value_again(
+    make_server: MakeServer, tmp_path: Path, version: str
+) -> None:
+    server = make_server(version=version)
+    rounds.create_stream(server, "ORIGIN")
+    source = {"name": "ORIGIN", "subject_transforms": [{"src": "ORIGIN.>", "dest": "COPY.>"}]}
+    rounds.create_stream(server, "COPY", sources=[source], subjects=["COPY.>"], max_msgs_per_subject=1)
+    for key in "ab":
+        rounds.publish(server, f"ORIGIN.{key}", b"1")
+    rounds.wait_messages(server, "COPY", 2)
+    rounds.publish(server, "COPY.b", b"own")
+    rounds.backup_stream(server, tmp_path / "COPY", "COPY")
+    rounds.ask(server, "STREAM.PURGE.COPY")
+    rounds.restore_stream(server, tmp_path / "COPY", on_conflict="merge")
+    rounds.publish(server, "ORIGIN.c", b"1")
+    rounds.wait_messages(server, "COPY", 3)
+    assert [one.seq for one in oracle.dump(server, "COPY")] == [1, 3, 4]
