@@ -60,7 +60,11 @@ class Delivery:
     - `config`: with the starts of its sources. `temporary`: the keys of those that need them only to connect.
     """
 
-    def __init__(self, js: JetStream, backup: Backup, config: Json, stack: contextlib.ExitStack) -> None:
+    def __init__(
+        self, js: JetStream, backup: Backup, config: Json, stack: contextlib.ExitStack, later: t.Collection[str] = ()
+    ) -> None:
+        """`later`: streams that the run may restore after this one. In a circle, an origin is among them."""
+        self._later = later
         self._js, self._stack, self._name = js, stack, str(config["name"])
         self._descriptor = stack.enter_context(open_data(backup))
         self._consumers: tuple[Consumer, ...] = ()
@@ -369,7 +373,7 @@ class Delivery:
                 # It goes on where the consumer of the user stands.
                 self._through_consumers.append(one)
                 continue
-            self._positions.append(one)
+            self._positions.append(dataclasses.replace(one, unsettled=one.source["name"] in self._later))
             self.notes += _notes_on_position(self._name, one)
         # Before 2.15, a placeholder counts only until a restart. Without any copy, a temporary start does the same.
         behind = [one for one in self._positions if _shown(one) < one.seq and (one.kept or remembers)]

@@ -39,7 +39,7 @@ from .origins.followers import (
     wait_until_deletable,
 )
 from .origins.positions import remove_placeholders
-from .origins.sources import same_but_starts
+from .origins.sources import copying_from, same_but_starts
 from .origins.starts import continue_after_restore, note_on_start, skip_copied
 from .origins.wait import reaches_origins, wait_for_streams
 from .preflight.requests import capacity_for, plan_rollback, tried_out
@@ -94,7 +94,9 @@ class Execution:
         js, job, plan = self._js, self._job, self.plan
         # The reservation of a killed run stays until the stream is back.
         job.replaced.reservation.made |= plan.name in job.target.reserved
-        self._delivery = Delivery(js, plan.backup, plan.config, self._held.enter_context(contextlib.ExitStack()))
+        chained = plan.config.get("sources") and plan.name in job.target.sourced
+        later = copying_from(plan.name, job.target.coming) - job.target.changed if chained else set()
+        self._delivery = Delivery(js, plan.backup, plan.config, self._held.enter_context(contextlib.ExitStack()), later)
         if not plan.sends:
             await self._take_up_restored()
             return

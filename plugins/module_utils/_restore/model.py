@@ -122,6 +122,8 @@ class Target:
     spare_space: bool | None = None
     #: Streams of other domains that copy from this one, by the prefix of their API.
     hubs: t.Mapping[str, tuple[StreamInfo, ...]] = dataclasses.field(default_factory=dict)
+    #: The account reaches another JetStream, whose streams this user cannot list.
+    unlisted_domain: bool = False
     #: The streams that have got opt_start_seq in this run so far, or would have.
     pinned: frozenset[str] = frozenset()
     seen_at: float = dataclasses.field(default_factory=time.monotonic, compare=False)

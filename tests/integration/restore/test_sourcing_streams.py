@@ -216,6 +216,13 @@ def test_a_hub_in_another_domain(server_version: str, tmp_path: Path, size: int)
         scene.publish(1)
 
 
+def test_a_cluster_warns_of_a_domain_that_cannot_be_listed(server_version: str, tmp_path: Path) -> None:
+    with Sites(server_version, size=3, remote={"deny_imports": ["$JS.B.API.>"]}) as sites:
+        options = lose_origin(Scene(sites.origin, sites.standby), tmp_path / "APP", "merge")
+        plan = rounds.restore_account(sites.origin, tmp_path / "APP", check=True, **options)
+        assert causes(plan) == [("ORIGIN", "unseen_follower")]
+
+
 def test_a_hub_that_cannot_be_listed(server_version: str, tmp_path: Path) -> None:
     with Sites(server_version, remote={"deny_imports": ["$JS.B.API.>"]}) as sites:
         scene = Scene(sites.origin, sites.standby)

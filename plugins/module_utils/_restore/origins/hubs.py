@@ -33,7 +33,8 @@ async def with_hubs(js: JetStream, target: Target) -> Target:
         return target
     hubs: dict[str, tuple[StreamInfo, ...]] = {}
     sourced = set(target.sourced)
-    for domain in sorted(set(await ping(js.connection, None)) - {"", js.domain}):
+    unlisted = set(await ping(js.connection, None)) - {js.domain}
+    for domain in sorted(unlisted - {""}):
         api = f"$JS.{domain}.API"
         with contextlib.suppress(*UNSEEN):
             for info in (await js.at(api).streams()).items:
@@ -41,7 +42,8 @@ async def with_hubs(js: JetStream, target: Target) -> Target:
                 if names:
                     hubs[api] = (*hubs.get(api, ()), info)
                     sourced |= set() if info.config.get("mirror") else names
-    return dataclasses.replace(target, hubs=hubs, sourced=frozenset(sourced))
+            unlisted.remove(domain)
+    return dataclasses.replace(target, hubs=hubs, sourced=frozenset(sourced), unlisted_domain=bool(unlisted))
 
 
 def may_have_unseen_copies(js: JetStream, target: Target) -> bool:
@@ -50,13 +52,13 @@ def may_have_unseen_copies(js: JetStream, target: Target) -> bool:
 
 
 async def has_unseen_copies(js: JetStream, target: Target) -> bool:
-    """The same, after abandoned consumers have had the time to expire."""
+    """The same, after abandoned consumers have had the time to expire. A cluster has no count: any sign is enough."""
 
     async def count() -> int:
         return _unexplained(js, target, await js.call("INFO", what="JetStream account info"), await js.streams())
 
     if not may_have_unseen_copies(js, target):
-        return False
+        return (js.clustered or js.linked) and target.unlisted_domain
     with meter.waiting("Looking for streams of other accounts that copy from this one"):
         left = max(_ABANDONED - (time.monotonic() - target.seen_at), 0.0)
         return await until(count, lambda found: found <= 0, left, pause=1.0) > 0

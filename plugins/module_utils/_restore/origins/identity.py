@@ -72,7 +72,7 @@ async def with_followers(js: JetStream, job: RestoreJob, plan: Plan, followers: 
     if not (plan.backup.up_to and job.options.unseen_followers and await has_unseen_copies(js, job.target)):
         return plan
     text = (
-        f"stream {plan.name}: a stream in another account or domain copies from this account. If it sources from"
+        f"stream {plan.name}: this user cannot list all streams that may copy from it. If one sources from"
         f" {plan.name}, it copies all messages a second time. To prevent that, stop the publishers before the restore,"
         f" let it catch up, and set opt_start_seq of its source to {plan.backup.up_to + 1}."
     )

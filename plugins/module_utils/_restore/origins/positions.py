@@ -92,6 +92,7 @@ class Position:
     - `estimated`: `seq` comes from the messages of the origin. `proven`: nothing leaves a doubt.
     - `known`: false if the stream may have copied more, and nothing says how much.
     - `recorded`: up to there, its server said that it had copied.
+    - `unsettled`: the run may yet replace the origin.
     """
 
     source: Json
@@ -102,6 +103,7 @@ class Position:
     proven: bool = True
     known: bool = True
     recorded: int = 0
+    unsettled: bool = False
 
     @property
     def key(self) -> str:
@@ -116,7 +118,7 @@ class Position:
     @property
     def identity(self) -> str:
         """The present identity of the origin. Without one, servers accept any origin."""
-        return name_hash(self.origin.created) if self.origin else ""
+        return name_hash(self.origin.created) if self.origin and not self.unsettled else ""
 
     @property
     def is_outdated(self) -> bool:

@@ -81,3 +81,13 @@ def origins(config: t.Mapping[str, t.Any], domain: str = "") -> set[str]:
 def entries(config: t.Mapping[str, t.Any]) -> list[Json]:
     """The sources of a stream, or its mirror."""
     return [*(config.get("sources") or []), *([config["mirror"]] if config.get("mirror") else [])]
+
+
+def copying_from(name: str, configs: t.Sequence[t.Mapping[str, t.Any]]) -> set[str]:
+    """The streams that copy from a stream, directly or through others."""
+    found: set[str] = set()
+    new = {name}
+    while new:
+        new = {str(config.get("name")) for config in configs if origins(config) & new} - found
+        found |= new
+    return found
