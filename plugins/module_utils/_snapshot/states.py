@@ -20,6 +20,8 @@ from .._nats.unfinished import being_restored
 
 #: Clocks of servers that led a stream one after the other may differ by this much.
 CLOCKS_NS = 2_000_000_000
+#: A message that nobody is interested in gets its time from a coarse clock, which is at most so far behind.
+COARSE_NS = 1_000_000_000
 Key = tuple[str, str]
 
 

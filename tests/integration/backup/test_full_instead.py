@@ -54,6 +54,17 @@ def test_broken_continuity_is_a_warning(server: Server, tmp_path: Path) -> None:
     assert [one["account"] for one in details(report["warnings"]) if "it was created again" in one["msg"]] == ["APP"]
 
 
+def test_an_unwanted_last_message_does_not_break_continuity(server: Server, tmp_path: Path) -> None:
+    rounds.create_stream(server, "Q", retention="interest")
+    config = {"durable_name": "w", "ack_policy": "explicit", "filter_subject": "Q.a"}
+    rounds.ask(server, "CONSUMER.CREATE.Q.w", {"stream_name": "Q", "config": config})
+    # The server dates the unwanted message before the other one, unless its clock ticks between them.
+    for _run in range(5):
+        rounds.publish(server, "Q.a", b"wanted")
+        rounds.publish(server, "Q.b", b"unwanted")
+        assert rounds.backup_account(server, tmp_path / "APP", sets=True, mode="incremental")["warning_kinds"] == []
+
+
 @pytest.mark.parametrize("follows", [False, True], ids=["backup", "archive"])
 def test_a_missing_permission_is_a_warning(server: Server, tmp_path: Path, follows: bool) -> None:
     rounds.publish(server, "S.a", *[b"x" * 100_000] * 40)

@@ -18,6 +18,7 @@ from ..._nats.errors import NO_TIER, ApiError, PermissionDeniedError, RequestTim
 from ..._nats.leafnodes import LONGEST_SUBJECT
 from ..._nats.model import ConsumerInfo, Listing, StreamInfo
 from ..._snapshot.ranges import Ranges
+from ..._snapshot.states import COARSE_NS
 from .model import Before, ContinuityError, DeniedError, Head, Limits, Sink, TailError
 from .readers import OTHER, BatchReader, Intake, PushReader, SingleReader, UnusableError, quiet_moment
 
@@ -131,12 +132,13 @@ async def _read(
 
 async def _unchanged(js: JetStream, head: Head, intake: Intake) -> bool:
     """Return whether the messages that prove the stream's identity exist. Raises TailError if they are others."""
+    slack = COARSE_NS if head.info.config.get("retention") == "interest" else 0
     for sequence, (time_ns, exact) in sorted(intake.proofs(head).items()):
         message = await js.message(head.info.name, sequence, payload=False)
         if message is None:
             return False
         found = parse_ns(message.time)
-        if found > time_ns or (exact and found != time_ns):
+        if found > time_ns + slack or (exact and found != time_ns):
             raise ContinuityError(head.info.name, OTHER.format(sequence))
     return True
 

@@ -26,7 +26,7 @@ from ..._repository.manifest import SourceRecord, name_hash, source_key
 from ..._snapshot.ranges import Ranges
 from ..._snapshot.reader import Snapshot
 from ..._snapshot.sources import Copied, parse_source, source_header, with_position
-from ..._snapshot.states import time_ns
+from ..._snapshot.states import COARSE_NS, time_ns
 from ..._snapshot.v2.reader import Message
 from .followers import UNSEEN, reads_here
 from .wait import wait_for_data
@@ -39,8 +39,6 @@ if t.TYPE_CHECKING:
 _MOST_COUNTED = 2000
 # Of the gaps in a stream, so many are remembered: the last ones.
 _MOST_GAPS = 100_000
-# Nanoseconds. A message that nobody is interested in gets its time from a coarse clock, which is behind.
-_COARSE = 1_000_000_000
 #: Metadata of a stream during its restore: the sequences of its placeholders, and until when consumers are paused.
 PLACEHOLDERS, PAUSED = "natsops.placeholders", "natsops.paused"
 _WORD = "natsops-position"
@@ -227,7 +225,7 @@ async def _estimated(
     filters = filters_of(source)
     start, seq = seq, await _after_so_many(js, origin, filters, seq, end, lost)
     if backup.config.get("retention") == "interest":
-        end = await last_until(js, origin, backup.newest + _COARSE)
+        end = await last_until(js, origin, backup.newest + COARSE_NS)
         later = await _after_so_many(js, origin, filters, start, end, lost)
         if later > seq and not alone:
             return dataclasses.replace(found, seq=max(seq, found.seq), proven=False, known=False)
