@@ -449,10 +449,11 @@ async def mirror_refuses_schedules(c):
 
 @bug(V12)
 async def mirror_blocks_workers(c):
-    """A work queue takes the consumer of its mirror for a worker, and refuses new ones."""
+    """A work queue takes the consumer of its mirror for a worker. It refuses to declare old ones, and new ones."""
     await c.stream(retention="workqueue")
+    await c.consumer(filter_subject="S.a")
     await c.copy()
-    return "error" in await c.consumer()
+    return "error" in await c.consumer(filter_subject="S.a") and "error" in await c.consumer("b", filter_subject="S.b")
 
 
 @bug(V12, V14)

@@ -213,15 +213,18 @@ class Deleted:
     doubt: str = ""
 
 
-async def deleted_at(origin: Content, mirror: Content, until: int) -> Deleted:
-    """What the origin has deleted up to the sequence `until`. It must have been asked before its mirror."""
+async def deleted_at(origin: Content, mirror: Content, until: int, *, successor: bool) -> Deleted:
+    """What the origin has deleted up to the sequence `until`. It must have been asked before its mirror.
+
+    `successor`: as in `StreamRecord`. A stream that a restore has promoted is younger than its messages.
+    """
     extra = mirror.present.between(1, min(until, origin.last_seq)).without(origin.present)
     if not extra:
         return Deleted(extra)
     if origin.present and origin.present.last > mirror.last_seq and _replaces(origin.info.config):
         return Deleted(extra, "newer messages that never came here may have replaced them")
     try:
-        same = await _same_history(origin, mirror, extra.first)
+        same = successor or await _same_history(origin, mirror, extra.first)
     except (PermissionDeniedError, TooLargeError):
         return Deleted(extra, "the messages of both streams could not be compared")
     return Deleted(extra, "" if same else "the origin was created again, and may never have had them")

@@ -311,7 +311,10 @@ async def look_at_origin(js: JetStream, info: StreamInfo, mirror: str, known: St
     was, declared = (unfenced_config(known.origin.config), known.declared) if known else ({}, {})
     config = unfenced_config(info.config)
     declared = {name: value for name, value in declared.items() if was.get(name) == config.get(name)}
-    record = StreamRecord(mirror, origin_of(js, info), now(), tuple(consumers.values()), declared=declared)
+    successor = bool(known and known.successor and known.origin.created == info.created)
+    record = StreamRecord(
+        mirror, origin_of(js, info), now(), tuple(consumers.values()), declared=declared, successor=successor
+    )
     return Seen(record, {one.name: one.num_pending for one in kept}, silent)
 
 

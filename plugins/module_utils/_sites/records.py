@@ -58,7 +58,7 @@ _ORIGIN = s.record(
 _SHAPES: dict[str, s.Shape] = {
     "stream": s.record(
         {"stream": s.name, "origin": _ORIGIN, "seen": s.moment, "consumers": s.listed(_CONSUMER)},
-        {"sources": s.mapped(s.count), "declared": s.mapping},
+        {"sources": s.mapped(s.count), "declared": s.mapping, "successor": s.flag},
     ),
     "promoted": s.record(
         {
@@ -142,6 +142,7 @@ class StreamRecord:
     far the messages of the mirror reach into each source of the origin, by its key. `queue`: its jobs, if it has any.
     `behind`: the messages of the origin behind the end of the mirror; `None` if nobody has listed them.
     `declared`: the application's settings where an earlier move has given the origin others.
+    `successor`: this life of the origin took over from the mirror, so it has had all messages of the mirror.
     """
 
     stream: str
@@ -153,6 +154,7 @@ class StreamRecord:
     queue: QueueRecord | None = None
     behind: tuple[tuple[int, int], ...] | None = None
     declared: Json = dataclasses.field(default_factory=dict)
+    successor: bool = False
 
     kind: t.ClassVar[Kind] = "stream"
 

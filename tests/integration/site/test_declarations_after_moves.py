@@ -119,6 +119,30 @@ def test_a_sourcing_stream_that_moves_later_than_its_source(tmp_path):
         assert copied(b, "orders.new") == ["orders.old", "orders.new"]
 
 
+def test_what_a_restored_successor_deletes_stays_deleted(tmp_path):
+    with Sites("2.15.3") as sites:
+        a, b = sites.origin, sites.standby
+        declare(a, ORDERS, consumers=[consumer("late", "new")])
+        kit.publish(a, "orders.old", 1)
+        app.mirrored(sites, "ORDERS")
+        kit.run("failover", b, a, tmp_path)
+        # No message and no time will show that both streams have the same history.
+        kit.publish(b, "orders.new", 2)
+        oracle.ask(b, "STREAM.MSG.DELETE.ORDERS", {"seq": 2})
+        kit.run("rejoin", b, a, tmp_path)
+        oracle.ask(b, "STREAM.MSG.DELETE.ORDERS", {"seq": 1})
+        assert warned(kit.run("switch", a, b, tmp_path)) == []
+        assert app.subjects(a, "ORDERS") == []
+
+
+def test_filtered_workers_of_a_mirrored_work_queue_are_named_before_2_14(tmp_path):
+    with Sites("2.12.15") as sites:
+        a, b = sites.origin, sites.standby
+        declare(a, {**ORDERS, "retention": "workqueue"}, consumers=[consumer("w", "all", filter_subject="orders.>")])
+        for result in (mirror_kit.mirror(sites), kit.run("switch", b, a, tmp_path)):
+            assert warned(result) == [("declaration_fails", "ORDERS", "w")]
+
+
 def test_settings_that_a_mirror_lacks_and_notes_of_earlier_releases(sites, tmp_path):
     a, b = sites.origin, sites.standby
     stream = {**ORDERS, "first_seq": 100, "max_msgs_per_subject": 9}

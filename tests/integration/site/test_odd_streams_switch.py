@@ -11,6 +11,7 @@ from typing import Any
 
 import pytest
 
+from integration.rounds import without_identities
 from integration.site import promotion_kit as kit
 from servers import oracle
 from servers.ansible import run_module
@@ -23,14 +24,18 @@ pytestmark = [pytest.mark.slow, pytest.mark.lines]
 NOT_MIRRORED = {"DESCRIBED", "TIGHT_SIZE", "SCHEDULED", "MEMORY"}
 #: What may differ. Mirrors lose the headers of batches, and consumers count from the start again.
 EXPECTED = re.compile(
-    r"ATOMIC.messages: .*headers|first_seq is missing|_nats\.|consumer_seq|num_ack_pending|num_redelivered|JS_MIRROR"
-    r"|(delivered|ack_floor).stream_seq|deliver_policy|opt_start|SOURCED.config|INTEREST.consumers.slow.num_pending"
+    r"ATOMIC.messages: .*headers|_nats\.|consumer_seq|num_ack_pending|num_redelivered|JS_MIRROR"
+    r"|(delivered|ack_floor).stream_seq|INTEREST.consumers.slow.num_pending"
     r"|consumers: ephemeral|last.num_pending|\.pull\.num_pending"
 )
 
 
 def different(before: dict[str, Any], after: dict[str, Any]) -> list[str]:
     """What nobody expects to differ."""
+    before, after = (
+        {name: {**one, "messages": without_identities(one["messages"])} for name, one in side.items()}
+        for side in (before, after)
+    )
     lines = oracle.compare(before, after, limit=1000)
     return [line for line in lines if not EXPECTED.search(line)]
 

@@ -19,19 +19,20 @@ async def declare_again(twins):
         twins.require_declared(name)
         if not differing(config, found.config):
             for action in ("CREATE", "UPDATE"):
-                await _require_same_outcome(twins, f"STREAM.{action}.{name}", config)
+                await _require_same_outcome(twins, f"STREAM.{action}.{name}", config, name)
         for consumer, own in consumers_of(wanted).items():
             for action in () if differing(own, consumers_of(found)[consumer]) else ("create", "update"):
                 body = {"stream_name": name, "config": declared(wanted.consumers[consumer]["config"]), "action": action}
-                await _require_same_outcome(twins, f"CONSUMER.CREATE.{name}.{consumer}", body)
+                await _require_same_outcome(twins, f"CONSUMER.CREATE.{name}.{consumer}", body, name, consumer)
     await twins.each(lambda app: app.rest(app.pictures))
     twins.compare()
 
 
-async def _require_same_outcome(twins, subject, body):
+async def _require_same_outcome(twins, subject, body, stream, consumer=None):
     wanted, found = await twins.each(lambda app: app.system.ask(subject, body))
     if outcome(wanted) != outcome(found):
-        raise Fault("declaration_fails", f"{subject} {body}: {found.get('error')} instead of {wanted.get('error')}")
+        what = f"{subject}: {found.get('error')} instead of {wanted.get('error')} for {body}"
+        twins.excuses.require("declaration_fails", stream, [str(outcome(found))], what, consumer)
 
 
 async def declare_anew(twins, names):

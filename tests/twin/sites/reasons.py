@@ -97,6 +97,16 @@ def _(scene, warning):
     return scene.old[warning.stream].queue and scene.consumer(warning)["replay_policy"] == "original"
 
 
+@MIRRORS.rule("jobs_at_risk", "declaration_fails")
+@REJOIN.rule("jobs_at_risk", "declaration_fails")
+@PROMOTION.rule("jobs_at_risk", "declaration_fails", excuses="declaration_fails")
+def _(scene, warning):
+    """Server bug `mirror_blocks_workers`."""
+    queue = (scene.new or scene.old)[warning.stream]
+    filtered = filters_of(queue.consumers[warning.consumer]["config"])
+    return queue.config["retention"] == "workqueue" and scene.line < (2, 14) and filtered and {"error 10100"}
+
+
 @MIRRORS.rule("jobs_at_risk", "mirror_purged")
 @PROMOTION.rule("messages_gone", "purged_jobs")
 def _(scene, warning):

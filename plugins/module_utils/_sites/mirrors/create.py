@@ -39,7 +39,7 @@ from ..notes import about
 from ..records import Promotion
 from . import config as rules
 from .config import Choices, Link, mirror_name
-from .queue_rules import as_warning, holds_origin, replay_notes
+from .queue_rules import as_warning, blocked_notes, holds_origin, replay_notes
 from .queues import guard, own_consumer, why_harmful
 from .unmirrored import Choice, newest_of
 
@@ -212,6 +212,7 @@ class Mirroring:
             found.append(holds_origin(result.mirror, origin.config, own.name if own else ""))
         takes = next((as_warning(one) for one in found if one.id == "mirror_takes_jobs"), "")
         warnings = (*result.warnings, *map(as_warning, found), *replay_notes(result.mirror, listing.items))
+        warnings += tuple(blocked_notes(origin.config, listing.items, self._there.line))
         return dataclasses.replace(result, takes_jobs=takes, warnings=warnings)
 
     async def _create(self, origin: StreamInfo, config: Json, later: tuple[str, ...], check: bool) -> Mirrored:

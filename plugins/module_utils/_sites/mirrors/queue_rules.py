@@ -19,6 +19,7 @@ from ..._base.notes import Note
 from ..._base.text import count, listing
 from ..._cluster.findings.finding import CRITICAL, INFO, WARNING, Finding
 from ..._nats.model import ConsumerInfo, Json, StoredMessage, StreamInfo
+from ..._nats.release_lines import Line
 from ..._nats.subjects import covers, filters_of, overlaps, takes
 from ..._repository.checks.compare import may_give_up
 from ..._repository.manifest import ConsumerRecord
@@ -186,6 +187,20 @@ def replaying(mirror: str, consumers: t.Iterable[ConsumerInfo | CarriedConsumer]
         for one in consumers
         if one.config.get("replay_policy") == "original" and one.config.get("ack_policy") != "none"
     }
+
+
+def blocked_notes(origin: Json, consumers: t.Iterable[ConsumerInfo | CarriedConsumer], line: Line) -> list[Note]:
+    """Warnings about the workers whose filters the server compares with that of the mirror at each declaration."""
+    text = (
+        f"while its work queue has a mirror, nats-server {line} refuses to declare it again (10100). Let the"
+        " application bind to it by name, or upgrade to 2.14."
+    )
+    blocks = origin.get("retention") == "workqueue" and not line.copies_share_queues
+    return [
+        about(origin["name"], "jobs_at_risk", "declaration_fails", text, consumer=one.name)
+        for one in consumers
+        if blocks and (one.config.get("filter_subject") or one.config.get("filter_subjects"))
+    ]
 
 
 def replay_notes(mirror: str, consumers: t.Iterable[ConsumerInfo | CarriedConsumer]) -> list[Note]:

@@ -212,7 +212,7 @@ async def _look(here: JetStream, there: JetStream, record: StreamRecord) -> Stre
         return record
     positions = await positions_of(mirror, origin, record.sources)
     copies, _whole = await last_copies(mirror, set(map(source_key, config.get("sources") or [])), _MOST_HEADERS)
-    deleted = () if is_queue(config) else await _deleted(origin, mirror, Ranges(record.deleted).without(origin.present))
+    deleted = () if is_queue(config) else await _deleted(origin, mirror, record)
     behind = origin.present.between(mirror.last_seq + 1, origin.last_seq).pairs[:MOST_DELETED]
     return dataclasses.replace(record, deleted=deleted, sources=furthest(positions, copies), behind=behind)
 
@@ -225,7 +225,8 @@ async def _wait_for_copies(here: JetStream, name: str, end: int) -> None:
     await until(lambda: here.stream_info(name), done, _ON_THEIR_WAY, pause=0.1)
 
 
-async def _deleted(origin: Content, mirror: Content, known: Ranges) -> tuple[tuple[int, int], ...]:
-    found = await deleted_at(origin, mirror, origin.last_seq)
+async def _deleted(origin: Content, mirror: Content, record: StreamRecord) -> tuple[tuple[int, int], ...]:
+    known = Ranges(record.deleted).without(origin.present)
+    found = await deleted_at(origin, mirror, origin.last_seq, successor=record.successor)
     # The sync itself purges some of them. That is not a change at the next look.
     return (known if found.doubt or not found.messages.without(known) else found.messages).pairs[:MOST_DELETED]

@@ -41,6 +41,7 @@ from ..content import SLACK_NS, Comparison, Content, content_of, delete
 from ..errors import SiteError
 from ..members import Member, SiteBucket, look_at_origin
 from ..mirrors.config import Choices, Link, for_server, mirror_config, why_no_consumer, why_no_tier, why_stopped
+from ..mirrors.queue_rules import blocked_notes
 from ..mirrors.queues import why_harmful
 from ..records import Promotion
 from ..settings import OF_THE_SITE
@@ -100,8 +101,8 @@ async def compare_old_stream(here: JetStream, there: JetStream, member: Member) 
 class Demotion:
     """Makes old streams mirrors. `link`: how they reach this site. `root`: the directory for their backups.
 
-    `copy`: copy everything over the link, in place of a restore from the backup. `warnings`: about the streams of the
-    other site that source from the old ones.
+    `copy`: copy everything over the link, in place of a restore from the backup. `warnings`: what the new mirrors
+    mean for sourcing streams and workers.
     """
 
     def __init__(self, here: JetStream, there: Session, link: Link, root: str, bucket: str, *, copy: bool) -> None:
@@ -269,7 +270,12 @@ class Demotion:
         known, live = demoted.member.record, seen.record.origin.config
         before = {**demoted.promotion.origin.config, **(known.declared if known else {})}
         declared = {key: before.get(key) for key in OF_THE_SITE if before.get(key) != live.get(key)}
-        record = dataclasses.replace(seen.record, sources=demoted.promotion.sources, declared=declared)
+        # A stream that was created again since its promotion is another one.
+        successor = not demoted.mirrors or time_ns(seen.record.origin.created) <= time_ns(demoted.promotion.at)
+        record = dataclasses.replace(
+            seen.record, sources=demoted.promotion.sources, declared=declared, successor=successor
+        )
+        self.warnings += [] if demoted.mirrors else blocked_notes(live, record.consumers, self._here.line)
         _old, revision = await self._bucket.stream_record(name)
         await self._bucket.store(record, revision)
         promotion, revision = await self._bucket.promotion(name)

@@ -300,7 +300,9 @@ async def find_deletions(ready: Ready, here: Content, parted: int) -> Deletions:
         text = f"messages that its origin had deleted behind sequence {noted[-1][1]} stay."
         more = about(name, "deleted_messages_back", "too_many_ranges", text, here.present.after(noted[-1][1]))
         return Deletions(gone, warnings=(more,))
-    found = await deleted_at(ready.there, here, parted - 1 if parted else here.last_seq)
+    found = await deleted_at(
+        ready.there, here, parted - 1 if parted else here.last_seq, successor=ready.record.successor
+    )
     if not found.doubt:
         return Deletions(found.messages)
     same = record is not None and record.origin.created == ready.there.info.created
