@@ -21,15 +21,12 @@ from ..._nats.errors import (
     RequestTimeoutError,
     TooLargeError,
 )
-from ..._nats.model import Json, StreamInfo, StreamState, is_queue
+from ..._nats.model import Json, Listing, StreamInfo, StreamState, is_queue
 from ..._nats.subjects import filters_of
 from ..._repository.manifest import ConsumerRecord, reported_sources, source_key
 from ..._snapshot.sources import Copied, parse_source
 from ..._snapshot.states import time_ns
 from .sources import entries, is_local, origins
-
-if t.TYPE_CHECKING:
-    from ..model import Target
 
 _BATCH = 128
 # How many messages to read from the end to find the last one of each source. Otherwise a warning says so.
@@ -76,6 +73,22 @@ def reads_here(js: JetStream, entry: Json, api: str = "") -> bool:
     if api:
         return (entry.get("external") or {}).get("api") == f"$JS.{_domain(js)}.API"
     return is_local(entry, _domain(js))
+
+
+class Target(t.Protocol):
+    """What is read of `model.Target`. To import that would pack the checks of backups into the site modules."""
+
+    @property
+    def streams(self) -> Listing[StreamInfo]: ...
+
+    @property
+    def coming(self) -> t.Iterable[t.Mapping[str, t.Any]]: ...
+
+    @property
+    def changed(self) -> t.Container[object]: ...
+
+    @property
+    def hubs(self) -> t.Mapping[str, t.Iterable[StreamInfo]]: ...
 
 
 def copying_streams(target: Target) -> list[tuple[str, t.Mapping[str, t.Any]]]:
