@@ -20,6 +20,7 @@ from typing import Any
 
 import pytest
 
+from integration import rounds
 from integration.faults import MARKER, MIB, api, fill, publish, small_disk, tree, wait_until
 from integration.restore.quotas import restore_while_space_goes
 from servers import Options, Server, oracle
@@ -150,6 +151,21 @@ def test_put_back_when_the_restore_fails(version: str, server_version: str, tmp_
         # Now the plan sees that the space is gone.
         refused = run_module(RESTORE, {**args, "on_conflict": "replace"})
         assert (refused["error"], refused["now"], refused["changed"]) == ("insufficient_resources", "old stream", False)
+
+
+def test_a_rollback_leaves_a_sourcing_stream_as_it_was(server_version: str, tmp_path: Path) -> None:
+    with Server(Options(version=server_version, max_file=8 * MIB)) as server:
+        backup = outgrown(server, tmp_path)
+        config = {"name": "COPY", "storage": "memory", "sources": [{"name": "BIG"}]}
+        oracle.ask(server, "STREAM.CREATE.COPY", config)
+        count = rounds.messages(server, "BIG")
+        rounds.wait_messages(server, "COPY", count)
+        args = {**server.connection(), "path": str(backup), "safety_path": str(tmp_path / "safety")}
+        assert restore_while_space_goes(server, args, 6 * MIB)["now"] == "old stream put back"
+        oracle.ask(server, "STREAM.CREATE.COPY", config)
+        rounds.publish(server, oracle.dump(server, "BIG")[0].subject, b"new")
+        rounds.wait_messages(server, "COPY", count + 1)
+        assert rounds.messages(server, "COPY") == count + 1
 
 
 def test_without_a_safety_backup_the_loss_is_told(server_version: str, tmp_path: Path) -> None:
