@@ -20,7 +20,7 @@ from .live.fence import give_subjects_back
 from .live.marker import RestoreLock, marker_of, require_other_run_ended
 from .live.reservation import Reservation
 from .origins.positions import remove_placeholders
-from .preflight.relax import probe_name
+from .preflight.relax import probe_name, trial_name
 
 Lock = t.Callable[[], t.Awaitable[RestoreLock]]
 
@@ -36,8 +36,8 @@ async def recover(js: JetStream, job: RestoreJob, reservation: Reservation, lock
         info = await js.find_stream(name)
     if info is not None and marker_of(info):
         info = await _after_other_run(js, info, check=job.check)
-    probe = probe_name(name)
-    if any(one.name == probe and marker_of(one) for one in streams.items):
+    probes = (probe_name(name), trial_name(js, name))
+    for probe in [one.name for one in streams.items if one.name in probes and marker_of(one)]:
         job = dataclasses.replace(job, target=job.target.with_stream(probe, None))
         if not job.check:
             await delete_if_there(js, probe)

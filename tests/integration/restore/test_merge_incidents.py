@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import pytest
 
-from chaos.driver import kill_at
+from chaos.driver import drive, kill_at
 from integration import rounds
 from integration.cluster import kit
 from integration.expect import works
@@ -251,3 +251,23 @@ def test_a_restored_queue_releases_its_set_although_its_jobs_are_finished(accoun
     rounds.restore_account(account.endpoint, account.home / "repository" / "APP", set=first)
     assert account.drain("W") == [1, 2, 3]
     assert account.night()["warning_kinds"] == []
+
+
+@BOTH
+def test_no_name_is_deleted_twice(account):
+    """The second deletion can find the directory of the first, and leave one that fails the server's health check."""
+    deleted, before = [], set()
+
+    def watch(_point, _running):
+        nonlocal before
+        now = set(oracle.stream_names(account.endpoint))
+        deleted.extend(before - now)
+        before = now
+        return ""
+
+    account.create()
+    account.send(1)
+    account.back_up()
+    account.purge()
+    assert drive("stream_restore", account.args(), watch)["status"] == "merged"
+    assert len(deleted) == len(set(deleted)) == 3

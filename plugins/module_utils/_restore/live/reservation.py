@@ -50,7 +50,7 @@ def has_room(account: Json, present: t.Iterable[str], coming: t.Collection[str])
 
 
 class Reservation:
-    """The reservation for one stream. It has the name of the trial stream, so it needs no other permissions.
+    """The reservation for one stream.
 
     `made`: it may exist, and this run has to end it. `allowed`: the account has room for it. `notes`: more metadata.
     """
@@ -88,7 +88,7 @@ class Reservation:
             except RequestTimeoutError:
                 # The meta group refuses other streams also while this one has no leader.
                 if needs_leader:
-                    await require_leader(js, self._stream)
+                    await require_leader(js, self._stream, self.name)
             except (ApiError, PermissionDeniedError) as exc:
                 self.made = False
                 if exc.err_code == _WANTS_MAX_BYTES:

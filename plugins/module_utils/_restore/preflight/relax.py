@@ -14,7 +14,7 @@ from ..._nats.api import JetStream
 from ..._nats.errors import ApiError
 from ..._nats.model import BUCKETS, Json, Listing, StreamInfo
 from ..._nats.release_lines import Line, ServerText
-from ..._nats.subjects import overlaps
+from ..._nats.subjects import may_publish, overlaps
 from ..._repository.checks.backup import Backup
 from ..._repository.checks.compare import MARKER
 from ..live.configuration import before_sealing, still_relaxed
@@ -30,13 +30,27 @@ _NOT_PROBED = frozenset(
 
 
 def probe_name(stream: str) -> str:
-    """The name of the trial stream for `stream`. It is always the same, so that a later run can remove a leftover."""
+    """The name of the reservation for `stream`. It is always the same, so that a later run can remove a leftover."""
     return f"natsops_probe_{hashlib.sha256(stream.encode()).hexdigest()[:16]}"
 
 
-def probe_config(wanted: Json) -> Json:
+def may_create(js: JetStream, name: str) -> bool:
+    """Whether this user may create and delete a stream."""
+    return all(may_publish(js.permissions, f"{js.prefix}.STREAM.{verb}.{name}") for verb in ("CREATE", "DELETE"))
+
+
+def trial_name(js: JetStream, stream: str) -> str:
+    """The name of the trial stream. It differs from that of the reservation, unless the permissions allow only one.
+
+    A server that deletes one name twice in quick succession can leave its directory behind, and then fails /healthz.
+    """
+    name = probe_name(f"{stream} trial")
+    return name if may_create(js, name) else probe_name(stream)
+
+
+def probe_config(wanted: Json, name: str = "") -> Json:
     """The configuration of an empty trial stream. If the server accepts it, it also accepts `wanted`."""
-    name = probe_name(wanted["name"])
+    name = name or probe_name(wanted["name"])
     subjects = [f"{name}.{subject}" for subject in wanted.get("subjects") or []] or [name]
     kept = {key: value for key, value in before_sealing(wanted).items() if key not in _NOT_PROBED}
     metadata = {**(kept.get("metadata") or {}), MARKER: name}

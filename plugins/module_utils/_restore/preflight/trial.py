@@ -21,10 +21,9 @@ from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, NatsError, PermissionDeniedError, RequestTimeoutError
 from ..._nats.model import Json, StreamInfo
 from ..._nats.space import FULL, NO_PEERS, STALE_STATS, lacks_space
-from ..._nats.subjects import may_publish
 from ..._repository.errors import RestoreError
 from ..._repository.manifest import ConsumerRecord
-from .relax import Requests, probe_config, probe_name, relax_after
+from .relax import Requests, may_create, probe_config, relax_after, trial_name
 
 _STREAM_FULL = 10027
 # No server has this tag. If somebody deletes the stream meanwhile, the request cannot create a new one in a cluster.
@@ -99,7 +98,7 @@ async def try_with_probe(
     js: JetStream, records: t.Sequence[ConsumerRecord], config: Json, existing: StreamInfo | None
 ) -> None:
     """Create an empty trial stream with the same configuration and consumers, and delete it. Raises RestoreError."""
-    probe = probe_config(config)
+    probe = probe_config(config, trial_name(js, config["name"]))
     wanted, held = reserved_by(config), reserved_like(existing.config, config) if existing else 0
     try:
         created = wanted > held and await _create(js, probe, wanted - held, STALE_STATS)
@@ -123,10 +122,8 @@ async def try_with_probe(
 
 async def can_place(js: JetStream, config: Json, size: int, wait: float = 0) -> bool | None:
     """Whether a cluster places an empty trial stream that reserves `size` bytes; `None` if it cannot be tried."""
-    probe = probe_config(config)
-    if not all(
-        may_publish(js.permissions, f"{js.prefix}.STREAM.{verb}.{probe['name']}") for verb in ("CREATE", "DELETE")
-    ):
+    probe = probe_config(config, trial_name(js, config["name"]))
+    if not may_create(js, probe["name"]):
         return None
     try:
         created = await _create(js, probe, size, wait)
@@ -155,19 +152,19 @@ async def trials_for(js: JetStream, stream: str) -> t.AsyncIterator[None]:
         yield
     except RequestTimeoutError:
         try:
-            await require_leader(js, stream)
+            await require_leader(js, stream, trial_name(js, stream))
         finally:
-            await _delete(js, probe_name(stream))
+            await _delete(js, trial_name(js, stream))
         raise
 
 
-async def require_leader(js: JetStream, stream: str) -> None:
+async def require_leader(js: JetStream, stream: str, probe: str) -> None:
     """Raise RestoreError if the trial stream or the reservation for `stream` exists, and has no leader.
 
     A restored stream would get none either. A server whose data exceeds its limit does not stand for election.
     """
     try:
-        found = await js.find_stream(probe_name(stream)) if js.clustered else None
+        found = await js.find_stream(probe) if js.clustered else None
         if found is None or (found.cluster or {}).get("leader"):
             return
     except RequestTimeoutError:

@@ -22,7 +22,7 @@ from ..._repository.local.held import Entry, Record
 from ..._repository.manifest import Manifest
 from ..live.fence import wait_until_quiet
 from ..preflight.checks import Servers
-from ..preflight.relax import probe_name
+from ..preflight.relax import trial_name
 from ..preflight.trial import ask_once, try_with_probe
 from . import recreated
 from .dead_leader import ANSWERS, GONE, OFFLINE, OFFLINE_CODE, PATIENCE, delete_unanswered, replace_unanswered, state_of
@@ -203,7 +203,7 @@ class _Holding:
             why = f"{cause.description} ({cause.err_code})" if isinstance(cause, ApiError) else exc.message
         except RequestTimeoutError:
             why = "no server answered the request for a trial stream"
-            await delete_unanswered(self._js, probe_name(manifest.stream))
+            await delete_unanswered(self._js, trial_name(self._js, manifest.stream))
         if not why:
             return ""
         return f"{_LEFT}: {why}. Raise the limit, or set placement, then run again."
