@@ -42,7 +42,6 @@ from ..._restore.plan import look_at_target
 from ..._restore.preflight import checks
 from ..._restore.preflight.capacity import Capacity, NoSpaceError
 from ..._restore.preflight.permissions import require_rights
-from ..._restore.preflight.relax import trial_name
 from ..._restore.preflight.trial import ask_once, try_with_probe
 from ..._restore.stream import restore_stream
 from ..._snapshot.errors import FormatError
@@ -189,8 +188,7 @@ async def _begin_empty(session: Session, backup: Backup, wanted: Json, rules: Ru
 
 async def _delete(session: Session, live: StreamInfo, wanted: Json, root: str) -> Backup:
     """Let the server try an empty stream with the new configuration, then delete the old one."""
-    await end_reservation(session.js, live.name)  # a killed run can have left it, or its trial stream
-    await delete_if_there(session.js, trial_name(session.js, live.name))
+    await end_reservation(session.js, live.name)  # that of a killed run can have the name of the trial stream
     await try_with_probe(session.js, (), request(wanted), live)
     return await back_up_and_delete(session, live, root or safety.default_root(), safety.DELETING)
 
