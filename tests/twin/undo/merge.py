@@ -280,7 +280,10 @@ class Merge:
 
     def _judge_plan(self, plan):
         refused, pictures = plan.get("error") == "would_lose_messages", self.twins.second.pictures
-        needs = self.said["removed"] or any(pictures[entry["name"]].queue for entry in origins(self.live.config))
+        # A sourcing stream that is rewritten with exactly its live messages loses nothing to its limits.
+        only_rewritten = self.live.config.get("sources") and self.now.messages == self.live.messages and not refused
+        limited = self.said["removed"] and not only_rewritten
+        needs = limited or any(pictures[entry["name"]].queue for entry in origins(self.live.config))
         if self.unsettled:
             return
         if (refused and not needs) or (needs and self.entry["status"] == "merged" and not refused):

@@ -62,11 +62,10 @@ async def plan_as_merge(
         plan = await _with_sending(js, job, plan, merge, info)
     elif info.name in job.target.pinned and not merge.history.offset:
         # Only when it is sent again can it do without the opt_start_seq that the merge of its origin has set.
-        # That justifies no loss, and what its limits have removed in the usual way is none.
+        # That justifies no loss.
         careful = dataclasses.replace(job, options=dataclasses.replace(job.options, allow_data_loss=False))
-        same = dataclasses.replace(merge, choice=dataclasses.replace(merge.choice, removed={}))
         with contextlib.suppress(RestoreError):
-            plan, merge = await _with_sending(js, careful, plan, same, info), same
+            plan = await _with_sending(js, careful, plan, merge, info)
     if not plan.sends:
         guards.require_consent(merge, job)
         plan = plan.with_result(*await guards.notes_on_stranded(js, job, merge))
