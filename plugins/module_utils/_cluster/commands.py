@@ -71,7 +71,7 @@ def restore_from(backups: t.Mapping[str, str]) -> list[str]:
     """The commands that bring streams back: one for each set, or directory of backups, and value of on_conflict.
 
     `backups`: that value by the path of each backup. It is empty for a missing stream, which either command restores.
-    The newest set of an account comes first: each merge then puts its messages in front of the stream.
+    If a stream has several, the newest comes first: each merge then puts its messages in front of the stream.
     """
     merging = {os.path.dirname(path) for path, how in backups.items() if how == "merge"}
     sets: dict[tuple[str, str], list[str]] = {}
@@ -79,9 +79,8 @@ def restore_from(backups: t.Mapping[str, str]) -> list[str]:
         place, stream = os.path.split(path)
         sets.setdefault((place, how or ("merge" if place in merging else "replace")), []).append(stream)
     commands = []
-    newest_first = sorted(sorted(sets), key=lambda one: one[0], reverse=True)
-    for place, how in sorted(newest_first, key=lambda one: os.path.dirname(one[0])):
-        streams = sets[place, how]
+    names = {(os.path.dirname(os.path.dirname(path)), os.path.basename(path)) for path in backups}
+    for (place, how), streams in sorted(sets.items(), reverse=len(names) < len(backups)):
         directory, name = os.path.split(place)
         repository, account = os.path.dirname(directory), account_of(os.path.basename(directory))
         if not _SET.fullmatch(name):

@@ -28,6 +28,7 @@ from .live.configuration import relaxed_warning
 from .live.consumers import expected_consumers, wait_for_consumers
 from .live.marker import marker_of
 from .live.reservation import reserved_for
+from .merge.log import kept_creation
 from .model import Action, Choice, Plan, Target, wanted_config
 from .origins.followers import Follower
 from .origins.identity import creation_to_keep, sourcing_streams, with_followers
@@ -183,7 +184,9 @@ async def _examine(js: JetStream, job: RestoreJob, create: Plan, existing: Strea
     await require_digest(create.backup)
     backup, name, replace = create.backup, create.name, job.options.replaces(existing)
     existing = dataclasses.replace(existing, config=unfenced(existing.config))
-    existing, of_state, notes = await compare_live_stream(js, backup, existing, job.target.gone_back, replace=replace)
+    existing, of_state, notes = await compare_live_stream(
+        js, backup, existing, job.target.gone_back, replace=replace, restored=kept_creation(js, job, existing)
+    )
     listing: Listing[ConsumerInfo] = Listing(())
     if existing.state.consumer_count:
         listing = await wait_for_consumers(js, name, (), _PATIENCE)

@@ -132,6 +132,7 @@ def test_only_the_origin_of_a_single_server(make_server: MakeServer, tmp_path: P
         assert (result["changed"], causes(result)) == (True, [])
     assert not rounds.restore_stream(server, tmp_path / "APP/ORIGIN", **options)["changed"]
     scene.goes_on()
+    assert rounds.restore_stream(server, tmp_path / "APP/ORIGIN")["warning_kinds"] == ["new_messages"]
 
 
 def test_only_a_work_queue(home: Server | Cluster, tmp_path: Path) -> None:

@@ -34,6 +34,7 @@ findings:
   mixed_lines: test_cluster_shapes.py::test_an_older_meta_leader_among_newer_servers
   only_one_account_seen: test_words_through_each.py::test_one_of_three_is_dead
   placement_cannot_be_met: test_words_through_each.py::test_one_of_three_is_dead
+  restore_unfinished: test_merge_incidents.py::test_a_scheduled_backup_follows_a_killed_merge
   server_unhealthy: test_words_through_each.py::test_three_of_five_are_dead
   several_meta_groups: test_domains.py::test_the_same_names_in_two_domains
   store_nearly_full: test_full_disks.py::test_limits_that_are_reached

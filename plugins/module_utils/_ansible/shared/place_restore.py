@@ -41,8 +41,7 @@ async def restore_from(context: Context, options: AccountRestoreOptions, restore
                 if not context.check_mode:
                     marks.enter_context(using(store, account, required=False))
                 left = frozenset(name for name in selector.names if name not in selector)
-                if options.stream.on_conflict == "merge":
-                    merge_logs.download(store, account, path)
+                merge_logs.download(store, account, path)
                 upload = functools.partial(merge_logs.upload, store, account, path)
                 stream = dataclasses.replace(options.stream, upload_log=upload)
                 return dataclasses.replace(options, stream=stream, arrivals=Prefetcher(path, parts), not_fetched=left)

@@ -66,7 +66,7 @@ class MergeRecord:
     redelivered: Ranges = dataclasses.field(default_factory=Ranges)
     #: All messages of the backup up to this time returned; 0 if options or limits left some out.
     complete_until: int = 0
-    #: It was a plain restore of a protected backup. Only the release of that backup depends on the record.
+    #: It was a plain restore that the stream cannot show. Later merges ignore the record.
     plain: bool = False
 
     def completes(self, manifest: Manifest) -> bool:

@@ -71,33 +71,48 @@ def _losses(account: str) -> dict[str, Vanished]:
     return unconfirmed(newest(listed_sets(account)))
 
 
-async def note_restore(job: RestoreJob) -> None:
-    """Record the complete restore of a protected backup whose messages can be gone again before the next backup.
+def kept_creation(js: JetStream, job: RestoreJob, info: StreamInfo) -> bool:
+    """Whether a stream with new messages has the creation time of its backup only because a restore has kept that."""
+    manifest = job.backup.manifest
+    if manifest is None or manifest.created != info.created or info.last_seq <= job.backup.up_to:
+        return False
+    log = merge_log.load_if_possible(merge_log.log_path(job.backup.path))
+    return any(one.backup == id_of(job.backup) for one in merge_log.in_effect(log, target(js, job), info))
 
-    If that fails, the backup set stays protected.
+
+async def note_restore(job: RestoreJob) -> None:
+    """Record a complete restore where the stream will not show it.
+
+    The messages of a protected backup can be gone again before the next backup, and an origin can have kept its
+    creation time. If the record cannot be written, that backup stays protected, and new messages are a conflict.
     """
-    backup, session = job.backup, job.replaced.session
+    backup, js = job.backup, job.replaced.session.js
     # A drill, which places no sources, restores into a sandbox.
-    complete = job.options.selection.everything and job.options.places_sources and job.name == backup.stream
-    with contextlib.suppress(OSError, NatsError):
-        if complete and removes_messages(backup.config) and is_protected(backup):
-            info = await session.js.stream_info(job.name)
-            at = time_ns(info.answered_at) or time.time_ns()
-            own, created = target(session.js, job), time_ns(info.created)
-            record = MergeRecord(own, at, created, backup.up_to, id_of(backup), complete_until=at, plain=True)
-            merge_log.add(merge_log.log_path(backup.path), [record])
+    if not (backup.manifest and job.options.selection.everything and job.options.places_sources):
+        return
+    with contextlib.suppress(OSError, NatsError, StoreError):
+        protected = removes_messages(backup.config) and job.name == backup.stream and is_protected(backup)
+        if not (protected or (backup.format == "V2" and job.name in job.target.sourced)):
+            return
+        info = await js.stream_info(job.name)
+        if protected or info.created == backup.manifest.created:
+            at, created = time_ns(info.answered_at) or time.time_ns(), time_ns(info.created)
+            record = MergeRecord(
+                target(js, job), at, created, backup.up_to, id_of(backup), complete_until=at, plain=True
+            )
+            await in_thread(lambda _stop: _store(job, [record]))
+
+
+def _store(job: RestoreJob, records: Merges) -> None:
+    if merge_log.add(merge_log.log_path(job.backup.path), records) and job.options.upload_log:
+        job.options.upload_log(job.backup.stream)
 
 
 async def publish(job: RestoreJob) -> list[Note]:
     """Copy the records of this host to the repository. Returns a warning if that fails: it may be read-only."""
-
-    def write(_stop: object) -> None:
-        own = [one for one in _on_this_host(job) if one.backup == id_of(job.backup)]
-        if merge_log.add(merge_log.log_path(job.backup.path), own) and job.options.upload_log:
-            job.options.upload_log(job.backup.stream)
-
     try:
-        await in_thread(write)
+        own = [one for one in _on_this_host(job) if one.backup == id_of(job.backup)]
+        await in_thread(lambda _stop: _store(job, own))
     except (OSError, NatsError, StoreError) as exc:
         text = (
             f"stream {job.name}: its merge is recorded only in {job.replaced.directory.directory}, not in the"

@@ -181,13 +181,14 @@ def is_original(backup: Backup, info: StreamInfo) -> bool | None:
 
 
 async def compare_live_stream(
-    js: JetStream, backup: Backup, info: StreamInfo, gone_back: t.Mapping[str, int], *, replace: bool
+    js: JetStream, backup: Backup, info: StreamInfo, gone_back: t.Mapping[str, int], *, replace: bool, restored: bool
 ) -> tuple[StreamInfo, list[str], list[Note]]:
     """Compare a live stream with a backup; returns the stream as it is now, differences, and warnings.
 
     `gone_back`: the last sequence of each stream that this run restores. Copies of later messages are differences.
+    `restored`: the stream is known to be a restored one, whatever its creation time says.
     """
-    original = is_original(backup, info)
+    original = not restored and is_original(backup, info)
     begun = MARKER in (info.config.get("metadata") or {})
     others = begun or (not replace and original is not True)
     info, found = await compare_content(js, backup, info, others=others, restored=begun, descends=original is True)
