@@ -30,7 +30,11 @@ def test_the_twins_stay_equal(seed, servers):
 
 # At commit f58c5f7, the application cannot declare a merged stream (1, 11) or a restored sourcing stream (5, 13).
 @pytest.mark.parametrize(
-    ("seed", "servers"), [*((one, 1) for one in (1, 5, 10, 11, 13, 48)), pytest.param(116, 3, marks=pytest.mark.slow)]
+    ("seed", "servers"),
+    [
+        *((one, 1) for one in (1, 5, 10, 11, 13, 48)),
+        *(pytest.param(one, 3, marks=pytest.mark.slow) for one in (116, 1698)),
+    ],
 )
 def test_an_ordinary_account_survives_two_losses(seed, servers):
     case = draw(seed, servers=servers, family="ordinary")
