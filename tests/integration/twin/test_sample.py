@@ -80,11 +80,16 @@ def test_a_restored_interest_stream_does_not_copy_again_what_nobody_wanted():
 
 
 def test_a_restore_warns_if_the_consumer_of_a_source_may_send_such_messages_again():
+    require_equal_twins("unwanted-copy-own-consumer", verb={"do": "full_backup", "on_conflict": "replace"})
+
+
+def test_it_also_warns_after_an_incremental_backup():
+    """This restore waits 10 s, until the server has deleted the consumer of the backup."""
     require_equal_twins("unwanted-copy-own-consumer")
 
 
-def require_equal_twins(name):
+def require_equal_twins(name, **changes):
     path = Path(__file__).with_name("cases") / f"{name}.json"
-    case = Case(**json.loads(path.read_text(encoding="utf-8")))
+    case = Case(**json.loads(path.read_text(encoding="utf-8")) | changes)
     twins, error = play(case, collections_path())
     assert error is None, f"{report(case, twins, error)}\nShrink it: make twin TWIN_ARGS='--case {path}'"
