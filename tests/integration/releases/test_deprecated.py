@@ -56,8 +56,8 @@ def test_playbooks(make_server, tmp_path):
     before = oracle.picture(server, ["JOBS", "ORDERS"])
     ran = runbooks.run("account_backup", natsops_exclude=["KV_*"])
     assert (ran.code, ran.recap["changed"], "deprecated" in ran.output) == (0, 1, True), ran.output
-    assert sorted(path.name for path in (tmp_path / "APP").iterdir()) == ["COPY", "GONE", "JOBS", "ORDERS"]
-    rounds.delete(server, ["KV_settings", "COPY", "GONE", "JOBS"])
+    assert sorted(path.name for path in (tmp_path / "APP").iterdir()) == ["COPY", "GONE", "JOBS", "NEWS", "ORDERS"]
+    rounds.delete(server, ["KV_settings", "COPY", "GONE", "JOBS", "NEWS"])
     rounds.publish(server, "ORDERS.new", b"since")
     ran = runbooks.run("account_restore", natsops_streams=["JOBS", "ORDERS"], natsops_on_conflict="replace")
     assert ran.code == 0, ran.output

@@ -19,7 +19,7 @@ from twin.server_bugs import BUGS
 
 @pytest.mark.parametrize("name", PLANTED)
 def test_a_planted_bug_applies(name):
-    ast.parse(PLANTED[name].applied(CHECKOUT))
+    assert ast.parse(PLANTED[name].applied(CHECKOUT)).body
 
 
 def test_each_server_bug_has_a_reproduction_and_a_use():
