@@ -229,9 +229,9 @@ class Execution:
     async def _try_out(self) -> None:
         """Let the server show with empty trial streams what no request could ask."""
         plan = self.plan
-        async with trials_for(self._js, plan.name):
-            self.choice = await tried_out(self._js, self._job, plan)
-            if plan.deletes:
+        self.choice = await tried_out(self._js, self._job, plan)
+        if plan.deletes:
+            async with trials_for(self._js, plan.name):
                 await try_with_probe(self._js, plan.backup.consumers, plan.config, plan.existing)
 
     async def _take_up_restored(self) -> None:

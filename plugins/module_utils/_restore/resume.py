@@ -20,7 +20,7 @@ from .live.fence import give_subjects_back
 from .live.marker import RestoreLock, marker_of, require_other_run_ended
 from .live.reservation import Reservation
 from .origins.positions import remove_placeholders
-from .preflight.relax import probe_name, trial_name
+from .preflight.relax import TRIALS, probe_name, trial_name
 
 Lock = t.Callable[[], t.Awaitable[RestoreLock]]
 
@@ -36,7 +36,7 @@ async def recover(js: JetStream, job: RestoreJob, reservation: Reservation, lock
         info = await js.find_stream(name)
     if info is not None and marker_of(info):
         info = await _after_other_run(js, info, check=job.check)
-    probes = (probe_name(name), trial_name(js, name))
+    probes = {probe_name(name), *(trial_name(js, name, number) for number in range(TRIALS))}
     for probe in [one.name for one in streams.items if one.name in probes and marker_of(one)]:
         job = dataclasses.replace(job, target=job.target.with_stream(probe, None))
         if not job.check:

@@ -5,6 +5,8 @@
 
 from __future__ import annotations
 
+import asyncio
+
 import pytest
 
 from integration.site import application_kit as app
@@ -185,3 +187,26 @@ def test_fewer_replicas_are_named_only_on_the_site_that_has_them(server_version,
             assert warned(kit.run("switch", b, a, tmp_path, check=check)) == [("declaration_fails", "ORDERS", None)]
         assert warned(kit.run("switch", a, b, tmp_path)) == []
         declare(a, stream)
+
+
+def test_a_switchover_deletes_no_name_twice(tmp_path):
+    """Behind a leafnode, a restore tries the free space and the configuration with one stream each."""
+    with Sites("2.12.15") as sites:
+        a, b = sites.origin, sites.standby
+        declare(a, ORDERS)
+        kit.publish(a, "orders.a", 1)
+        app.mirrored(sites, "ORDERS")
+
+        async def deletions():
+            client = await oracle.connect(a)
+            try:
+                heard = await client.subscribe("$JS.EVENT.ADVISORY.STREAM.DELETED.*")
+                await client.flush()
+                await asyncio.to_thread(kit.run, "switch", b, a, tmp_path)
+                await client.flush()
+                return [(await heard.next_msg()).subject for _ in range(heard.pending_msgs)]
+            finally:
+                await client.close()
+
+        trials = [one for one in oracle.run(deletions()) if "natsops_probe" in one]
+        assert len(trials) == len(set(trials)) == 2

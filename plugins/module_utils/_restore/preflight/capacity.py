@@ -26,7 +26,7 @@ from ..._nats.space import NO_PEERS, STALE_STATS
 from ..._repository.errors import RestoreError
 from ..model import Choice, Target
 from .consumers import ConsumerCheck, of_clients
-from .relax import Requests
+from .relax import TRIALS, Requests
 from .server_space import can_reserve, is_on_every_server, is_single
 from .sizing import Consumers, ways, written
 from .trial import can_place
@@ -239,5 +239,5 @@ async def all_fit(js: JetStream, target: Target, streams: t.Sequence[StreamInfo]
                 bool(await can_reserve(js, live[0].config if live else config, more, next(iter(live), None)))
             )
         else:
-            verdicts.append(None if check else await can_place(js, config, more))
+            verdicts.append(None if check else await can_place(js, config, more, TRIALS - 1))
     return False if False in verdicts else all(verdicts) or None

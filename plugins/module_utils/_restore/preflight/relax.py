@@ -20,6 +20,8 @@ from ..._repository.checks.compare import MARKER
 from ..live.configuration import before_sealing, still_relaxed
 from ..recover.recreated import held_subjects
 
+#: So many names are used for the trials of one stream, and searched for leftovers.
+TRIALS = 16
 _OF_SERVERS = ("$JS.>", "$JSC.>", "$NRG.>", "$SYS.>")
 # Fields that the trial stream leaves out. They would make it copy messages, refer to the real subjects, or reserve
 # space that the old stream still uses.
@@ -39,12 +41,12 @@ def may_create(js: JetStream, name: str) -> bool:
     return all(may_publish(js.permissions, f"{js.prefix}.STREAM.{verb}.{name}") for verb in ("CREATE", "DELETE"))
 
 
-def trial_name(js: JetStream, stream: str) -> str:
-    """The name of the trial stream. It differs from that of the reservation, unless the permissions allow only one.
+def trial_name(js: JetStream, stream: str, number: int = 0) -> str:
+    """The name of a trial stream. Each trial of a run has its own, unless the permissions allow only `probe_name`.
 
     A server that deletes one name twice in quick succession can leave its directory behind, and then fails /healthz.
     """
-    name = probe_name(f"{stream} trial")
+    name = probe_name(f"{stream} trial {number % TRIALS}")
     return name if may_create(js, name) else probe_name(stream)
 
 

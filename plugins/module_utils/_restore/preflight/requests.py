@@ -24,7 +24,7 @@ from ..selective import accepts_v2
 from .capacity import Capacity, Load, NoSpaceError
 from .relax import Requests, keep_publishers_out, keep_readers_out, relax
 from .sizing import written
-from .trial import can_place
+from .trial import can_place, trials_for
 
 
 def plain_requests(js: JetStream, config: Json, backup: Backup) -> Requests:
@@ -128,8 +128,10 @@ async def tried_out(js: JetStream, job: RestoreJob, plan: Plan) -> Choice:
         return choice
     held = capacity_for(js, job, plan.existing).held(plan.config)
     sizes = [max(way.peak, least) - held for way in choice.ways]
-    for size in dict.fromkeys(sizes):
-        placed = size <= 0 or await can_place(js, plan.config, size, STALE_STATS if size == min(sizes) else 0)
+    for number, size in enumerate(dict.fromkeys(sizes), 1):
+        wait = STALE_STATS if size == min(sizes) else 0
+        async with trials_for(js, plan.name, number):
+            placed = size <= 0 or await can_place(js, plan.config, size, number, wait)
         if placed is not False:
             first, *later = choice.ways[sizes.index(size) :]
             return Choice(first, tuple(later), proven=bool(placed))

@@ -120,9 +120,9 @@ async def try_with_probe(
         await _delete(js, probe["name"])
 
 
-async def can_place(js: JetStream, config: Json, size: int, wait: float = 0) -> bool | None:
+async def can_place(js: JetStream, config: Json, size: int, number: int, wait: float = 0) -> bool | None:
     """Whether a cluster places an empty trial stream that reserves `size` bytes; `None` if it cannot be tried."""
-    probe = probe_config(config, trial_name(js, config["name"]))
+    probe = probe_config(config, trial_name(js, config["name"], number))
     if not may_create(js, probe["name"]):
         return None
     try:
@@ -146,15 +146,15 @@ async def _create(js: JetStream, probe: Json, size: int, wait: float) -> bool:
 
 
 @contextlib.asynccontextmanager
-async def trials_for(js: JetStream, stream: str) -> t.AsyncIterator[None]:
-    """Around trials: if the creation of a trial stream times out, find out why, and remove it."""
+async def trials_for(js: JetStream, stream: str, number: int = 0) -> t.AsyncIterator[None]:
+    """Around a trial: if the creation of a trial stream times out, find out why, and remove it."""
     try:
         yield
     except RequestTimeoutError:
         try:
-            await require_leader(js, stream, trial_name(js, stream))
+            await require_leader(js, stream, trial_name(js, stream, number))
         finally:
-            await _delete(js, trial_name(js, stream))
+            await _delete(js, trial_name(js, stream, number))
         raise
 
 
