@@ -73,8 +73,11 @@ async def back_up_set(session: Session, path: str, mode: str) -> None:
     from ansible_collections.natsops.jetstream.plugins.module_utils._backup.account import AccountOptions
     from ansible_collections.natsops.jetstream.plugins.module_utils._backup.options import BackupOptions
     from ansible_collections.natsops.jetstream.plugins.module_utils._backup.sets import SetBackup
+    from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.repository import (
+        DirectoryRepository,
+    )
 
-    run = SetBackup(session, path, AccountOptions(stream=BackupOptions(mode=mode)), check=False)
+    run = SetBackup(session, DirectoryRepository(path), AccountOptions(stream=BackupOptions(mode=mode)), check=False)
     results, _warnings = await run.run()
     assert all(result.failure is None for result in results), [r.reason for r in results if r.failure]
     print(json.dumps({"changed": sum(result.changed for result in results), "streams": len(results)}))

@@ -48,9 +48,9 @@ ALLOWED = {
     ),
     "It is a shortcut. In doubt, the strict check follows.": (
         "_backup/continuous.py:current",
-        "_backup/stream.py:_intact",
-        "_backup/stream.py:described",
-        "_backup/stream.py:glance",
+        "_repository/local/previous.py:_intact",
+        "_repository/local/previous.py:described",
+        "_repository/local/previous.py:glance",
     ),
     "It writes a note that is not essential. In doubt, the set stays.": (
         "_backup/continuous.py:_has_own_notes",
@@ -63,6 +63,7 @@ ALLOWED = {
         "_backup/continuous.py:_close",
         "_repository/local/directory.py:__exit__",
         "_repository/local/held.py:close",
+        "_repository/records.py:delete",
         "_repository/local/lock_file.py:release",
         "_repository/remote/download.py:fetched",
     ),

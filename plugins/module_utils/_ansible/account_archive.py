@@ -18,8 +18,8 @@ import typing as t
 from .._backup.account import AccountOptions
 from .._backup.continuous import Follow, Followed
 from .._backup.options import BackupOptions
+from .._backup.plan import MOST_MOMENTS
 from .._backup.sets import SetBackup
-from .._backup.stream import MOST_MOMENTS
 from .._base.directories import directory
 from .._base.files import make_directories
 from .._base.lookup import status
@@ -34,6 +34,7 @@ from .._render import metrics
 from .._repository.errors import BackupError, LockedError, LockLostError
 from .._repository.local.directory import normal_path, os_errors
 from .._repository.local.lock_file import LockFile
+from .._repository.local.repository import DirectoryRepository
 from .._repository.local.wrong_path import account_path, check_backup_path
 from .argspec import CRITICAL, PROGRESS, ArgumentSpec, critical, named, positive
 from .backup_metrics import check_dest, write_samples
@@ -120,7 +121,7 @@ async def _take(lock: LockFile, patience: float) -> None:
 async def _predict(context: Context, path: str, options: AccountOptions) -> Outcome:
     """What the first interval would do."""
     async with Session(context.connection) as session:
-        run = SetBackup(session, path, options, check=True)
+        run = SetBackup(session, DirectoryRepository(path), options, check=True)
         results, notes = await run.run()
         values: Json = {
             "path": path,

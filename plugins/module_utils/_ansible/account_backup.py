@@ -9,8 +9,8 @@ from __future__ import annotations
 import typing as t
 
 from .._backup.account import AccountBackup, AccountOptions
+from .._backup.plan import AS_BEFORE
 from .._backup.sets import SetBackup
-from .._backup.stream import AS_BEFORE
 from .._base.notes import Note
 from .._base.paths import is_address
 from .._nats.errors import OptionsError
@@ -20,12 +20,14 @@ from .._repository.errors import BackupError
 from .._repository.local.directory import normal_path
 from .._repository.local.vanished import vanished_json
 from .._repository.local.wrong_path import account_path, check_backup_path
+from .._repository.repository import Repository
 from .._repository.results import StreamResult, all_warnings, result_json, summary_of_failures
 from .._repository.selection import shard_of
 from .argspec import COPIES, SHARD, ArgumentSpec, named, positive
 from .module import Context, Outcome
 from .shared.backup import TRANSFER, backup_options, counts
 from .shared.lock import LOCK, lock_streams, under_lock
+from .shared.repository import in_repository
 from .shared.sentences import backup_sentence
 
 ACCOUNT_BACKUP = ArgumentSpec(
@@ -75,24 +77,30 @@ async def account_backup(context: Context) -> Outcome:
         )
     if params["mode"] == AS_BEFORE and not params["sets"]:
         raise OptionsError("mode as_before follows the newest set. Set sets to true, or choose another mode.")
-    if is_address(params["path"]):
-        from .shared.place_backup import back_up_into  # noqa: PLC0415  only places need it, and it loads slowly
+    check, allow_empty, given_up = context.check_mode, params["allow_empty"], tuple(params["given_up"])
 
-        return await back_up_into(context, options, _back_up)
-    if odd := [name for name in ("recipients", "lock_days") if params[name]]:
-        raise OptionsError(f"{odd[0]} is for a place, and path is a directory. Give it to jetstream_backup_copy.")
-    path = normal_path(params["path"])
-    path = account_path(path) if params["sets"] else path
-    check_backup_path(path, sets=params["sets"])
-    check, allow_empty = context.check_mode, params["allow_empty"]
+    async def work(repository: Repository) -> Outcome:
+        def make(session: Session) -> AccountBackup:
+            if not params["sets"]:
+                return AccountBackup(session, repository.path, options, check=check, allow_empty=allow_empty)
+            return SetBackup(session, repository, options, check=check, allow_empty=allow_empty, given_up=given_up)
 
-    def make(session: Session) -> AccountBackup:
-        if not params["sets"]:
-            return AccountBackup(session, path, options, check=check, allow_empty=allow_empty)
-        given_up = tuple(params["given_up"])
-        return SetBackup(session, path, options, check=check, allow_empty=allow_empty, given_up=given_up)
+        return await _back_up(context, repository.address, make)
 
-    return await _back_up(context, path, make)
+    return await in_repository(_checked_path(params["path"], options, sets=params["sets"]), params, work)
+
+
+def _checked_path(path: str, options: AccountOptions, *, sets: bool) -> str:
+    if not is_address(path):
+        path = account_path(normal_path(path)) if sets else normal_path(path)
+        check_backup_path(path, sets=sets)
+    elif not sets:
+        raise OptionsError("path is the address of a place, and a place has only sets. Set sets to true.")
+    elif options.shard:
+        raise OptionsError(
+            "shard_hosts needs a directory that lasts, and path is the address of a place. Leave it out."
+        )
+    return path
 
 
 async def _back_up(context: Context, path: str, make: t.Callable[[Session], AccountBackup]) -> Outcome:

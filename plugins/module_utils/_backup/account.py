@@ -34,6 +34,7 @@ from .._repository.local.directory import (
     looks_like_backup,
     os_errors,
 )
+from .._repository.local.previous import DIRECTORIES
 from .._repository.local.set_file import SetFile
 from .._repository.local.sets import load_head
 from .._repository.local.stream_directory import (
@@ -46,11 +47,13 @@ from .._repository.local.stream_directory import (
 from .._repository.manifest import Manifest, load_manifest
 from .._repository.results import StreamResult, failed
 from .._repository.selection import Selector, Shard
+from .._repository.writer import PreviousBackups
 from .options import BackupOptions, check_sizes
 from .order import Count, Order, Positions, left_behind, other_accounts
+from .plan import Target, glances
 from .preflight import check_memory, is_incomplete, release_line_notes, restore_unfinished
 from .slots import USUAL, Slots
-from .stream import glances, predict_backup, transfer_if_changed
+from .stream import predict_backup, transfer_if_changed
 
 _STOPPED = "an earlier stream failed and on_error is stop"
 
@@ -93,6 +96,7 @@ class AccountBackup:
         self._restoring: set[str] = set()
         self._glanced: dict[str, Manifest | None] = {}
         self._glances = True
+        self._backups: PreviousBackups = DIRECTORIES
         self._order: Order | None = None
         #: Why the streams of this run may not fit together.
         self._doubts: list[Note] = []
@@ -205,7 +209,8 @@ class AccountBackup:
         slots = Slots(self._session.js, self._options.parallel, exact=self._options.on_error == "stop")
         meter.plan([info.bytes for info in chosen])
         if self._glances:
-            self._glanced = await glances({info.name: self._place(info.name) for info in chosen}, self._options.stream)
+            paths = {info.name: self._place(info.name) for info in chosen}
+            self._glanced = await glances(self._backups, paths, self._options.stream)
 
         async def take(infos: t.Sequence[StreamInfo]) -> list[StreamResult]:
             return await asyncio.gather(*(self._back_up(info, slots, staging, committer, writer) for info in infos))
@@ -327,9 +332,7 @@ class AccountBackup:
         except BackupError as exc:
             return StreamResult(info.name, "skipped", path, reason=exc.message, failure=exc)
         try:
-            return await predict_backup(
-                self._session, info, path, self._options_for(info), self._glanced.get(info.name)
-            )
+            return await predict_backup(self._session, info, Target(path, self._backups), self._options_for(info))
         except (NatsError, UnreadableError) as exc:
             return failed(info.name, path, exc)
 
@@ -342,8 +345,8 @@ class AccountBackup:
         writer: Worker,
     ) -> StreamResult:
         path, options = self._place(info.name), self._options_for(info)
-        known = self._glanced.pop(info.name, None)
-        slot, snapshot_slot = slots.of(info, known if options.mode == "incremental" else None)
+        target = Target(path, self._backups, self._glanced.pop(info.name, None))
+        slot, snapshot_slot = slots.of(info, target.glanced if options.mode == "incremental" else None)
         with committer.expecting() if committer else contextlib.nullcontext():
             async with slot:
                 if self._stop:
@@ -355,7 +358,7 @@ class AccountBackup:
                 try:
                     with meter.stream(info.name, info.bytes):
                         result = await transfer_if_changed(
-                            self._session, info, path, options, staging, writer, known, snapshot_slot
+                            self._session, info, target, options, staging, writer, snapshot_slot
                         )
                 except (NatsError, UnreadableError) as exc:
                     return await self._failure(info.name, path, exc)

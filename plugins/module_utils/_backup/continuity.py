@@ -20,7 +20,7 @@ from .._nats.session import Session
 from .._repository.checks.compare import went_back
 from .._repository.local import merge_log
 from .._repository.manifest import Manifest
-from .._snapshot.states import gained_older, of_backup, time_ns
+from .._snapshot.states import gained_older, is_recreated, of_backup, time_ns
 
 _REMOVING = ("max_msgs", "max_bytes", "max_age", "max_msgs_per_subject", "allow_rollup_hdrs", "allow_msg_ttl")
 
@@ -88,6 +88,23 @@ async def merged_since(session: Session, manifest: Manifest, info: StreamInfo, p
         return window.stop > before.last_seq and len(window) > before.last_seq - before.first_seq
     # A plain restore of the backup has no later message from before its own creation.
     return end.after is not None and time_ns(end.after.time) < time_ns(info.created)
+
+
+def is_earlier_state(manifest: Manifest, info: StreamInfo) -> bool:
+    """Whether a stream that was rolled back begins like its backup, as after a point-in-time restore."""
+    live, before = (of_backup("", info.name, one.state, {}) for one in (info, manifest))
+    return live.messages > 0 and not is_recreated(live, before)
+
+
+async def has_same_history(session: Session, manifest: Manifest, info: StreamInfo, path: str) -> bool:
+    """Whether a stream is the one of this backup, or was restored or merged from it."""
+    if not manifest.state.messages:  # no stream counts as rolled back from an empty backup
+        return manifest.created == info.created or 0 < manifest.state.last_seq <= info.last_seq
+    return (
+        not went_back(manifest, info.state, info.config)
+        or is_earlier_state(manifest, info)
+        or await merged_since(session, manifest, info, path)
+    )
 
 
 async def has_recovered(session: Session, manifest: Manifest, info: StreamInfo, path: str) -> bool:

@@ -34,18 +34,17 @@ from .._repository.local.directory import CHECKED, DATA_V1, DATA_V2, DRILLED, MA
 from .._repository.local.held import needed_sets
 from .._repository.local.new_set import link_stream, publish_set, remove_set, removing
 from .._repository.local.prune import pin_path
+from .._repository.local.repository import DirectoryRepository
 from .._repository.local.set_file import Member, SetFile, member_of, set_path
 from .._repository.local.sets import LATEST, BackupSet, is_set_name, listed_sets, newest
 from .._repository.local.stream_directory import directory_of
 from .._repository.manifest import Manifest, load_manifest
 from .._repository.results import StreamResult
-from .._snapshot.states import is_recreated, of_backup
 from .account import AccountOptions
-from .continuity import merged_since
+from .continuity import is_earlier_state, merged_since
 from .order import Positions
 from .sets import SetBackup
 from .slots import Slots
-from .stream import glance
 
 # How many failed intervals and how many warnings the result lists.
 _LISTED = 100
@@ -250,7 +249,7 @@ class Interval(SetBackup):
     """One backup of an account in a row of many. `known` goes from one to the next."""
 
     def __init__(self, session: Session, path: str, options: AccountOptions, known: Known) -> None:
-        super().__init__(session, path, options, check=False)
+        super().__init__(session, DirectoryRepository(path), options, check=False)
         self._known = known
         self._same = known.current
         self._glances = not self._same
@@ -345,7 +344,7 @@ class Interval(SetBackup):
                 if await merged_since(self._session, manifest, info, os.path.join(self._path, LATEST, info.name)):
                     continue
                 found[info.name] = "it went back"
-                if not marked and known.is_earlier(info):
+                if not marked and is_earlier_state(manifest, info):
                     settled.add(info.name)
         moment = time.monotonic()
         # While a restore is running, nobody has decided that the streams stay away.
@@ -384,7 +383,7 @@ class Interval(SetBackup):
         first = not track.looked
         if self._same and track.manifest and track.manifest.state.last_seq != info.state.last_seq:
             # A thread costs more than this look. The manifest is parsed only if its file has other bytes now.
-            self._glanced[info.name] = glance(self._place(info.name), info.name, known=track.manifest)
+            self._glanced[info.name] = self._backups.glance(self._place(info.name), info.name, known=track.manifest)
         result = await super()._back_up(info, slots, staging, committer, writer)
         if result.status == "unchanged":
             track.seen = (info.created, info.config, info.state)
@@ -558,14 +557,6 @@ class Known:
             return False
         manifest = self.manifest(info.name)
         return manifest is not None and went_back(manifest, info.state, info.config)
-
-    def is_earlier(self, info: StreamInfo) -> bool:
-        """Whether a stream begins with the same message as before: somebody restored an earlier moment on purpose."""
-        manifest = self.manifest(info.name)
-        if manifest is None:
-            return False
-        live, before = (of_backup("", info.name, state, {}) for state in (info.state, manifest.state))
-        return live.messages > 0 and not is_recreated(live, before)
 
     @property
     def current(self) -> bool:

@@ -29,7 +29,7 @@ from .._repository.checks.files import consistency_problems
 from .._repository.checks.suspect import Suspicion
 from .._repository.errors import SnapshotError, VerificationError
 from .._repository.local.directory import BACKUP_JSON, DATA_V1, DATA_V2, MANIFEST
-from .._repository.manifest import ConsumerRecord, FileDigest, Manifest, SourceRecord, readable
+from .._repository.manifest import MOST_DELETED, ConsumerRecord, FileDigest, Manifest, SourceRecord, readable
 from .._repository.results import StreamResult
 from .._snapshot.check.file import check_file
 from .._snapshot.check.quick import settle_end
@@ -266,7 +266,7 @@ class Judgement:
         if "deleted" not in self.after:
             return None
         pairs = Ranges.of(sorted(self.after["deleted"])).pairs
-        return pairs if len(pairs) <= _FEW_DELETED else None
+        return pairs if len(pairs) <= MOST_DELETED else None
 
 
 def needs_report(state: StreamState) -> bool:

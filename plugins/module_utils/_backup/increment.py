@@ -9,15 +9,13 @@ from __future__ import annotations
 import contextlib
 import dataclasses
 import functools
-import hashlib
 import io
-import itertools
 import os
 import time
 import typing as t
 
-from .._base.directories import link_file, remove_path
-from .._base.files import DATA, create_file, make_directory, read_pieces, write_chunks, write_new
+from .._base.directories import remove_path
+from .._base.files import create_file, make_directory, write_new
 from .._base.notes import Note
 from .._base.threads import Worker, in_thread
 from .._base.times import format_ns, now
@@ -29,15 +27,15 @@ from .._repository.checks.backup import Backup, inspect
 from .._repository.checks.compare import keeps_position
 from .._repository.errors import SnapshotError
 from .._repository.local.consumer_states import given_up
-from .._repository.local.directory import BACKUP_JSON, BASE_JSON, DATA_V2, MANIFEST, TAILS
+from .._repository.local.directory import BACKUP_JSON, DATA_V2, MANIFEST
 from .._repository.local.merge import merge_in_place
-from .._repository.manifest import ConsumerRecord, FileDigest, Manifest, digest_of, readable, tails_of
+from .._repository.local.previous import DIRECTORIES
+from .._repository.manifest import MOST_DELETED, ConsumerRecord, Manifest, digest_of, readable, tails_of
 from .._repository.results import StreamResult
+from .._repository.writer import ChainEnd, Increment, PreviousBackups
 from .._snapshot.errors import FormatError
-from .._snapshot.increments.join import count_to_join
-from .._snapshot.increments.reader import Moment, last_moment
-from .._snapshot.increments.writer import BEGIN, TailWriter
-from .._snapshot.ranges import Ranges
+from .._snapshot.increments.reader import Moment
+from .._snapshot.increments.writer import TailWriter
 from .._snapshot.reader import open_snapshot
 from .._snapshot.v2.reader import Message
 from .._snapshot.v2.writer import V2Writer
@@ -67,6 +65,7 @@ async def take_increment(
     worker: Worker,
     config: Json | None = None,
     limits: Limits | None = None,
+    previous: PreviousBackups = DIRECTORIES,
 ) -> StreamResult | str:
     """Write an increment behind the backup `before` into the empty directory `stage`.
 
@@ -75,8 +74,9 @@ async def take_increment(
     """
     started = now()
     manifest = t.cast("Manifest", before.manifest)
+    chain_end = functools.partial(previous.chain_end, before)
     try:
-        last = moment_before(before) if _ends_short(manifest) else await worker.call(lambda: moment_before(before))
+        last = chain_end() if _ends_short(manifest) else await worker.call(chain_end)
     except (FormatError, OSError) as exc:
         return Note(
             "continuity_broken",
@@ -84,11 +84,10 @@ async def take_increment(
             cause="increment_damaged",
             stream=source.info.name,
         )
-    writer = IncrementWriter(before, stage)
+    writer = IncrementWriter(before, stage, previous)
     done = False
     try:
-        gone = None if manifest.deleted is None else Ranges((one, other) for one, other in manifest.deleted)
-        known = Before(manifest.created, manifest.state, last.gone if last else gone)
+        known = Before(manifest.created, manifest.state, last.deleted)
         sources = await read_sources(js, source.info)
         head = await read_tail(
             js,
@@ -124,7 +123,6 @@ async def take_increment(
             started_at=started,
             finished_at=now(),
             max_payload=_payload(js, manifest),
-            deleted=None,
             sources=sources,
         )
         finish = functools.partial(writer.finish, moment, about)
@@ -151,9 +149,9 @@ async def take_increment(
     )
 
 
-def _later(head: Head, last: Moment | None) -> int:
+def _later(head: Head, last: ChainEnd) -> int:
     """The time of a new moment. It is later than all before it, so that a time names one state. Raises TailError."""
-    earliest = last.time_ns + 1 if last else 0
+    earliest = last.time_ns + 1
     if earliest - head.time_ns > _CLOCK:
         raise ContinuityError(
             head.info.name, f"its last backup is from the future: {format_ns(earliest)}. A clock went back."
@@ -320,7 +318,7 @@ def _remove(path: str) -> None:
 
 
 # ------------------------------------------------------------
-# Writes the directory of a backup with one more increment. The files of the earlier backup become hard links.
+# Writes the directory of a backup with one more increment.
 
 
 def _ends_short(manifest: Manifest) -> bool:
@@ -330,21 +328,14 @@ def _ends_short(manifest: Manifest) -> bool:
     return any(file.name == name and file.size - manifest.chain["last_at"] < _SHORT for file in manifest.files)
 
 
-def moment_before(backup: Backup) -> Moment | None:
-    """The last moment of a backup's increments; `None` for a full backup. Raises FormatError and OSError."""
-    manifest = t.cast("Manifest", backup.manifest)
-    if manifest.chain is None:
-        return None
-    return last_moment(os.path.join(backup.path, tails_of(manifest)[-1]), manifest.chain["last_at"])
-
-
 class IncrementWriter:
     """Writes an increment behind the backup `before` into the empty directory `stage`.
 
     Call `keeps`, or else `messages`, as often as needed, then `finish`. The calls may come from a thread.
     """
 
-    def __init__(self, before: Backup, stage: str) -> None:
+    def __init__(self, before: Backup, stage: str, previous: PreviousBackups) -> None:
+        self._previous = previous
         self._before = before
         self._manifest = t.cast("Manifest", before.manifest)
         self._stage = stage
@@ -398,52 +389,19 @@ class IncrementWriter:
         memory = io.BytesIO()
         file, writer = self._disk or self._begin(memory)
         position, size = writer.finish(moment), file.tell()
-        before = {one.name: one for one in self._manifest.files}
-        tails = tails_of(self._manifest)
-        joined = count_to_join([before[name].size for name in tails], size)
-        kept, last = tails[: len(tails) - joined], tails[len(tails) - joined :]
-        files = [self._link(before[name], name) for name in before if name not in last]
-        files.append(self._join([before[one] for one in last], TAILS[len(kept)], memory.getvalue()))
-        position += files[-1].size - size
+        increment = Increment(size, memory.getvalue(), self._new if self._disk else "")
+        file.close()
+        files = self._previous.append(self._before, increment, self._stage)
         chain = self._manifest.chain or _new_chain(self._manifest)
+        position += files[-1].size - size
         manifest = dataclasses.replace(
             manifest,
-            files=tuple(files),
-            chain={**chain, "moments": chain["moments"] + 1, "last_at": position},
+            files=files,
+            chain={**chain, "moments": chain["moments"] + 1, "last_at": position, "time_ns": moment.time_ns},
+            deleted=moment.gone.pairs if moment.state.num_deleted <= MOST_DELETED else None,
         )
         write_new(os.path.join(self._stage, MANIFEST), manifest.dump())
         return manifest, size
-
-    def _link(self, file: FileDigest, name: str) -> FileDigest:
-        own = BASE_JSON if name == BACKUP_JSON else name
-        source, target = os.path.join(self._before.path, name), os.path.join(self._stage, own)
-        link_file(source, target, DATA)
-        return dataclasses.replace(file, name=own)
-
-    def _join(self, earlier: t.Sequence[FileDigest], name: str, short: bytes) -> FileDigest:
-        """Make the file `name` of earlier files, with the increment behind them. `short`: it, if it is in memory."""
-        target = os.path.join(self._stage, name)
-        own: t.Iterable[bytes] = (short,)
-        if self._disk is not None:
-            self._disk[0].close()
-            if not earlier:
-                os.rename(self._new, target)
-                return digest_of(target)
-            own = read_pieces(self._new, DATA, _COPY)
-        hasher, size = hashlib.sha256(), 0
-
-        def pieces() -> t.Iterator[bytes]:
-            nonlocal size
-            files = (_verified(self._before.path, one) for one in earlier)
-            for piece in itertools.chain((BEGIN,), *map(_without_beginning, (*files, own))):
-                hasher.update(piece)
-                size += len(piece)
-                yield piece
-
-        write_chunks(target, pieces(), sync=False)
-        if self._disk is not None:
-            os.unlink(self._new)
-        return FileDigest(name, size, hasher.hexdigest())
 
 
 def _new_chain(base: Manifest) -> Json:
@@ -454,21 +412,3 @@ def _new_chain(base: Manifest) -> Json:
         "sources": [vars(one) for one in base.sources],
     }
     return {**chain, **{key: records for key, records in more.items() if records}}
-
-
-def _without_beginning(pieces: t.Iterable[bytes]) -> t.Iterator[bytes]:
-    skip = len(BEGIN)
-    for piece in pieces:
-        yield piece[skip:]
-        skip = max(skip - len(piece), 0)
-
-
-def _verified(directory: str, expected: FileDigest) -> t.Iterator[bytes]:
-    """The content of a file. Raises FormatError at its end if it is not as `expected`."""
-    hasher = hashlib.sha256()
-    for piece in read_pieces(os.path.join(directory, expected.name), DATA, min(_COPY, expected.size)):
-        hasher.update(piece)
-        yield piece
-    # Damage must not get a new digest that fits.
-    if hasher.hexdigest() != expected.sha256:
-        raise FormatError("tail_invalid", "it was changed after it was written", expected.name)

@@ -2,52 +2,49 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Backs up an account into a repository. A run that finds a change adds a set; unchanged backups are hard links."""
+"""Backs up an account into a repository. A change adds a set, which shares the unchanged backups."""
 
 from __future__ import annotations
 
+import asyncio
 import contextlib
 import dataclasses
 import datetime
 import os
 import typing as t
 
-from .._base.directories import directory, remove_path
-from .._base.files import make_directories
-from .._base.lookup import is_link
 from .._base.notes import Note
-from .._base.threads import Worker
+from .._base.threads import Worker, in_thread
 from .._base.times import now
 from .._nats.errors import NatsError
 from .._nats.model import Listing, StreamInfo, StreamState
 from .._nats.session import Session
 from .._repository.checks.compare import advised
-from .._repository.local.damage import loss_warnings, move_latest_aside
-from .._repository.local.directory import Staging, has_increments, os_errors
-from .._repository.local.new_set import clear_unfinished, link_stream, link_verified, point_latest, publish_set
-from .._repository.local.set_file import Member, SetFile, Vanished, is_complete, member_of, store
+from .._repository.local.commit import Committer
+from .._repository.local.directory import Staging
+from .._repository.local.set_file import Member, SetFile, Vanished, is_complete, member_of
 from .._repository.local.sets import (
     LATEST,
     BackupSet,
-    check_repository,
-    listed_sets,
     newest,
-    refuse_newer_set,
     set_name,
 )
 from .._repository.local.stream_directory import directory_of
 from .._repository.local.vanished import loss_notes, vanished_streams
 from .._repository.manifest import load_manifest
+from .._repository.repository import Repository
 from .._repository.results import StreamResult
 from .._snapshot.states import traits_of
+from .._store.place import StoreError
 from .account import AccountBackup, AccountOptions
-from .continuity import has_recovered, merged_since
+from .continuity import has_recovered, has_same_history, merged_since
 from .order import left_behind
-from .stream import AS_BEFORE
+from .plan import AS_BEFORE
+from .slots import Slots
 
 
 class SetBackup(AccountBackup):
-    """One run over the streams of an account, into the account's directory of a repository. Use `run` once.
+    """One run over the streams of an account, into its repository. Use `run` once.
 
     `set`: the name of the new set, or of the newest one if nothing has changed. In check mode it is empty if a new set
     would be added.
@@ -56,7 +53,7 @@ class SetBackup(AccountBackup):
     def __init__(
         self,
         session: Session,
-        path: str,
+        repository: Repository,
         options: AccountOptions,
         *,
         check: bool,
@@ -64,14 +61,19 @@ class SetBackup(AccountBackup):
         given_up: tuple[str, ...] = (),
     ) -> None:
         options = dataclasses.replace(options, stream=dataclasses.replace(options.stream, replaces=False))
-        super().__init__(session, path, options, check=check, allow_empty=allow_empty)
+        super().__init__(session, repository.path, options, check=check, allow_empty=allow_empty)
         self._given_up = given_up
         self._vanished: dict[str, Vanished] = {}
         #: Streams, each with a set whose messages it has although its state alone does not show that.
         self._recovered: set[tuple[str, str]] = set()
         #: For the vanished streams that exist: the value of on_conflict that brings their messages back.
         self.advice: dict[str, str] = {}
-        self._sets: list[BackupSet] | None = None
+        self._writer = repository.writer(check=check, given_up=given_up)
+        self._backups = self._writer.previous
+        self._inherited: dict[str, Vanished] = {}
+        #: Limits the staging space to the streams that are being transferred or uploaded.
+        self._staged = asyncio.Semaphore(options.parallel)
+        self._upload_failure: StoreError | None = None
         self._previous: BackupSet | None = None
         self.set = ""
         #: When the run began. What it finds unchanged is current up to then.
@@ -84,30 +86,40 @@ class SetBackup(AccountBackup):
     @property
     def vanished(self) -> dict[str, Vanished]:
         """After the run: streams that are gone or went back since an earlier set, and that nobody has given up."""
-        return {name: one for name, one in self._vanished.items() if not one.given_up}
+        return {name: one for name, one in {**self._inherited, **self._vanished}.items() if not one.given_up}
 
     async def run(self) -> tuple[list[StreamResult], list[Note]]:
-        """Back up every selected stream; see `AccountBackup.run`."""
-        check_repository(self._path)
+        """Back up every selected stream; see `AccountBackup.run`. Raises StoreError too."""
+        with contextlib.ExitStack() as turn:
+            await in_thread(lambda stop: turn.enter_context(self._writer.turn(stop)))
+            results, notes = await self._run()
+            if (about := self.about) is not None:
+                inherited = await in_thread(lambda _stop: self._writer.release(about, self._recovered))
+                self._inherited = {name: one for name, one in inherited.vanished.items() if name not in self._vanished}
+                notes += [*loss_notes(self._inherited), *inherited.notes]
+        return results, notes
+
+    async def _run(self) -> tuple[list[StreamResult], list[Note]]:
         self._moment = now()
         listing, notes = await self._look()
+        await self._require_own_history(listing)
         if self._check:
             self._previous = self._find_previous()
             self._choose_mode()
             results = await self._predict_all(listing)
-            warnings = [*await self._note_losses(listing, results), *move_latest_aside(self._path, check=True)]
+            warnings = [*await self._note_losses(listing, results), *self._tidy()]
             self._note_change(results)
             self.set = "" if self.changed or not self._previous else self._previous.name
             return results, [*notes, *warnings, *self._doubts]
         with Staging(self._path, brief=self._brief) as staging, Worker() as writer:
-            with os_errors(self._path):
-                make_directories(self._path)
-                notes = (*notes, *self._tidy())
+            notes = (*notes, *self._tidy())
             self._refuse(listing, staging.stage)
             self._previous = self._find_previous()
             self._choose_mode()
-            name = set_name(datetime.datetime.now(datetime.timezone.utc), self._taken())
+            name = set_name(datetime.datetime.now(datetime.timezone.utc), self._writer.taken_names())
             results, listing = await self._back_up_all(listing, staging, None, writer)
+            if self._upload_failure is not None:
+                raise self._upload_failure
             warnings = await self._note_losses(listing, results)
             self._note_change(results)
             if self.changed:
@@ -124,58 +136,65 @@ class SetBackup(AccountBackup):
         self.consistent = self.about is not None and self.about.consistent
         return results, [*notes, *warnings, *(() if self.consistent else self._doubts)]
 
-    def _taken(self) -> set[str]:
-        """The names that a new set cannot have."""
-        return {name.removesuffix(".json") for name in os.listdir(self._path)}
+    async def _require_own_history(self, listing: Listing[StreamInfo]) -> None:
+        """Refuse the sets of another cluster. A host without a disk knows its own only by their streams."""
+        claim = await in_thread(lambda _stop: self._writer.claim(listing.items))
+        if claim is None:
+            return
+        if claim.manifests is None:
+            self._require_streams(listing.names, claim.where, 1)
+        # An emptied account has an error of its own.
+        if claim.refusal is None or (claim.manifests and self._is_empty(listing.names)):
+            return
+        manifests = claim.manifests or {}
+        if any(manifests[name].state.messages for name in manifests.keys() & {*listing.missing, *listing.offline}):
+            return
+        for info in listing.items:
+            if info.name in manifests:
+                path = os.path.join(self._path, LATEST, info.name)
+                if await has_same_history(self._session, manifests[info.name], info, path):
+                    return
+        raise claim.refusal
+
+    async def _back_up(
+        self, info: StreamInfo, slots: Slots, staging: Staging, committer: Committer | None, writer: Worker
+    ) -> StreamResult:
+        if not self._writer.uploads:
+            return await super()._back_up(info, slots, staging, committer, writer)
+        async with self._staged:
+            result = await super()._back_up(info, slots, staging, committer, writer)
+            try:
+                if result.changed:
+                    await in_thread(lambda _stop: self._writer.add(directory_of(staging.stage, info.name)))
+            except StoreError as exc:
+                # The other transfers have to end before their staging directory is removed.
+                self._upload_failure, self._stop = self._upload_failure or exc, True
+        return result
 
     def _tidy(self) -> list[Note]:
         """Remove what killed runs left; returns warnings about damaged sets."""
-        clear_unfinished(self._path)
-        notes = move_latest_aside(self._path, check=False)
-        sets = self._all_sets()
-        whole = newest(sets)
-        link = os.path.join(self._path, LATEST)
-        if whole and (not is_link(link) or os.readlink(link) != whole.name):
-            point_latest(self._path, whole.name)
-        unfinished = [
-            Note(
-                "repository_damaged",
-                f"The set {one.path} is not finished ({one.trouble or 'its file is missing'}). It is not used, and not"
-                " changed.",
-                cause="set_unfinished",
-            )
-            for one in sets
-            if not (one.whole or one.gone or one.unreadable)
-        ]
-        return [*notes, *unfinished, *loss_warnings(sets)]
-
-    def _all_sets(self) -> list[BackupSet]:
-        """The sets as they were when this run began to work. Their files are read once."""
-        if self._sets is None:
-            self._sets = listed_sets(self._path)
-        refuse_newer_set(self._sets)
-        return self._sets
+        return self._writer.prepare()
 
     def _find_previous(self) -> BackupSet | None:
         """The newest finished set, to compare with. Raises PathError if it belongs to another account."""
-        found = newest(self._all_sets())
+        found = newest(self._writer.sets())
         self._require_account(found.about if found else None)
         return found
 
     def _choose_mode(self) -> None:
         if self._options.stream.mode == AS_BEFORE:
-            began = any(has_increments(self._place(name)) for name, one in self._before().items() if one.digest)
+            paths = (self._place(name) for name, one in self._before().items() if one.digest)
+            began = any(map(self._backups.has_increments, paths))
             stream = dataclasses.replace(self._options.stream, mode="auto" if began else "full")
             self._options = dataclasses.replace(self._options, stream=stream)
 
     def with_increments(self, results: t.Sequence[StreamResult]) -> list[str]:
         """After the run: the streams whose backups in the set have increments. Empty in check mode."""
         own = {one.stream: one.manifest for one in results if one.manifest}
-        path = os.path.join(self._path, self.set)
         return [
             name
             for name, member in sorted(self.about.streams.items() if self.about else ())
-            if member.digest and (own[name].chain if name in own else has_increments(directory_of(path, name)))
+            if member.digest and (own[name].chain if name in own else self._backups.has_increments(self._place(name)))
         ]
 
     def _place(self, name: str) -> str:
@@ -189,7 +208,7 @@ class SetBackup(AccountBackup):
 
     def _note_change(self, results: list[StreamResult]) -> None:
         """Note whether a new set is needed: there is none yet, data was transferred, or a stream appeared or went."""
-        self.changed |= any(result.changed for result in results)
+        self.changed |= any(result.changed for result in results) or self._writer.needs_new_set()
         # If every stream failed, a new set would hold nothing.
         useful = any(result.status != "failed" for result in results) or not results
         self.changed |= self._previous is None and useful
@@ -240,7 +259,7 @@ class SetBackup(AccountBackup):
         live.update({name: one.state for name, one in new.items()})
         configs = {name: one.config for some in (listed, new) for name, one in some.items()}
         given_up = ("*",) if self._allow_empty and self._is_empty(existing) else self._given_up
-        self._vanished = vanished_streams(self._all_sets(), self._previous, live, given_up, self._recovered, configs)
+        self._vanished = vanished_streams(self._writer.sets(), self._previous, live, given_up, self._recovered, configs)
         self.advice = {
             name: advised(listed[name].state, configs[name], several=bool(one.others))
             for name, one in self.vanished.items()
@@ -257,17 +276,13 @@ class SetBackup(AccountBackup):
             if result.status == "unchanged" and result.stream in members:
                 members[result.stream] = dataclasses.replace(member_of(result), current_at=moment)
         consistent = previous.about.consistent or self._proven
-        self.about = dataclasses.replace(
+        about = self.about = dataclasses.replace(
             previous.about, streams=members, checked=moment, vanished=self._vanished, consistent=consistent
         )
-        await self._checked(previous, self.about)
-
-    async def _checked(self, previous: BackupSet, about: SetFile) -> None:
-        with os_errors(previous.path), directory(self._path, follow=False) as account:
-            store(previous.path, about, within=account)
+        await in_thread(lambda _stop: self._writer.confirm(previous, about))
 
     def _publish(self, name: str, stage: str, results: list[StreamResult], existing: set[str]) -> list[Note]:
-        """Add the unchanged backups as links, and publish the new set; returns warnings."""
+        """Add the unchanged backups, and publish the new set; returns warnings."""
         moment = self._moment
         warnings: list[Note] = []
         before = self._before()
@@ -275,7 +290,7 @@ class SetBackup(AccountBackup):
         results = [result for result in results if result.stream in existing]
         for result in results:
             if result.status == "unchanged":
-                self._share(result.stream, stage)
+                self._writer.keep(self._place(result.stream), stage, checked=True)
             if result.status in ("transferred", "unchanged"):
                 # The transferred backup shows the stream as it was when the transfer began.
                 at = result.manifest.started_at if result.changed and result.manifest else moment
@@ -289,7 +304,7 @@ class SetBackup(AccountBackup):
                 continue  # another host has it now
             if stream not in existing or (stream in members and stream not in lacking) or not member.digest:
                 continue
-            wrong = self._carry(stream, stage)
+            wrong = self._writer.keep(self._place(stream), stage, checked=False)
             if wrong:
                 self._doubts += left_behind([stream]) if self._proven else []
                 warnings.append(
@@ -306,23 +321,8 @@ class SetBackup(AccountBackup):
             else:
                 members[stream] = member
         self.about = self._describe(name, members, moment)
-        self._appear(stage, name, self.about)
+        self._writer.commit(stage, name, self.about)
         return warnings
-
-    def _share(self, stream: str, stage: str) -> None:
-        """Give the new set an earlier backup that this run has found current."""
-        link_stream(self._place(stream), directory_of(stage, stream))
-
-    def _carry(self, stream: str, stage: str) -> str:
-        """The same with one that this run has not looked at. Returns what is wrong with it, or an empty text."""
-        remove_path(directory_of(stage, stream))
-        return link_verified(self._place(stream), directory_of(stage, stream), stream)
-
-    def _appear(self, stage: str, name: str, about: SetFile) -> None:
-        kept = {stream for stream, member in about.streams.items() if member.digest}
-        for left in sorted(set(os.listdir(stage)) - kept):
-            remove_path(os.path.join(stage, left))  # a failed transfer left it
-        publish_set(self._path, stage, name, about)
 
     def _describe(self, _name: str, members: dict[str, Member], moment: str) -> SetFile:
         """The file of a new set."""

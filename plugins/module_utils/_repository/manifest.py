@@ -20,9 +20,11 @@ from .._nats.model import SILENT_ORIGIN, ConsumerInfo, Json, StreamInfo, StreamS
 from . import formats
 from .checks.suspect import Suspicion
 from .errors import InvalidBackupError, NewerBackupError
-from .local.directory import MANIFEST, TAILS
+from .local.directory import BACKUP_JSON, BASE_JSON, MANIFEST, TAILS
 
 FORMAT = 1
+#: A manifest lists at most so many ranges of deleted sequences.
+MOST_DELETED = 1_000
 _NUMBERED = record({"manifest": one_of(FORMAT)})
 # Where a manifest that was loaded or dumped keeps the SHA-256 of its file.
 _READ_FROM = "_read_from"
@@ -141,11 +143,12 @@ class Manifest:
 
     `chain` is `None` for a full backup. With increments, it has `after`, the last sequence of the full backup;
     `since`, when that was taken; `moments`, the number of increments; `last_at`, where the last moment begins in the
-    last file. It has `consumers` if the full backup had some that are not in its archive.
+    last file. It has `consumers` if the full backup had some that are not in its archive. `time_ns`, the time of the
+    last moment, lets a run without the message data continue the chain; earlier releases did not write it.
 
     `merged` identifies what a full backup was merged from; empty if it was not.
 
-    `deleted`: ranges of sequences that the stream no longer had right after a full backup; `None` if unknown.
+    `deleted`: ranges of sequences that the stream no longer had right after the backup; `None` if unknown.
 
     `sources`: how far it had copied its sources. `chain` has those of the full backup.
     """
@@ -238,6 +241,11 @@ class Manifest:
 def tails_of(manifest: Manifest) -> list[str]:
     """The names of the files with increments, in order."""
     return [file.name for file in manifest.files if file.name in TAILS]
+
+
+def in_chain(file: FileDigest) -> FileDigest:
+    """The file under the name that it has in a backup with increments."""
+    return dataclasses.replace(file, name=BASE_JSON) if file.name == BACKUP_JSON else file
 
 
 def load_manifest(directory: str, known: Manifest | None = None) -> Manifest | None:

@@ -245,7 +245,6 @@ def test_what_the_place_has_lost_is_backed_up_again(nights: Nights, place: Direc
     ("options", "words"),
     [
         ({"sets": False}, "Set sets to true"),
-        ({"mode": "incremental"}, "needs a directory that lasts"),
         ({"shard_hosts": ["a"], "shard_host": "a"}, "needs a directory that lasts"),
         ({"path": "/nowhere/APP"}, "recipients is for a place"),
     ],

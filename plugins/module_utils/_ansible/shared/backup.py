@@ -11,7 +11,7 @@ import math
 import typing as t
 
 from ..._backup.options import BackupOptions, Transfer
-from ..._backup.stream import MOST_MOMENTS
+from ..._backup.plan import MOST_MOMENTS
 from ..._nats import units
 from ..._nats.errors import OptionsError
 from ..._nats.flow import USUAL

@@ -131,6 +131,7 @@ def manifest_of(manifest: Manifest, snapshot: Snapshot, rewritten: Rewritten) ->
         # A V1 archive has the pending acknowledgements that V2 archives of clusters lack.
         server={} if snapshot.format == "V1" else manifest.server,
         chain=None,
+        deleted=None if manifest.chain else manifest.deleted,
         sources=up_to(_sources_of(manifest, snapshot), rewritten.copied, last),
     )
 

@@ -32,12 +32,10 @@ from ..selection import Selector
 from . import layout
 from .contents import needed
 from .marks import using
-from .outline import write_outline
+from .outline import SPARE, write_outline
 from .parallel import Counted, side_by_side
 from .sets import Source
 
-# A file system gets slow and a restore needs some room, so the last part of a disk stays free.
-SPARE = 0.02
 _ARRIVING = ".arriving"
 # Beside those that are restored, one stream is checked and one arrives.
 _NEXT = 2

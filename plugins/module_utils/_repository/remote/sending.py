@@ -98,13 +98,13 @@ def index_of(set_file: bytes, streams: t.Mapping[str, tuple[FileDigest, ...]]) -
     return Content(FileDigest("", len(raw), hashlib.sha256(raw).hexdigest()), content=raw)
 
 
-def stream_contents(place: str) -> list[Content]:
-    """The files of a stream's backup, and its manifest last. Raises InvalidBackupError."""
+def stream_contents(place: str, only: t.Container[str] | None = None) -> list[Content]:
+    """The files of a stream's backup, or `only` these, and its manifest last. Raises InvalidBackupError."""
     manifest = load_manifest(place)
     if manifest is None:
         raise InvalidBackupError(f"{place} has no manifest. Run a backup again.", error="manifest_invalid")
     found = []
-    for file in manifest.files:
+    for file in (one for one in manifest.files if only is None or one.name in only):
         source = os.path.join(place, file.name)
         with _readable(source):
             size = file_size(source, DATA)

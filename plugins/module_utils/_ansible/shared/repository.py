@@ -1,0 +1,63 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Opens the repository that a module's options name. This is the one place that asks which kind it is."""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import typing as t
+
+from ..._base.notes import Note
+from ..._base.paths import is_address
+from ..._base.text import each_text
+from ..._base.threads import in_thread
+from ..._nats.errors import NatsError, OptionsError
+from ..._repository.local.directory import normal_path
+from ..._repository.local.repository import DirectoryRepository
+from ..._repository.repository import Repository
+from ..module import Outcome
+
+Params = t.Mapping[str, t.Any]
+
+
+@contextlib.contextmanager
+def open_repository(address: str, params: Params) -> t.Iterator[Repository]:
+    """The repository of one account: a directory, or an address such as `s3://bucket/prefix/APP`."""
+    if is_address(address):
+        from .store_repository import store_repository  # noqa: PLC0415  it loads slowly
+
+        with store_repository(address, params) as repository:
+            yield repository
+    else:
+        if odd := [name for name in ("recipients", "lock_days") if params.get(name)]:
+            raise OptionsError(f"{odd[0]} is for a place, and path is a directory. Give it to jetstream_backup_copy.")
+        yield DirectoryRepository(normal_path(address))
+
+
+async def in_repository(address: str, params: Params, work: t.Callable[[Repository], t.Awaitable[Outcome]]) -> Outcome:
+    """Do a module's `work`. Results and errors name the address, because a temporary `path` is gone by then."""
+    with contextlib.ExitStack() as opened:
+        repository = await in_thread(lambda _stop: opened.enter_context(open_repository(address, params)))
+        if repository.path == repository.address:
+            return await work(repository)
+
+        def named(text: str) -> str:
+            new = text.replace(repository.path, repository.address)
+            return text.reworded(new) if isinstance(text, Note) else new
+
+        def renamed(failure: Exception | None) -> Exception | None:
+            if isinstance(failure, NatsError):
+                failure.message = named(failure.message)
+                failure.args = (failure.message,)
+            return failure
+
+        try:
+            done = await work(repository)
+        except NatsError as exc:
+            renamed(exc)
+            raise
+    values, warnings = each_text(done.values, named), tuple(map(named, done.warnings))
+    return dataclasses.replace(done, values=values, warnings=warnings, failure=renamed(done.failure))

@@ -1,0 +1,310 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Plans the backup of one stream: unchanged, incremental or full."""
+
+from __future__ import annotations
+
+import dataclasses
+import enum
+import typing as t
+
+from .._base.lookup import exists
+from .._base.notes import Note
+from .._base.threads import in_thread
+from .._base.times import ZERO, parse_ns
+from .._nats.api import JetStream
+from .._nats.model import StreamInfo
+from .._nats.session import Session
+from .._repository.checks.backup import Backup
+from .._repository.checks.compare import consumers_back, unchanged_since, went_back
+from .._repository.checks.records import last_check, last_drill, why_suspect
+from .._repository.errors import (
+    BackupError,
+    NewerBackupError,
+)
+from .._repository.local.directory import (
+    TAILS,
+)
+from .._repository.local.previous import DIRECTORIES
+from .._repository.manifest import Manifest, tails_of
+from .._repository.writer import PreviousBackups
+from .continuity import logged_since, merged_since
+from .options import BackupOptions
+from .preflight import (
+    Source,
+    is_incomplete,
+    read_stream,
+    restore_unfinished,
+)
+
+#: The mode in which a repository goes on as it began: `auto` if its newest set has increments, else `full`.
+AS_BEFORE = "as_before"
+#: Smaller increments are not merged because of their size.
+LARGE = 64 << 20
+#: With more increments than this, or with increments larger than this share of the stream, a full backup is better.
+MOST_MOMENTS = 10_000
+MOST_SHARE = 0.5
+
+
+class Cause(enum.Enum):
+    """Why a stream needs a new backup. The values are its words."""
+
+    FORCED = "force is set"
+    NO_BACKUP = "there is no backup yet"
+    NO_MANIFEST = "the earlier backup has no manifest, so nothing shows whether the stream has changed"
+    DAMAGED = "the earlier backup is damaged ({})"
+    SUSPECT = "the earlier backup is suspect: {}"
+    CHANGED = "the stream has changed"
+
+
+@dataclasses.dataclass(frozen=True)
+class Reason:
+    """A cause, with what was found."""
+
+    cause: Cause
+    detail: str = ""
+
+    def __str__(self) -> str:
+        return self.cause.value.format(self.detail)
+
+
+@dataclasses.dataclass(frozen=True)
+class Unchanged:
+    """The previous backup is current."""
+
+    manifest: Manifest
+    notes: tuple[Note, ...]
+
+
+@dataclasses.dataclass(frozen=True)
+class Incremental:
+    """Only the changes since the backup `base` are transferred."""
+
+    source: Source
+    reason: Reason
+    base: Backup
+
+
+@dataclasses.dataclass(frozen=True)
+class Full:
+    """A snapshot is transferred. `instead`: why an incremental backup is not. `first`: there is no previous backup."""
+
+    source: Source
+    reason: Reason
+    instead: str
+    first: bool = False
+
+
+Plan = t.Union[Unchanged, Incremental, Full]
+
+
+@dataclasses.dataclass(frozen=True)
+class Target:
+    """Where the previous backup of a stream is, if there is one. `glanced`: what `glance` found there."""
+
+    path: str
+    previous: PreviousBackups = DIRECTORIES
+    glanced: Manifest | None = None
+
+
+def only_glances(options: BackupOptions) -> bool:
+    """Whether the data of earlier backups is not read.
+
+    An increment costs little, and reading a large backup each time would cost more. Drills and checks read it.
+    """
+    return options.mode == "incremental" and options.verify == "quick" and not options.force
+
+
+async def glances(
+    previous: PreviousBackups, directories: dict[str, str], options: BackupOptions
+) -> dict[str, Manifest | None]:
+    """`glance` at the backups of these streams. One job for all: a thread for each takes longer than the reading."""
+    if options.verify != "quick" or options.force:
+        return {}
+    digests = not only_glances(options)
+    return await in_thread(
+        lambda _stop: {name: previous.glance(path, name, digests=digests) for name, path in directories.items()}
+    )
+
+
+async def plan_backup(
+    session: Session, info: StreamInfo, target: Target, options: BackupOptions, *, write: bool
+) -> Plan:
+    """Compare a stream with its previous backup. `write`: a full check of that backup may be recorded."""
+    if options.config is None and is_incomplete(info):
+        raise restore_unfinished(info.name)
+
+    async def read(js: JetStream) -> Source:
+        return await read_stream(js, info, session.account, consumers=options.consumers, positions=options.positions)
+
+    source: Source | None = None
+    if target.glanced is not None:
+        source = await session.run(read)
+        if unchanged_since(target.glanced, source.info, source.consumers):
+            return Unchanged(target.glanced, source.notes)
+    base = await _inspect(target, info.name, options, write=write)
+    if options.replaces:
+        refuse_newer_backup(base)
+    if source is None:
+        source = await session.run(read)
+    manifest = base.manifest if base else None
+    reason = why_transfer(base, source, force=options.force)
+    if reason is None:
+        manifest = t.cast("Manifest", manifest)
+        doubts = (manifest.suspect.sentence(info.name),) if manifest.suspect else ()
+        return Unchanged(manifest, (*source.notes, *doubts))
+    if manifest is not None:
+        source = await _compared(session, source, manifest, target.path, options)
+    instead = why_full(source, base, reason, options, target.previous)
+    if instead or base is None:
+        return Full(source, reason, instead, first=base is None)
+    return Incremental(source, reason, base)
+
+
+async def _inspect(target: Target, stream: str, options: BackupOptions, *, write: bool) -> Backup | None:
+    path, previous = target.path, target.previous
+    level = "none" if only_glances(options) else options.verify
+    found = previous.described(path, target.glanced) if target.glanced is not None and level == "none" else None
+    if found is not None or not exists(path):
+        return found
+    # In a thread of its own: in the writer's, a large backup would hold up the chunks of other streams.
+    return await in_thread(
+        lambda stop: previous.inspect(path, stream, level, force=options.force, write=write, stop=stop)
+    )
+
+
+async def _compared(session: Session, source: Source, before: Manifest, path: str, options: BackupOptions) -> Source:
+    """The stream, with warnings about consumers that went back since its backup `before`.
+
+    Raises BackupError if the new backup would replace messages that the stream no longer has.
+    """
+    name = source.info.name
+    if await merged_since(session, before, source.info, path):
+        return dataclasses.replace(source, merged=True)  # the merge has said which consumers get messages again
+    if went_back(before, source.info.state, source.info.config):
+        if options.replaces and not options.force:
+            raise BackupError(
+                f"stream {name} went back: its backup {path} has messages that it no longer has, up to sequence"
+                f" {before.state.last_seq}. The backup is kept. Restore it, or back up into another directory. If"
+                " nobody needs its messages, set force.",
+                error="stream_went_back",
+            )
+        return source
+    state = source.info.state
+    if not state.messages or parse_ns(state.first_ts) > max(
+        parse_ns(before.state.last_ts or ZERO), parse_ns(before.finished_at)
+    ):
+        return source  # it has no message that a consumer could get again
+    back = consumers_back(before.consumers, source.consumers or ())
+    if back and logged_since(session, before, source.info, path):
+        return source  # a merge that kept the stream's creation time
+    notes = [
+        Note(
+            "consumer_went_back",
+            f"stream {name}: consumer {consumer} went back: it had acknowledged up to {was}, now {floor}. It gets"
+            " messages again.",
+            stream=name,
+            consumer=consumer,
+            sequences=(floor + 1, was),
+        )
+        for consumer, was, floor in back
+    ]
+    return dataclasses.replace(source, notes=(*source.notes, *notes))
+
+
+def refuse_newer_backup(backup: Backup | None) -> None:
+    """Raise NewerBackupError for a backup of a newer version, which must not be replaced as a damaged one."""
+    for problem in backup.problems if backup else ():
+        if problem.id == NewerBackupError.error:
+            raise NewerBackupError(problem.message)
+
+
+def why_transfer(backup: Backup | None, source: Source, *, force: bool) -> Reason | None:
+    """Why the stream has to be transferred; None if its backup is good and the stream has not changed since."""
+    if force:
+        return Reason(Cause.FORCED)
+    if backup is None:
+        return Reason(Cause.NO_BACKUP)
+    if backup.manifest is None:
+        return Reason(Cause.NO_MANIFEST)
+    if not backup.valid:
+        return Reason(Cause.DAMAGED, backup.problems[0].message)
+    drilled = last_drill(backup)
+    if drilled is not None and drilled.damage:
+        # A drill also finds damage that no check of the files finds. The new backup has no drill: this happens once.
+        return Reason(Cause.SUSPECT, drilled.damage)
+    if not unchanged_since(backup.manifest, source.info, source.consumers):
+        return Reason(Cause.CHANGED)
+    suspect = backup.manifest.suspect
+    doubt = why_suspect(backup, last_check(backup))
+    if doubt and (suspect is None or suspect.retry):
+        return Reason(Cause.SUSPECT, doubt)
+    return None
+
+
+def why_full(
+    source: Source, before: Backup | None, why: Reason, options: BackupOptions, previous: PreviousBackups
+) -> str:
+    """Why a stream is transferred completely; empty if an increment is possible, and worth it.
+
+    `why`: why it needs a new backup at all. The mode `incremental` takes an increment wherever that is possible,
+    `auto` only where it is cheaper.
+    """
+    manifest = before.manifest if before else None
+    if options.mode == "full":
+        return "mode is full"
+    if manifest is None or why.cause is not Cause.CHANGED:
+        return "increments need a good backup before them"
+    if manifest.suspect is not None:
+        return "the earlier backup may lack messages"
+    if source.merged:
+        return "a backup was merged into the stream"
+    checked = last_check(before) if before else None
+    if checked is not None and not checked.valid:
+        return f"a full check on {checked.time} found that the earlier backup is damaged"
+    if manifest.with_consumers != (source.consumers is not None):
+        return "the earlier backup was made with another value of consumers"
+    if manifest.chain and _ends_chain(manifest, options, previous):
+        return f"there are {manifest.chain['moments']} increments"
+    if options.mode == "incremental":
+        return ""
+    info = source.info
+    if info.bytes < previous.small_stream:
+        return "the stream is small"
+    if _new(source, manifest) > MOST_SHARE * info.state.messages:
+        return "more than half of its messages are new"
+    return ""
+
+
+def _ends_chain(manifest: Manifest, options: BackupOptions, previous: PreviousBackups) -> bool:
+    """Whether a chain can take no further increment."""
+    if manifest.chain and manifest.chain["moments"] >= MOST_MOMENTS:
+        return True
+    return not previous.can_merge and (len(tails_of(manifest)) == len(TAILS) or is_too_long(manifest, options, more=1))
+
+
+def is_too_long(manifest: Manifest, options: BackupOptions, *, more: int = 0) -> bool:
+    """Whether the increments of a backup, and so many `more`, exceed `chain_max` or `chain_bytes`.
+
+    Without `chain_bytes`, they may be as large as the full backup before them.
+    """
+    if manifest.chain is None or not options.chain_max:
+        return False
+    tails = set(tails_of(manifest))
+    new = sum(file.size for file in manifest.files if file.name in tails)
+    base = sum(file.size for file in manifest.files if file.name not in tails)
+    return bool(manifest.chain["moments"] + more > options.chain_max or new > (options.chain_bytes or max(base, LARGE)))
+
+
+def expected_size(source: Source, before: Backup) -> int:
+    """About how many bytes of messages came into a stream since its backup."""
+    new = _new(source, t.cast("Manifest", before.manifest))
+    messages = max(1, source.info.state.messages)
+    return source.info.bytes * max(0, min(new, messages)) // messages
+
+
+def _new(source: Source, before: Manifest) -> int:
+    """How many sequences came into a stream since its backup."""
+    return source.info.state.last_seq - before.state.last_seq

@@ -1,0 +1,44 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""A repository in a directory."""
+
+from __future__ import annotations
+
+import contextlib
+import typing as t
+
+from ..records import DirectoryRecords
+from ..repository import Repository, Stop, never
+from ..writer import SetWriter
+from .directory import Staging
+from .sets import BackupSet, choose, listed_sets, sets_of
+from .stream_directory import directory_of
+from .writer import DirectoryWriter
+
+
+class DirectoryRepository(Repository):
+    """The directory `path` of an account's sets."""
+
+    def __init__(self, path: str) -> None:
+        self.address = self.path = path
+        self.records = self.public_records = DirectoryRecords(path)
+
+    def set_names(self) -> list[str]:
+        return [one.name for one in sets_of(self.path) if one.whole]
+
+    def open_set(self, name: str, streams: t.Container[str] | None = None) -> BackupSet:  # noqa: ARG002
+        return choose(listed_sets(self.path), self.path, name)
+
+    def data(self, opened: BackupSet, stream: str, stop: Stop = never) -> t.ContextManager[str]:  # noqa: ARG002
+        return contextlib.nullcontext(directory_of(opened.path, stream))
+
+    def reading(self) -> t.ContextManager[object]:
+        return contextlib.nullcontext()  # `open_set` locks the set until the process ends
+
+    def lock(self, stop: Stop = never) -> t.ContextManager[object]:  # noqa: ARG002
+        return Staging(self.path)
+
+    def writer(self, *, check: bool, given_up: t.Sequence[str] = ()) -> SetWriter:  # noqa: ARG002
+        return DirectoryWriter(self.path, check=check)

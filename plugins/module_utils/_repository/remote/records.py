@@ -1,0 +1,104 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Records in an object store. An empty object is a deleted record, because a backup job may not delete objects."""
+
+from __future__ import annotations
+
+import hashlib
+import json
+import typing as t
+from concurrent.futures import ThreadPoolExecutor
+
+from ..._store.age import decrypted, encrypted, recipients_of
+from ..._store.place import MissingObjectError, StoreError
+from ..._store.store import Store
+from ..records import Records
+
+_AGE = b"age-encryption.org/"
+_PARALLEL = 16
+
+
+class PublicRecords(Records):
+    """The objects `<prefix>/<folder>/<name>`."""
+
+    def __init__(self, store: Store, prefix: str) -> None:
+        self._store, self._prefix = store, prefix
+
+    def read(self, folder: str, name: str) -> bytes | None:
+        try:
+            return self._store.read(f"{self._prefix}/{folder}/{name}") or None
+        except MissingObjectError:
+            return None
+
+    def read_all(self, folder: str) -> dict[str, bytes]:
+        listed = self._store.list(f"{self._prefix}/{folder}")
+        names = sorted(one.key.rpartition("/")[2] for one in listed if one.size)
+        with ThreadPoolExecutor(_PARALLEL) as pool:
+            contents = pool.map(lambda name: self.read(folder, name), names)
+            return {name: content for name, content in zip(names, contents) if content}
+
+    def write(self, folder: str, name: str, content: bytes) -> None:
+        self._store.put(f"{self._prefix}/{folder}/{name}", [content], len(content))
+
+    def delete(self, folder: str, name: str) -> None:
+        if self.read(folder, name) is not None:
+            self.write(folder, name, b"")
+
+
+class PrivateRecords(Records):
+    """The objects `<prefix>/records/<hash of the folder>/<hash of the name>`. Their first line is the name.
+
+    `recipients` and `identities` are called only when a record is written or has to be decrypted.
+    """
+
+    def __init__(
+        self,
+        store: Store,
+        prefix: str,
+        recipients: t.Callable[[], t.Sequence[str]],
+        identities: t.Callable[[], list[t.Any]],
+    ) -> None:
+        self._objects = PublicRecords(store, f"{prefix}/records")
+        self._address = f"{store.place}/{prefix}/records"
+        self._recipients, self._identities = recipients, identities
+
+    def read(self, folder: str, name: str) -> bytes | None:
+        stored = self._objects.read(_hash(folder), _hash(name))
+        return None if stored is None else self._open(folder, _hash(name), stored)[1]
+
+    def read_all(self, folder: str) -> dict[str, bytes]:
+        return dict(sorted(self._open(folder, *one) for one in self._objects.read_all(_hash(folder)).items()))
+
+    def write(self, folder: str, name: str, content: bytes) -> None:
+        chunks, keys = [json.dumps(name).encode(), b"\n", content], recipients_of(self._recipients())
+        self._objects.write(_hash(folder), _hash(name), b"".join(encrypted(chunks, keys) if keys else chunks))
+
+    def delete(self, folder: str, name: str) -> None:
+        self._objects.delete(_hash(folder), _hash(name))
+
+    def _open(self, folder: str, key: str, stored: bytes) -> tuple[str, bytes]:
+        where = f"{self._address}/{_hash(folder)}/{key}"
+        if stored.startswith(_AGE):
+            if not (identities := self._identities()):
+                raise StoreError(f"The record {where} is encrypted. Set identity_file.", error="wrong_key")
+            try:
+                stored = b"".join(decrypted([stored], identities))
+            except StoreError as exc:
+                raise StoreError(f"Cannot open the record {where}. {exc.message}", error=exc.error) from None
+        line, _newline, content = stored.partition(b"\n")
+        try:
+            name = json.loads(line)
+        except (ValueError, RecursionError):
+            name = None
+        if not isinstance(name, str) or _hash(name) != key:
+            raise StoreError(
+                f"The record {where} ({folder}) is damaged. Restore an earlier version of the object, or delete it.",
+                error="backup_invalid",
+            )
+        return name, content
+
+
+def _hash(text: str) -> str:
+    return hashlib.sha256(json.dumps(text).encode()).hexdigest()[:32]

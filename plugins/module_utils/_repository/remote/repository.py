@@ -1,0 +1,69 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""A repository in an object store."""
+
+from __future__ import annotations
+
+import dataclasses
+import functools
+import typing as t
+
+from ..._store.store import Store
+from ..local.sets import LATEST, BackupSet
+from ..repository import Repository, Stop, never
+from ..writer import SetWriter
+from . import layout
+from .inherited import Heir
+from .marks import using, writing
+from .outline import Outlines
+from .records import PrivateRecords, PublicRecords
+from .sets import Source, choose
+from .upload import CopyOptions
+from .writer import StoreWriter
+
+
+class StoreRepository(Repository):
+    """`path`: an empty temporary directory with the name that the account has in `store`.
+
+    `keys` reads the secret keys; most runs need none. `options`: how sets are written, for the runs that do.
+    """
+
+    def __init__(
+        self, store: Store, path: str, keys: t.Callable[[], list[t.Any]] = list, options: CopyOptions | None = None
+    ) -> None:
+        self._outlines = Outlines(store, path)
+        self._store, self._account = store, self._outlines.account
+        self._keys = functools.lru_cache(maxsize=1)(keys)
+        self._options = options or CopyOptions(recipients=(), parallel=1)
+        self.address, self.path = f"{store.place}/{self._account}", path
+        self.records = PrivateRecords(store, self._account, lambda: self._recipients, self._keys)
+        self.public_records = PublicRecords(store, self._account)
+
+    @functools.cached_property
+    def _recipients(self) -> t.Sequence[str]:
+        """Runs without the option, such as restores, encrypt for the recipients of the newest set."""
+        if self._options.recipients or not self.set_names():
+            return self._options.recipients
+        return choose(self._store, self._account, LATEST).recipients
+
+    def set_names(self) -> list[str]:
+        return layout.set_names(self._store, self._account)
+
+    def open_set(self, name: str, streams: t.Container[str] | None = None) -> BackupSet:
+        about = choose(self._store, self._account, name)
+        source = Source(self._store, self._account, about, self._keys() if about.recipients else [])
+        return self._outlines.open(source, streams)
+
+    def data(self, opened: BackupSet, stream: str, stop: Stop = never) -> t.ContextManager[str]:
+        return self._outlines.data(opened, stream, stop)
+
+    def reading(self) -> t.ContextManager[object]:
+        return using(self._store, self._account, required=False)
+
+    def lock(self, stop: Stop = never) -> t.ContextManager[object]:
+        return writing(self._store, self._account, stop)
+
+    def writer(self, *, check: bool, given_up: t.Sequence[str] = ()) -> SetWriter:
+        return StoreWriter(self._outlines, dataclasses.replace(self._options, check=check), Heir(self._keys, given_up))

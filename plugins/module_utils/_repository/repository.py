@@ -1,0 +1,63 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The repository interface: the backup sets and records of one account, in a directory or in an object store."""
+
+from __future__ import annotations
+
+import abc
+import typing as t
+
+from .local.sets import BackupSet
+from .records import Records
+
+if t.TYPE_CHECKING:
+    from .writer import SetWriter
+
+Stop = t.Callable[[], bool]
+
+
+def never() -> bool:
+    """A `Stop` for callers that cannot be cancelled."""
+    return False
+
+
+class Repository(abc.ABC):
+    """Methods block, and raise BackupError or StoreError.
+
+    Checks and restores work on files. So both implementations present their sets below `path`, in the layout of a
+    directory. For an object store, `path` is temporary and has only what `open_set` and `data` have put there.
+    """
+
+    #: What results and messages call the repository.
+    address: str
+    path: str
+    #: Encrypted like the manifests, including their names.
+    records: Records
+    #: Never encrypted, for runs without a key. They must not name streams.
+    public_records: Records
+
+    @abc.abstractmethod
+    def set_names(self) -> list[str]:
+        """The finished sets, the oldest first."""
+
+    @abc.abstractmethod
+    def open_set(self, name: str, streams: t.Container[str] | None = None) -> BackupSet:
+        """A set by its name or `latest`, with the manifests of all or these `streams`. Reads no message data."""
+
+    @abc.abstractmethod
+    def data(self, opened: BackupSet, stream: str, stop: Stop = never) -> t.ContextManager[str]:
+        """Yield the directory of a stream's backup with all its files. The caller checks them against the manifest."""
+
+    @abc.abstractmethod
+    def reading(self) -> t.ContextManager[object]:
+        """Keep retention from deleting the data of the sets that the block opens, if this user may write."""
+
+    @abc.abstractmethod
+    def lock(self, stop: Stop = never) -> t.ContextManager[object]:
+        """Exclude other runs that add sets. Raises LockedError."""
+
+    @abc.abstractmethod
+    def writer(self, *, check: bool, given_up: t.Sequence[str] = ()) -> SetWriter:
+        """A writer for the next set. `given_up`: globs of the streams whose loss is accepted."""

@@ -1,0 +1,161 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The write side of the repository interface: what a backup needs to add a set."""
+
+from __future__ import annotations
+
+import abc
+import contextlib
+import dataclasses
+import typing as t
+
+from .._base.notes import Note
+from .._nats.model import StreamInfo
+from .._snapshot.ranges import Ranges
+from .checks.backup import Backup
+from .local.set_file import SetFile, Vanished
+from .local.sets import BackupSet
+from .manifest import FileDigest, Manifest
+
+Stop = t.Callable[[], bool]
+
+
+@dataclasses.dataclass(frozen=True)
+class Increment:
+    """An encoded incremental backup of `size` bytes: in the file `path`, or else in `content`."""
+
+    size: int
+    content: bytes = b""
+    path: str = ""
+
+
+class ChainEnd(t.NamedTuple):
+    """The last recovery point of a backup: its time, or 0 if unknown, and its deleted sequences if they are known."""
+
+    time_ns: int
+    deleted: Ranges | None
+
+
+class PreviousBackups(abc.ABC):
+    """Inspects and extends the previous backups of streams. `path` is the directory of one."""
+
+    #: Whether message data is at hand, so that a long chain can be merged. Otherwise a full backup ends it.
+    can_merge: bool
+    #: For a stream of fewer bytes, an incremental backup saves nothing.
+    small_stream: int
+
+    @abc.abstractmethod
+    def glance(
+        self, path: str, stream: str, *, digests: bool = False, known: Manifest | None = None
+    ) -> Manifest | None:
+        """The manifest, if nothing about the backup is unusual. Otherwise it needs `inspect`.
+
+        `digests`: also compare the checksums of small files. `known`: as in `load_manifest`.
+        """
+
+    @abc.abstractmethod
+    def described(self, path: str, manifest: Manifest) -> Backup | None:
+        """What `inspect` finds at the level `none`, after `glance` has found `manifest`; `None` if it is needed."""
+
+    @abc.abstractmethod
+    def inspect(
+        self, path: str, stream: str, level: str, *, force: bool, write: bool, stop: Stop | None = None
+    ) -> Backup | None:
+        """The checked backup; `None` if there is none. `write`: a full check may be recorded. Raises PathError."""
+
+    @abc.abstractmethod
+    def has_increments(self, path: str) -> bool:
+        """Whether the backup has incremental backups."""
+
+    def chain_end(self, backup: Backup) -> ChainEnd:
+        """Where the next incremental backup begins. Raises FormatError and OSError."""
+        manifest = t.cast("Manifest", backup.manifest)
+        deleted = None if manifest.deleted is None else Ranges((first, last) for first, last in manifest.deleted)
+        return ChainEnd((manifest.chain or {}).get("time_ns", 0), deleted)
+
+    @abc.abstractmethod
+    def append(self, backup: Backup, increment: Increment, stage: str) -> tuple[FileDigest, ...]:
+        """Stage the backup with one more increment. Returns all its files; the last one ends with the increment.
+
+        Raises FormatError and OSError.
+        """
+
+
+class SetWriter(abc.ABC):
+    """Adds one set, which appears atomically. All calls are made inside `turn`.
+
+    A run stages the new backups in a `Staging` for the repository's `path`. Methods raise BackupError or StoreError.
+    """
+
+    previous: PreviousBackups
+    #: Whether `add` uploads a backup and frees its staging space.
+    uploads = False
+
+    def turn(self, stop: Stop) -> t.ContextManager[object]:  # noqa: ARG002 - the `Staging` locks a directory
+        """Wait for other writers. The run lists the streams afterwards, so no set is newer than that list."""
+        return contextlib.nullcontext()
+
+    @abc.abstractmethod
+    def prepare(self) -> list[Note]:
+        """Clean up after killed runs, except in check mode. Returns warnings about damaged sets."""
+
+    @abc.abstractmethod
+    def sets(self) -> list[BackupSet]:
+        """All sets, the oldest first. The newest usable one is open, and so are those that it protects."""
+
+    @abc.abstractmethod
+    def taken_names(self) -> set[str]:
+        """The names that the new set cannot have."""
+
+    def claim(self, streams: t.Sequence[StreamInfo]) -> Claim | None:  # noqa: ARG002 - a directory is its host's own
+        """What the run must show before it may write, if other clusters could use the same address."""
+        return None
+
+    def needs_new_set(self) -> bool:
+        """Whether the newest set must be replaced even if no stream has changed."""
+        return False
+
+    def add(self, staged: str) -> None:  # noqa: B027 - a directory takes all of them in `commit`
+        """Take the new backup of a stream. It replaces one that was added before."""
+
+    @abc.abstractmethod
+    def keep(self, path: str, stage: str, *, checked: bool) -> str:
+        """Put the previous backup `path` into the new set. Returns what is wrong with it, or an empty text.
+
+        `checked`: this run has found it intact.
+        """
+
+    @abc.abstractmethod
+    def commit(self, stage: str, name: str, about: SetFile) -> None:
+        """Publish the new set."""
+
+    @abc.abstractmethod
+    def confirm(self, newest: BackupSet, about: SetFile) -> None:
+        """Replace the file of the newest set, whose backups are all still current."""
+
+    def release(self, about: SetFile, recovered: t.Container[tuple[str, str]]) -> Inherited:  # noqa: ARG002
+        """End the protection of sets that `about` no longer needs. Retention in a directory reads `about` itself.
+
+        `recovered`: streams, each with a set whose messages it has again.
+        """
+        return Inherited({}, ())
+
+
+class Claim(t.NamedTuple):
+    """Some live stream must continue one of these backups; else the run raises `refusal`. `where`: names their set.
+
+    `manifests` is `None` if the set cannot be opened. `refusal` is `None` if the user has taken the set over.
+    """
+
+    where: str
+    manifests: t.Mapping[str, Manifest] | None
+    refusal: Exception | None
+
+
+class Inherited(t.NamedTuple):
+    """Lost streams and warnings from sets that the newest one does not list, such as those of a lost backup host."""
+
+    vanished: t.Mapping[str, Vanished]
+    notes: t.Sequence[Note]
