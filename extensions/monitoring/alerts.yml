@@ -20,7 +20,8 @@ groups:
           description: "A backup is overdue, or failed for a stream. Read the last report of the runbook backup."
 
       - alert: NatsopsBackupBroken
-        expr: natsops_backup_problems{severity=~"lost|error"} > 0
+        # The label below overwrites that of the metric, so series that differ only in it are summed first.
+        expr: sum without (severity) (natsops_backup_problems{severity=~"lost|error"}) > 0
         labels:
           severity: critical
         annotations:

@@ -37,7 +37,9 @@ options:
         description: Region of the bucket.
         type: str
       path_style:
-        description: Put the bucket's name into the path, not into the host name. With O(store.endpoint) this is always so.
+        description:
+          - Put the bucket's name into the path, not into the host name.
+          - This is always so with O(store.endpoint), and for a name with dots.
         type: bool
       ca_cert:
         description: File with the certificate of the authority that signed the store's certificate.

@@ -167,18 +167,28 @@ class AzureBucket:
 
     def names(self, prefix: str) -> set[str]:
         """The names of all objects that begin like this."""
-        return set(re.findall("<Name>([^<]+)", self._ask("GET", comp="list", prefix=prefix)))
+        return set(self.sizes(prefix))
 
-    def _ask(self, method: str, **query: str) -> str:
-        """Send a request about the container, signed as Azure wants it."""
-        query["restype"] = "container"
-        headers = {"x-ms-date": formatdate(usegmt=True), "x-ms-version": "2023-11-03"}
+    def sizes(self, prefix):
+        """The same with their sizes."""
+        listed = re.findall(r"<Name>([^<]+).*?<Content-Length>(\d+)", self._ask("GET", comp="list", prefix=prefix))
+        return {name: int(size) for name, size in listed}
+
+    def archive(self, blob):
+        """Move a blob into the archive tier, as a lifecycle rule does."""
+        self._ask("PUT", f"/{blob}", {"x-ms-access-tier": "Archive"}, comp="tier")
+
+    def _ask(self, method: str, blob: str = "", headers: dict[str, str] | None = None, **query: str) -> str:
+        """Send a request about the container or a blob, signed as Azure wants it."""
+        if not blob:
+            query["restype"] = "container"
+        headers = {**(headers or {}), "x-ms-date": formatdate(usegmt=True), "x-ms-version": "2023-11-03"}
         signed = method + "\n" * 12 + "".join(f"{name}:{value}\n" for name, value in headers.items())
-        signed += f"/{self._account}/{self._account}/backups"
+        signed += f"/{self._account}/{self._account}/backups{blob}"
         signed += "".join(f"\n{name}:{value}" for name, value in sorted(query.items()))
         digest = hmac.digest(base64.b64decode(self._key), signed.encode(), hashlib.sha256)
         headers["Authorization"] = f"SharedKey {self._account}:{base64.b64encode(digest).decode()}"
-        url = f"{self.options['endpoint']}/backups?{urllib.parse.urlencode(query)}"
+        url = f"{self.options['endpoint']}/backups{blob}?{urllib.parse.urlencode(query)}"
         request = urllib.request.Request(url, method=method, headers=headers)
         trust = ssl.create_default_context(cafile=str(self.tls.ca))
         with urllib.request.urlopen(request, context=trust, timeout=30) as answer:

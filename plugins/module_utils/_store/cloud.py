@@ -11,14 +11,15 @@ import datetime
 import functools
 import os
 import typing as t
+from concurrent.futures import ThreadPoolExecutor
 
 from .._base.files import SECRET, plain_path
 from .._base.lookup import exists, is_regular
 from . import directory
 from .explain import explained
 from .place import Login, MissingObjectError, MissingStoreLibraryError, Place, StoreError, certificate
-from .s3 import ENDPOINT_VARIABLES, S3
-from .store import BRIEF, DOCUMENT, MIB, Store, Stored
+from .s3 import ENDPOINT_VARIABLES, PARALLEL, S3, addressing
+from .store import BRIEF, DOCUMENT, MIB, REPLACEMENT, Store, Stored
 
 try:
     import obstore
@@ -80,8 +81,6 @@ class CloudStore(Store):
     def _do(self, key: str, work: t.Callable[..., t.Any], *args: t.Any, **more: t.Any) -> t.Any:
         try:
             return work(self._client(), *args, **more)
-        except obstore.exceptions.AlreadyExistsError:
-            raise
         except (obstore.exceptions.BaseError, OSError) as exc:
             if self.place.scheme == "file":
                 directory.require_readable(self.place, key)
@@ -90,7 +89,15 @@ class CloudStore(Store):
     def put(self, key: str, chunks: t.Iterable[bytes], size: int) -> None:
         if self.place.scheme == "file":  # the library syncs nothing
             directory.write(self.place, key, chunks, replace=True)
-            return
+        elif self._is_archived(key):
+            # Azure refuses to overwrite such a blob. It is deleted only when its replacement is complete.
+            self._upload(key + REPLACEMENT, chunks, size)
+            self.delete([key])
+            self._do(key, obstore.rename, self._key(key + REPLACEMENT), self._key(key))
+        else:
+            self._upload(key, chunks, size)
+
+    def _upload(self, key: str, chunks: t.Iterable[bytes], size: int) -> None:
         if size <= _SMALL:
             self._do(key, obstore.put, self._key(key), b"".join(chunks))
             return
@@ -100,11 +107,19 @@ class CloudStore(Store):
     def create(self, key: str, content: bytes) -> bool:
         if self.place.scheme == "file":
             return directory.write(self.place, key, [content], replace=False)
-        try:
-            self._do(key, obstore.put, self._key(key), content, mode="create")
-        except obstore.exceptions.AlreadyExistsError:
-            return False
-        return True
+
+        def create(client: t.Any) -> bool:
+            try:
+                obstore.put(client, self._key(key), content, mode="create")
+            except obstore.exceptions.AlreadyExistsError:
+                # The library raises this for every HTTP 409, also for a bucket that is being deleted.
+                with contextlib.suppress(MissingObjectError):
+                    self.size(key)
+                    return False
+                raise
+            return True
+
+        return bool(self._do(key, create))
 
     def size(self, key: str) -> int:
         return int(self._do(key, obstore.head, self._key(key))["size"])
@@ -166,6 +181,24 @@ class CloudStore(Store):
     def archived(self, prefix: str) -> t.Iterable[str]:
         return self._s3.archived(prefix) if self._s3 else ()
 
+    def archived_among(self, keys: t.Sequence[str]) -> t.Iterable[str]:
+        if self.place.scheme != "az":
+            return ()
+        with ThreadPoolExecutor(PARALLEL) as pool:
+            return [key for key, archived in zip(keys, pool.map(self._is_archived, keys)) if archived]
+
+    def _is_archived(self, key: str) -> bool:
+        """Whether this is an Azure blob in the archive tier. The library does not list tiers, so this reads a byte."""
+        if self.place.scheme != "az":
+            return False
+        try:
+            self._do(key, obstore.get_range, self._key(key), start=0, end=1)
+        except StoreError as exc:
+            if exc.error == "store_unreachable":
+                raise
+            return exc.error == "store_archived"
+        return False
+
     def folders(self) -> t.Iterable[str]:
         found = self._do("", obstore.list_with_delimiter, self._key("").rstrip("/") or None)
         return [name.rpartition("/")[2] for name in found["common_prefixes"]]
@@ -222,7 +255,7 @@ def _client(place: Place, login: Login, s3: S3 | None, brief: bool) -> t.Any:
             return clients.AzureStore(place.bucket, config=account, **more)
     provider = settings.pop("credential_provider", None)
     config = {**_given(**settings), "checksum_algorithm": "SHA256"}
-    config["virtual_hosted_style_request"] = not (login.path_style or settings["endpoint"])
+    config.update(addressing(place.bucket, settings["region"], settings["endpoint"], path_style=login.path_style))
     with _hidden(*ENDPOINT_VARIABLES, *(_AWS_LOGIN if provider or settings["access_key_id"] else ())):
         return clients.S3Store(place.bucket, config=config, credential_provider=provider, **more)
 

@@ -68,6 +68,17 @@ _CODES = {
         " done, then run again",
         word="store_archived",
     ),
+    "BlobBeingRehydrated": _Cause(
+        "data is being rehydrated from the archive tier. Run again when that is done", word="store_archived"
+    ),
+    **dict.fromkeys(
+        ("BlobImmutableDueToPolicy", "BlobImmutableDueToLegalHold"),
+        _Cause(
+            "an immutability policy or a legal hold forbids changing a blob. Use version-level immutability, or"
+            " another container",
+            word="store_denied",
+        ),
+    ),
     "SlowDown": _Cause("the store asks to send less. Run again later", word="store_unreachable"),
 }
 # What to set, if no login was found.

@@ -16,6 +16,7 @@ import functools
 import hashlib
 import importlib.util
 import os
+import re
 import ssl
 import typing as t
 
@@ -34,6 +35,22 @@ _KEYS_LAST = datetime.timedelta(minutes=10)
 _SECONDS, _MOST_PRINTED = 60.0, 1 << 20
 # Objects of these classes cannot be read until somebody has asked for them, and waited for hours.
 _ARCHIVES = ("GLACIER", "DEEP_ARCHIVE")
+# The domains of the AWS partitions that obstore does not know, by the start of their regions' names.
+_DOMAINS = {"cn": "amazonaws.com.cn", "eusc": "amazonaws.eu"}
+_HOST_LABEL = re.compile(r"[a-z0-9][a-z0-9-]{1,61}[a-z0-9]")
+
+
+def addressing(bucket: str, region: str | None, endpoint: str, *, path_style: bool) -> dict[str, t.Any]:
+    """The settings with which obstore addresses a bucket as the AWS SDKs do.
+
+    The wildcard certificate of S3 covers one label, so a name with dots has to be in the path.
+    """
+    in_host = not (path_style or endpoint) and bool(_HOST_LABEL.fullmatch(bucket))
+    found: dict[str, t.Any] = {"virtual_hosted_style_request": in_host}
+    region = region or _region_variable()
+    if not endpoint and (domain := _DOMAINS.get(region.partition("-")[0])):
+        found["endpoint"] = f"https://{bucket + '.' if in_host else ''}s3.{region}.{domain}"
+    return found
 
 
 class S3:
@@ -76,7 +93,7 @@ class S3:
         if self.needs_session:
             # A profile can have an endpoint too. Only a client knows it.
             endpoint = self._client.meta.endpoint_url
-            own = not endpoint.endswith((".amazonaws.com", ".amazonaws.com.cn"))
+            own = not endpoint.endswith((".amazonaws.com", *(f".{one}" for one in _DOMAINS.values())))
             found["endpoint"] = endpoint if own else found["endpoint"]
             found["region"] = self._session.region_name
         if self.needs_session and not login.access_key:
@@ -98,8 +115,7 @@ class S3:
             if "services" in settings:
                 raise needs_boto3(name, "services")
             found["endpoint"] = settings.get("endpoint_url", "")
-        regions = (login.region, *map(os.environ.get, ("AWS_REGION", "AWS_DEFAULT_REGION")), settings.get("region"))
-        found["region"] = next(filter(None, regions), "")
+        found["region"] = login.region or _region_variable() or settings.get("region", "")
         if has_keys:
             return found
         keys = static_keys(name, settings)
@@ -251,6 +267,10 @@ def _refuse_mfa(name: str, profiles: t.Mapping[str, t.Mapping[str, str]]) -> Non
                 error="store_denied",
             )
         name = settings.get("source_profile", "")
+
+
+def _region_variable() -> str:
+    return os.environ.get("AWS_REGION") or os.environ.get("AWS_DEFAULT_REGION", "")
 
 
 def _ignores_endpoints() -> bool:

@@ -15,6 +15,8 @@ from .place import Place, StoreError
 
 MIB = 1 << 20
 DOCUMENT = 256 * MIB
+#: Ends the name of an object that is about to replace an archived one.
+REPLACEMENT = ".new"
 #: A request of a brief store has ended after this time, whatever happened to it.
 BRIEF = datetime.timedelta(seconds=20)
 
@@ -73,6 +75,10 @@ class Store(abc.ABC):
 
     def archived(self, prefix: str) -> t.Iterable[str]:  # noqa: ARG002 - only some stores have archives
         """The objects below `prefix` that are listed, but cannot be read at once."""
+        return ()
+
+    def archived_among(self, keys: t.Sequence[str]) -> t.Iterable[str]:  # noqa: ARG002 - as in `archived`
+        """The same for a store whose listing does not show it. Each key costs a request there."""
         return ()
 
     def has_stream(self, name: str, created: str) -> bool:  # noqa: ARG002 - only some stores can have streams

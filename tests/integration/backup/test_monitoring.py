@@ -37,7 +37,7 @@ def figures(now: float, *, backup: float = 1, check: float = 1, drill: float = 1
     found = [Sample(LAST.format(name), APP, now - days * DAY) for name, days in times.items()]
     found.append(Sample("backup_expected_interval_seconds", APP, DAY))
     if "problem" in more:
-        found.append(Sample("backup_problems", {**APP, **more}, 1))
+        found += [Sample("backup_problems", {**APP, **more, "severity": one}, 1) for one in more["severity"].split()]
     if "mirror" in more:
         stream = {"place": "B", "account": "APP", "stream": "S"}
         found.append(Sample("site_mirror_proven", stream, float(more["mirror"])))
@@ -55,6 +55,7 @@ CASES: list[tuple[dict[str, Any], set[str], int]] = [
     ({"check": 9}, {"NatsopsBackupNotVerified"}, 1),
     ({"drill": 36}, {"NatsopsBackupNotDrilled"}, 1),
     ({"problem": "backup_damaged", "severity": "lost"}, {"NatsopsBackupBroken"}, 2),
+    ({"problem": "backup_damaged", "severity": "lost error"}, {"NatsopsBackupBroken"}, 2),
     ({"problem": "set_shrank", "severity": "warning"}, {"NatsopsBackupDoubtful"}, 1),
     ({"failed": True}, {"NatsopsRunbookFailed"}, 1),
     # The check for Nagios is about backups only.

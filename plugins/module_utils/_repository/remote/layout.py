@@ -23,7 +23,7 @@ from ..._base import shapes as s
 from ..._base.shapes import MOST_COST
 from ..._nats.model import Json
 from ..._store.place import StoreError
-from ..._store.store import Store, Stored
+from ..._store.store import REPLACEMENT, Store, Stored
 from .. import formats
 from ..local.directory import MANIFEST
 from ..local.sets import is_set_name
@@ -121,7 +121,7 @@ class Index:
 
 def is_own(key: str) -> bool:
     """Whether a copy gives such a name to an object of an account. No run removes other objects."""
-    return bool(_OWN.fullmatch(key.partition("/")[2]))
+    return bool(_OWN.fullmatch(key.partition("/")[2].removesuffix(REPLACEMENT)))
 
 
 def set_key(account: str, name: str) -> str:

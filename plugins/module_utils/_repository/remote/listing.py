@@ -30,6 +30,7 @@ class StoredData:
     def __init__(self, store: Store, account: str, *, at_once: bool = False) -> None:
         self.store = store
         self.account = account
+        self._at_once = at_once
         self._good: dict[str, bool] = {}
         self._new: set[str] = set()
         self._objects = layout.stored_objects(self.store, self.account)
@@ -49,6 +50,9 @@ class StoredData:
 
     def is_whole(self, about: layout.StoredSet) -> bool:
         """Whether all data of a set is there as it was written. Raises StoreError."""
+        if self._at_once:
+            keys = [self._objects[name].key for name in about.data if name in self._objects and name not in self._good]
+            self._good.update((key.rpartition("/")[2], False) for key in self.store.archived_among(keys))
         tags = dict(zip(about.objects, about.tags))
         # Without a short cut: later questions about single files need the answers.
         good = [self._judge(about, file, tags.get(file, "")) for file in (*about.objects, about.index)]
