@@ -5,6 +5,8 @@
 
 After each green run, a new host with only the key restores the newest set that the run called good. A plain client
 compares its messages with those that were backed up. The last set with a deleted stream must stay as well.
+
+Backups are full or incremental. Runs are killed at a random write, and what could be restored before still can.
 """
 
 from __future__ import annotations
@@ -13,8 +15,10 @@ import argparse
 import collections
 import contextlib
 import datetime
+import json
 import random
 import re
+import signal
 import sys
 import tempfile
 import time
@@ -23,9 +27,10 @@ from typing import Any
 
 import pyrage
 
+from chaos import store_faults
 from integration import rounds
 from servers import Options, Server, oracle, wait_for
-from servers.ansible import run_module
+from servers.ansible import ModuleProcess, run_module
 from servers.object_store import ObjectStore
 
 Result = dict[str, Any]
@@ -39,6 +44,7 @@ STEPS = {
     "new_host": 2,
     "harm": 5,
     "lose": 1,
+    "kill": 4,
 }
 
 
@@ -92,7 +98,8 @@ class Prefix:
 class Case:
     """One seed. `live` is backed up, and `judge` gets the restores."""
 
-    def __init__(self, seed: int, live: Server, judge: Server, place: Folder | Prefix, home: Path) -> None:
+    def __init__(self, seed: int, live: Server, judge: Server, place: Folder | Prefix, home: Path, plant: str) -> None:
+        self.environment = {"NATSOPS_PRELUDE": store_faults.__file__, "NATSOPS_PLANT": plant, "TMPDIR": str(home)}
         self.chance, self.live, self.judge, self.place, self.home = random.Random(seed), live, judge, place, home
         self.log: list[str] = []
         self.counts: collections.Counter[str] = collections.Counter()
@@ -125,7 +132,11 @@ class Case:
 
     def run(self, module: str, **options: Any) -> Result | None:
         """The result of a green run. The operator does what an error advises."""
-        done = run_module(f"jetstream_{module}", {"store": self.place.options, **options})
+        process = ModuleProcess(
+            f"jetstream_{module}", {"store": self.place.options, **options}, env=self.environment
+        ).process
+        output, _errors = process.communicate(timeout=120)
+        done = self.killed() if process.returncode == -signal.SIGKILL else json.loads(output)
         self.log.append(f"  {module}: {done.get('error', 'green')}: {done.get('msg')} {rounds.warnings(done)}")
         self.counts[f"{module} {done.get('error', 'green')}"] += 1
         if done.get("error") == "unexpected":
@@ -137,6 +148,30 @@ class Case:
         if gone := self.precious - set(self.sets()):
             raise FaultError(f"{sorted(gone)} had the last backup of a deleted stream")
         return None if done.get("failed") else done
+
+    def killed(self) -> Result:
+        """Let the locks of a killed run expire at once. Other tests wait for that."""
+        for key in self.place.names():
+            if key.startswith("at-work/"):
+                self.place.delete(key)
+        return {"failed": True, "error": "killed", "msg": ""}
+
+    def kill(self) -> None:
+        step, intact = self.chance.choice(["night", "night", "night", "prune", "rekey"]), self.newest_is_intact()
+        point = self.chance.randrange(24 if step == "night" else 12)
+        self.log.append(f"  {step}, at point {point}")
+        self.environment["NATSOPS_KILL_AT"] = str(point)
+        getattr(self, step)()
+        del self.environment["NATSOPS_KILL_AT"]
+        if intact:
+            self.prove(self.sets()[-1], every_key=True)
+
+    def newest_is_intact(self) -> bool:
+        with contextlib.suppress(FaultError):
+            for name in self.sets()[-1:]:
+                self.prove(name, every_key=True)
+                return True
+        return False
 
     def writing(self) -> dict[str, Any]:
         recipients = [str(one.to_public()) for one in self.keys[-1:]]
@@ -167,8 +202,12 @@ class Case:
         where = (
             {"path": str(self.directory)} if self.directory else {"path": f"{self.place.address}/APP", **self.writing()}
         )
-        done = self.run("account_backup", **self.live.connection(), sets=True, **where)
+        how = {"mode": self.chance.choice(["full", *["incremental"] * 3]), "chain_max": self.chance.choice("002")}
+        done = self.run("account_backup", **self.live.connection(), sets=True, **where, **how)
+        # A killed run can have committed its set.
+        self.contents.update((name, messages(self.live)) for name in self.sets() if name not in self.contents)
         if done:
+            self.counts["increments"] += sum("new_messages" in one for one in done["streams"])
             self.contents[done["set"]] = messages(self.live)
             if not self.directory:
                 self.prove(done["set"])
@@ -225,11 +264,9 @@ class Case:
     def lose(self) -> None:
         """A stream is deleted, or comes back empty. The newest set at the place must stay if it is known to be good."""
         sets, name = self.sets(), self.chance.choice(oracle.stream_names(self.live))
-        if sets and self.contents.get(sets[-1]) == messages(self.live) and self.contents[sets[-1]][name]:
-            with contextlib.suppress(FaultError):
-                self.prove(sets[-1], every_key=True)
-                if sets[-1] == max(self.contents):
-                    self.precious.add(sets[-1])
+        current = sets and sets[-1] == max(self.contents) and self.contents[sets[-1]] == messages(self.live)
+        if current and self.contents[sets[-1]][name] and self.newest_is_intact():
+            self.precious.add(sets[-1])
         rounds.delete(self.live, [name])
         if self.chance.random() < 0.5:
             rounds.create_streams(self.live, [name])
@@ -246,20 +283,22 @@ def messages(server: Server) -> dict[str, Any]:
     return {name: oracle.dump(server, name) for name in oracle.stream_names(server)}
 
 
-def play(seeds: Any, steps: int, say: Any = print) -> tuple[list[str], collections.Counter[str]]:
+def play(seeds: Any, steps: int, say: Any = print, plant: str = "") -> tuple[list[str], collections.Counter[str]]:
     """Play seeds, odd ones on S3. Returns the faults, each with its log, and how often runs ended how."""
     faults, counts = [], collections.Counter[str]()
     with Server(Options()) as live, Server(Options()) as judge, ObjectStore() as s3:
         for seed in seeds:
             with tempfile.TemporaryDirectory(prefix="natsops-places-") as home:
                 place = Prefix(s3, str(seed)) if seed % 2 else Folder(Path(home))
-                case = Case(seed, live, judge, place, Path(home))
+                case = Case(seed, live, judge, place, Path(home), plant)
                 try:
                     case.play(steps)
                 except FaultError as fault:
                     faults.append("\n".join([f"FAULT seed {seed}: {fault}", *case.log]))
                     say(faults[-1], flush=True)
                 counts.update(case.counts, cases=1)
+            if plant and faults:
+                break
     return faults, counts
 
 
@@ -268,6 +307,7 @@ def main() -> int:
     parser.add_argument("--seed", type=int, default=random.randrange(10**9), help="the first one")
     parser.add_argument("--seconds", type=float, default=1800, help="0 plays one seed")
     parser.add_argument("--steps", type=int, default=30)
+    parser.add_argument("--plant", default="", choices=store_faults.PLANTED, help="a bug that must be found")
     given = parser.parse_args()
     end = time.monotonic() + given.seconds
 
@@ -277,7 +317,7 @@ def main() -> int:
             yield seed
             seed += 1
 
-    faults, counts = play(seeds(), given.steps)
+    faults, counts = play(seeds(), given.steps, plant=given.plant)
     print(
         f"from seed {given.seed}: {len(faults)} faults;", ", ".join(f"{n} {name}" for name, n in sorted(counts.items()))
     )

@@ -18,6 +18,7 @@ import pyrage
 import pytest
 
 from chaos.places import messages, play
+from chaos.store_faults import PLANTED
 from integration import rounds
 from integration.cluster import kit
 from integration.faults import MIB, fill, small_disk, start_and_stall
@@ -395,3 +396,14 @@ def test_a_sample_of_the_random_operator() -> None:
     faults, counts = play([2, 3], 15, lambda *_words, **_more: None)
     assert faults == []
     assert counts["restores"] >= 10
+    assert counts["increments"]
+    assert any(name.endswith(" killed") for name in counts)
+
+
+@pytest.mark.slow
+@pytest.mark.timeout(1800)
+@pytest.mark.parametrize("bug", PLANTED)
+def test_the_random_operator_finds_a_planted_bug(bug):
+    (fault,), _counts = play(range(2, 42, 2), 30, lambda *_words, **_more: None, plant=bug)
+    symptom = "has other messages" if bug == "garbles_increments" else "cannot be restored"
+    assert symptom in fault.partition("\n")[0]
