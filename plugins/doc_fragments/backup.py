@@ -63,6 +63,7 @@ options:
         own files. It also does so if the increments are larger than that backup and 64 MiB. V(0) never merges.
       - Or their maximum size on the disk, with a unit, such as V(2GiB). Then the run merges them at that size, or when there
         are 10000.
+      - In an object store, a new full backup takes the place of the merge, at the latest after 32 incremental backups.
     type: str
     default: "0"
   chunk_size:

@@ -31,9 +31,9 @@ options:
   path:
     description:
       - Directory of the account's backup, with mode 0700. It must be empty, or contain only backups of streams.
-      - With O(sets), also the address of the account at a place, such as V(s3://bucket/prefix/APP). That is for a host that
-        keeps no disk. The module compares with the manifests of the newest set there, and sends full backups of the streams
-        that have changed. Each waits in the directory for temporary files until it is sent.
+      - With O(sets), also the address of the account in an object store, such as V(s3://bucket/prefix/APP). The module
+        compares with the manifests of the newest set there, and downloads no message data. Each new backup waits in the
+        directory for temporary files until it is uploaded.
       - O(store), O(recipients), O(identity_file), O(lock_days) and O(take_over) are for such a place.
     type: path
     required: true

@@ -78,6 +78,7 @@ argument_specs:
             it never has to transfer a stream completely again. It also merges them if they are larger than the backup.
           - Or their maximum size, with a unit, such as V(2GiB).
           - Sets from before the merge still have the moments in between. V(0) never merges.
+          - In an object store, a new full backup takes the place of the merge, at the latest after 32 incremental backups.
         type: str
         default: "100"
       backup_keep:
