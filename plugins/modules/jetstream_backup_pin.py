@@ -15,10 +15,13 @@ description:
   - Keeps a set of an account's backups, whatever the retention rules of M(natsops.jetstream.jetstream_backup_prune)
     say, until a date or for ever.
   - Pin a set before an upgrade or a migration, or while an incident is investigated.
-  - The pin is the file C(<set>.pin) beside the set.
+  - In a directory, the pin is the file C(<set>.pin) beside the set.
+  - In an object store, the module also replaces or removes a pin that M(natsops.jetstream.jetstream_backup_copy) has
+    copied there. If the directory still has that pin, the next copy brings it back.
+  - The reason of an encrypted set is encrypted too. The module needs a key only to show the previous reason in the diff.
 options:
   path:
-    description: Directory of an account in a repository, C(<repository>/<account>).
+    description: Directory of an account in a repository, C(<repository>/<account>), or an address such as V(s3://bucket/prefix/APP).
     type: path
     required: true
   set:
@@ -38,6 +41,8 @@ options:
     default: present
 extends_documentation_fragment:
   - natsops.jetstream.attributes
+  - natsops.jetstream.store
+  - natsops.jetstream.identity
 attributes:
   check_mode:
     support: full
@@ -65,7 +70,7 @@ EXAMPLES = r"""
 
 RETURN = r"""
 path:
-  description: Directory of the account.
+  description: Directory or address of the account.
   type: str
   returned: success
 set:

@@ -22,12 +22,12 @@ description:
   - Data that other sets share with a removed set stays.
   - At a place of copies, the module also keeps what M(natsops.jetstream.jetstream_backup_copy) reported there when it last
     ran, such as pins, checks and drills.
-  - A set that has lost data pushes no whole one out.
+  - An intact set is never removed in favour of a damaged one.
 options:
   path:
     description:
       - Directory of an account in a repository, C(<repository>/<account>).
-      - Or the address of the account's copies, such as V(s3://bucket/prefix/APP).
+      - Or the account's address in an object store, such as V(s3://bucket/prefix/APP).
     type: path
     required: true
   copies:
@@ -136,10 +136,10 @@ not_copied:
   elements: dict
   returned: success
 damaged:
-  description: Kept sets whose data is missing or overwritten. They push no whole set out.
+  description: Kept sets whose data is missing, overwritten, or was found damaged by a check or a drill.
   type: list
   elements: str
-  returned: success, for a place
+  returned: success
   version_added: 1.1.0
 bytes:
   description: Size of the removed data.

@@ -88,14 +88,12 @@ def look(store: dict[str, Any], place: str, sets: int, streams: int) -> None:
 def prune(store: dict[str, Any], place: str, keep: int, removed: int) -> None:
     """What jetstream_backup_prune does."""
     from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.retention import Keep
-    from ansible_collections.natsops.jetstream.plugins.module_utils._repository.remote.prune import prune_place
+    from ansible_collections.natsops.jetstream.plugins.module_utils._repository.remote.repository import StoreRepository
 
-    def locks() -> Any:
-        raise AssertionError("no set is locked")
-
-    done = prune_place(opened(store, place, brief=True), ACCOUNT, Keep(last=keep), locks, check=False)
-    assert len(done.plan.removed) == removed, done.plan
-    assert done.size, done
+    done = StoreRepository(opened(store, place, brief=True), ACCOUNT).retention.prune(Keep(last=keep), check=False)
+    assert len(done.removed) == removed, done
+    assert done.freed, done
+    assert done.freed.size, done
 
 
 def history(store: dict[str, Any], place: str, sets: int) -> None:

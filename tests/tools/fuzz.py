@@ -42,10 +42,11 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._render.reposito
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.backup import Backup, inspect
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.records import last_check, last_drill
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local import set_file as setfile
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.prune import plan_prune
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.prune import facts_of
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.retention import Keep
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.sets import choose, sets_of
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.manifest import Manifest, digest_of
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.prune import plan_prune
 from ansible_collections.natsops.jetstream.plugins.module_utils._restore.recover import newest
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.check.full import full_file
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.errors import FormatError
@@ -180,7 +181,7 @@ def look_at(root: Path, streams: list[Path]) -> None:
         page(found)
         markdown(found)
     sets = sets_of(account)
-    plan_prune(sets, Keep(last=1, days=1.0), datetime.datetime.now(datetime.timezone.utc))
+    plan_prune(facts_of(sets), Keep(last=1, days=1.0), datetime.datetime.now(datetime.timezone.utc))
     for wanted, before in (("latest", ""), (_SET, ""), ("latest", "2026-11-23T00:00:00Z")):
         with contextlib.suppress(NatsError):
             choose(sets, account, wanted, before)

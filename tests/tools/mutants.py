@@ -44,7 +44,7 @@ JUDGES = {
     "_restore/verify/counts.py": "restore/test_compare_state.py",
     "_restore/verify/reasons.py": "restore/test_reasons.py",
     "_repository/local/retention.py": "repository/test_retention.py",
-    "_repository/local/prune.py": SETS,
+    "_repository/prune.py": SETS,
     "_nats/normal.py": FIELDS,
     "_nats/fields.py": FIELDS,
 }

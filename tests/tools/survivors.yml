@@ -20,7 +20,9 @@ _repository/local/retention.py:
   - mutant: "_back: year - month // 11"
     reason: It differs only for December. The year gives the length of the month, and each December has 31 days.
 
-_repository/local/prune.py:
+_repository/prune.py:
+  - mutant: "Facts: frozen=False"
+    reason: Nothing assigns to a fact, and nothing hashes the facts.
   - mutant: "Decision: frozen=False"
     reason: Nothing assigns to a field of a decision, and nothing hashes one.
   - mutant: "Pruned: frozen=False"

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import datetime
+import typing as t
 
 from .._base import shapes
 from .._base.choices import InputError
@@ -15,11 +16,12 @@ from .._base.times import format_time
 from .._base.values import moment
 from .._nats.errors import OptionsError
 from .._nats.model import Json
-from .._repository.local.prune import Pin, pin, pin_of, unpin
-from .._repository.local.sets import choose, listed_sets, parse_moment
-from .argspec import ArgumentSpec
-from .backup_prune import sets_directory
+from .._repository.local.sets import parse_moment
+from .._repository.prune import Pin
+from .argspec import OPENS, ArgumentSpec
+from .backup_prune import sets_address
 from .module import Context, Outcome
+from .shared.repository import open_repository
 
 BACKUP_PIN = ArgumentSpec(
     {
@@ -28,6 +30,7 @@ BACKUP_PIN = ArgumentSpec(
         "reason": {"type": "str"},
         "until": {"type": "str"},
         "state": {"type": "str", "default": "present", "choices": ["present", "absent"]},
+        **OPENS,
     },
     required_if=(("state", "present", ("reason",)),),
 )
@@ -40,24 +43,24 @@ async def backup_pin(context: Context) -> Outcome:
 
 def _pin(context: Context) -> Outcome:
     params = context.params
-    path = sets_directory(params["path"])
-    one = choose(listed_sets(path), path, params["set"])
-    before = pin_of(one)
-    if params["state"] == "absent":
-        if before is not None and not context.check_mode:
-            unpin(one.path)
-        return _pinned(path, one.name, before.text if before else None, None)
+    path, pin = sets_address(params["path"]), _wanted(params) if params["state"] == "present" else None
+    with open_repository(path, params) as repository:
+        name, before = repository.retention.pin(params["set"], pin, check=context.check_mode)
+    was, now = (one.text if one else "not pinned" for one in (before, pin))
+    diff = {"before": f"{was}\n", "after": f"{now}\n", "before_header": name}
+    values: Json = {"path": path, "set": name, "pinned": pin is not None}
+    return Outcome(before != pin, values, diff=diff, sentence=f"Set {name}: {now}.")
+
+
+def _wanted(params: t.Mapping[str, t.Any]) -> Pin:
+    """Raises OptionsError."""
     reason, until = params["reason"].strip(), (params["until"] or "").strip()
     if not reason:
         raise OptionsError("reason is empty. Say why the set must stay: whoever cleans up later reads it.")
     until = _as_stored(until) if until else ""
     if until and parse_moment(until) <= datetime.datetime.now(datetime.timezone.utc):
         raise OptionsError(f"until is {until}, which has passed. Give a moment in the future, or leave it out.")
-    if before is not None and (before.reason, before.until) == (reason, until):
-        return _pinned(path, one.name, before.text, before.text)
-    if not context.check_mode:
-        pin(one, reason, until)
-    return _pinned(path, one.name, before.text if before else None, Pin(reason, until, "").text)
+    return Pin(reason, until)
 
 
 def _as_stored(until: str) -> str:
@@ -70,9 +73,3 @@ def _as_stored(until: str) -> str:
         except InputError as exc:
             raise OptionsError(str(exc)) from None
     return until
-
-
-def _pinned(path: str, name: str, before: str | None, after: str | None) -> Outcome:
-    values: Json = {"path": path, "set": name, "pinned": after is not None}
-    diff = {"before": f"{before or 'not pinned'}\n", "after": f"{after or 'not pinned'}\n", "before_header": name}
-    return Outcome(before != after, values, diff=diff, sentence=f"Set {name}: {after or 'not pinned'}.")

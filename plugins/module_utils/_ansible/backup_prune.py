@@ -17,17 +17,15 @@ from .._base.times import with_both_names
 from .._nats.errors import OptionsError
 from .._nats.model import Json
 from .._repository.local.directory import normal_path
-from .._repository.local.prune import Pruned, prune
 from .._repository.local.retention import Keep
 from .._repository.local.sets import check_repository
 from .._repository.local.wrong_path import SETS, account_path, has_sets, wrong_path_error
+from .._repository.prune import Freed, Pruned
 from .._repository.remote.last_copy import newest_copy
-from .._repository.remote.prune import PrunedPlace, prune_place
 from .._store.place import parse_place
-from .._store.versions import Locks
 from .argspec import PROGRESS, STORE, ArgumentSpec
 from .module import Context, Outcome
-from .shared.places import account_at, login_of
+from .shared.repository import open_repository
 from .shared.sentences import prune_sentence
 
 _COUNTS = ("last", "hourly", "daily", "weekly", "monthly", "yearly")
@@ -72,20 +70,20 @@ def sets_directory(given: str) -> str:
     return path
 
 
+def sets_address(given: str) -> str:
+    """The same, or the address of an account's sets in a store."""
+    return given.rstrip("/") if is_address(given) else sets_directory(given)
+
+
 def _prune(context: Context) -> Outcome:
     params, keep = context.params, _keep(context.params)
-    if is_address(params["path"]):
-        if params["copies"]:
-            raise OptionsError("copies is only for a directory. Nothing is copied from a place, so leave it out.")
-        path = params["path"].rstrip("/")
-        store, account = account_at(path, params, brief=True)
-        done = prune_place(store, account, keep, lambda: Locks(store.place, login_of(params)), check=context.check_mode)
-    else:
-        path = sets_directory(params["path"])
-        places = [str(parse_place(one)) for one in params["copies"]]
-        copies = {place: newest_copy(path, place) for place in places}
-        done = PrunedPlace(prune(path, keep, check=context.check_mode, copies=copies))
-    plan = done.plan
+    path = sets_address(params["path"])
+    if params["copies"] and is_address(path):
+        raise OptionsError("copies is only for a directory. Nothing is copied from a place, so leave it out.")
+    copies = {place: newest_copy(path, place) for place in map(str, map(parse_place, params["copies"]))}
+    with open_repository(path, params, brief=True) as repository:
+        plan = repository.retention.prune(keep, check=context.check_mode, copies=copies)
+    done = plan.freed or Freed()
     values: Json = {
         "path": path,
         "removed": [one.name for one in plan.removed],
@@ -94,9 +92,10 @@ def _prune(context: Context) -> Outcome:
             for one, reason in plan.kept
         ],
         "not_copied": _not_copied(plan),
+        "damaged": list(plan.damaged),
     }
-    if is_address(params["path"]):
-        values.update(bytes=done.size, damaged=list(done.damaged))
+    if is_address(path):
+        values["bytes"] = done.size
     sentence = prune_sentence(values["removed"], len(plan.kept), check=context.check_mode)
     for one in values["not_copied"]:
         sentence += f" Kept {count(len(one['sets']), 'old set')} for {one['dest']}, which is behind."
@@ -104,8 +103,11 @@ def _prune(context: Context) -> Outcome:
         sentence += f" Removed {size(done.size)} of data that no set needs."
     if done.postponed:
         sentence += " A copy or a fetch is at work there, or was killed just now, so a later run removes the data."
-    lost = f"{path} has lost data of {listing(done.damaged, 5)}. Whole sets are kept instead. Copy with sets: all."
-    warnings = (Note("repository_damaged", lost, cause="data_missing"),) if done.damaged else ()
+    lost = (
+        f"{path} has lost data of {listing(plan.damaged, 5)}. Whole sets are kept instead. Back up again, or repair an"
+        " off-site copy with sets: all."
+    )
+    warnings = (Note("repository_damaged", lost, cause="data_missing"),) if plan.damaged else ()
     changed = bool(plan.removed or done.size)
     return Outcome(changed, values, diff={"prepared": _table(plan)}, warnings=warnings, sentence=sentence)
 

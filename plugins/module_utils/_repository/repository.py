@@ -13,6 +13,7 @@ from .local.sets import BackupSet
 from .records import Records
 
 if t.TYPE_CHECKING:
+    from .prune import Retention
     from .writer import SetWriter
 
 Stop = t.Callable[[], bool]
@@ -37,6 +38,7 @@ class Repository(abc.ABC):
     records: Records
     #: Never encrypted, for runs without a key. They must not name streams.
     public_records: Records
+    retention: Retention
 
     @abc.abstractmethod
     def set_names(self) -> list[str]:

@@ -20,8 +20,10 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._repository.erro
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local import prune, set_file
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.retention import Keep
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.set_file import Member, Vanished
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.sets import BackupSet
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.manifest import FileDigest
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.prune import (
+    Pin,
+)
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.remote import (
     download,
     evidence,
@@ -33,9 +35,9 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._repository.remo
     upload,
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.remote.prune import (
-    prune_place,
     remove_for_others,
 )
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.remote.repository import StoreRepository
 from ansible_collections.natsops.jetstream.plugins.module_utils._store.opening import open_store
 from ansible_collections.natsops.jetstream.plugins.module_utils._store.place import Login, StoreError
 from ansible_collections.natsops.jetstream.plugins.module_utils._store.store import Store
@@ -96,8 +98,8 @@ def test_a_copy_killed_after_a_set_became_visible(account: Path, store: Store, m
     monkeypatch.setattr(upload._Copy, "_publish", killed)
     with pytest.raises(KeyboardInterrupt):
         copy(account, store)
-    done = prune_place(store, "APP", Keep(last=1), lambda: pytest.fail("there are no locks"), check=False)
-    assert [one.name for one, _reason in done.plan.kept] == [FIRST, SECOND]
+    done = StoreRepository(store, "APP").retention.prune(Keep(last=1), check=False)
+    assert [one.name for one, _reason in done.kept] == [FIRST, SECOND]
 
 
 def test_a_prune_that_ends_when_other_recipients_are_set(
@@ -204,7 +206,7 @@ def test_a_set_from_the_future_does_not_stop_the_copies(account: Path, store: St
 
 
 def pin(path: Path) -> None:
-    prune.pin(BackupSet(path.name, str(path)), "an audit", "")
+    prune.write_pin(str(path), Pin("an audit", ""))
 
 
 def test_a_new_host_keeps_the_notes_of_the_lost_one(account: Path, store: Store, tmp_path: Path) -> None:
@@ -218,7 +220,7 @@ def test_a_new_host_keeps_the_notes_of_the_lost_one(account: Path, store: Store,
     assert evidence.read_evidence(store, "APP").pinned == {FIRST: ""}
     pin(new / FIRST)
     copy(new, store)
-    prune.unpin(str(new / FIRST))
+    prune.write_pin(str(new / FIRST), None)
     copy(new, store)
     assert evidence.read_evidence(store, "APP").pinned == {}
 

@@ -10,11 +10,15 @@ from pathlib import Path
 
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.errors import InvalidBackupError
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local import held, prune
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local import held
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.held import Entry, Record
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.prune import facts_of
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.retention import Keep
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.set_file import SetFile
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.sets import BackupSet
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.prune import (
+    plan_prune,
+)
 
 SET = "20261122T101500Z"
 
@@ -77,8 +81,8 @@ def test_a_set_that_a_held_stream_needs_stays(tmp_path: Path) -> None:
     sets = [BackupSet(name, str(tmp_path / name), about) for name in (SET, "20261123T101500Z")]
     now = datetime.datetime(2026, 12, 1, tzinfo=datetime.timezone.utc)
     keep = Keep(last=1)
-    assert [one.name for one in prune.plan_prune(sets, keep, now).removed] == [SET]
+    assert [one.name for one in plan_prune(facts_of(sets), keep, now).removed] == [SET]
     Record(str(tmp_path), "APP", "C1").write(entry())
-    plan = prune.plan_prune(sets, keep, now)
+    plan = plan_prune(facts_of(sets), keep, now)
     assert plan.removed == []
     assert "on hold" in {one.name: why for one, why in plan.kept}[SET]

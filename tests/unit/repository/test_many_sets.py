@@ -11,7 +11,12 @@ from pathlib import Path
 
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local import prune, set_file, sets
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.prune import facts_of
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.retention import Keep
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.prune import (
+    needed_by_streams,
+    plan_prune,
+)
 
 NOW = datetime.datetime(2026, 2, 1, tzinfo=datetime.timezone.utc)
 
@@ -64,7 +69,7 @@ def test_a_prune_keeps_what_is_needed(tmp_path: Path, monkeypatch: pytest.Monkey
         own = [day for day in days if name in streams[day]]
         if own and streams[own[-1]][name]:
             wanted.update([day for day in own if not streams[day][name]][-1:])
-    plan = prune.plan_prune(sets.sets_of(str(tmp_path)), Keep(last=3), NOW)
+    plan = plan_prune(facts_of(sets.sets_of(str(tmp_path)), damage=False), Keep(last=3), NOW)
     assert {int(one.name[6:8]) for one, _why in plan.kept} == wanted
 
 
@@ -73,7 +78,7 @@ def test_each_set_has_its_reason(tmp_path: Path) -> None:
     gone.with_suffix("").rmdir()
     pinned.with_suffix(".pin").write_text('{"reason": "audit", "until": "", "at": "2026-01-02T00:00:00Z"}')
     found = sets.sets_of(str(tmp_path))
-    decisions = prune.plan_prune(found, Keep(last=1), NOW).decisions
+    decisions = plan_prune(facts_of(found, damage=False), Keep(last=1), NOW).decisions
     assert [one.kept for one in decisions] == [False, True, False, True, True]
     assert decisions[2].reason == "no rule covers it"
-    assert list(prune.needed_by_streams(found[1:])) == ["20260104T000000Z"]
+    assert list(needed_by_streams(found[1:])) == ["20260104T000000Z"]

@@ -16,7 +16,7 @@ from typing import Any
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.retention import Keep
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.remote import marks
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.remote.prune import prune_place
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.remote.repository import StoreRepository
 from ansible_collections.natsops.jetstream.plugins.module_utils._store.cloud import CloudStore
 from ansible_collections.natsops.jetstream.plugins.module_utils._store.opening import open_store
 from ansible_collections.natsops.jetstream.plugins.module_utils._store.place import Login, StoreError
@@ -60,10 +60,6 @@ def store(tmp_path: Path) -> Store:
     return open_store(str(tmp_path / "place"), Login(), brief=True)
 
 
-def no_locks() -> Any:
-    raise AssertionError("a directory has no locks")
-
-
 def data(store: Store) -> int:
     return len(list(store.list("APP/data")))
 
@@ -86,8 +82,8 @@ def test_the_number_of_requests(store: Store, monkeypatch: pytest.MonkeyPatch) -
 
     for name in ("read", "put", "delete", "list"):
         counted(name)
-    done = prune_place(store, "APP", Keep(last=30), no_locks, check=False)
-    assert len(done.plan.removed) == 300
+    done = StoreRepository(store, "APP").retention.prune(Keep(last=30), check=False)
+    assert len(done.removed) == 300
     assert data(store) == 30 * 6 + 1
     assert requests.count("read") == 331
     assert requests.count("delete") <= 6
@@ -113,7 +109,10 @@ def test_what_killed_runs_left(store: Store) -> None:
     mark.write_bytes(b"at work\n")
     old = mark.stat().st_mtime - DAY
     os.utime(mark, (old, old))
-    assert prune_place(store, "APP", Keep(last=3), no_locks, check=False).size == len(b"a copy was killed last month")
+    assert StoreRepository(store, "APP").retention.prune(Keep(last=3), check=False).freed == (
+        len(b"a copy was killed last month"),
+        False,
+    )
     assert data(store) == 7
 
 
@@ -130,7 +129,7 @@ def test_files_of_other_people_stay(store: Store) -> None:
         path.parent.mkdir(parents=True, exist_ok=True)
         path.write_bytes(b"precious")
         os.utime(path, (path.stat().st_mtime - 30 * DAY,) * 2)
-    prune_place(store, "APP", Keep(last=1), no_locks, check=False)
+    StoreRepository(store, "APP").retention.prune(Keep(last=1), check=False)
     assert [str(path.relative_to(place)) for path in paths if path.exists()] == foreign
 
 
@@ -160,5 +159,5 @@ def test_a_list_that_lags_behind(store: Store, monkeypatch: pytest.MonkeyPatch) 
     monkeypatch.setattr(CloudStore, "list", lagging)
     before = sorted(Path(store.place.prefix).rglob("*.json"))
     with pytest.raises(StoreError, match="lags behind"):
-        prune_place(store, "APP", Keep(last=1), no_locks, check=False)
+        StoreRepository(store, "APP").retention.prune(Keep(last=1), check=False)
     assert sorted(Path(store.place.prefix).rglob("*.json")) == before

@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import datetime
+import json
 import os
 import shutil
 from pathlib import Path
@@ -26,12 +27,12 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._repository.loca
     move_latest_aside,
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.prune import (
+    DirectoryRetention,
     drilled,
-    pin,
+    facts_of,
     pin_of,
-    plan_prune,
-    prune,
     verified,
+    write_pin,
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.retention import Keep
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.set_file import Member, SetFile
@@ -43,6 +44,10 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._repository.loca
     parse_moment,
     set_name,
     sets_of,
+)
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.prune import (
+    Pin,
+    plan_prune,
 )
 
 from unit.repository.makers import write_set
@@ -61,7 +66,8 @@ def make_set(path: Path, name: str, complete: bool = True) -> None:
     path.mkdir(parents=True, exist_ok=True)
     stage = path.parent / f"stage-{name}"
     (stage / "S").mkdir(parents=True)
-    (stage / "S" / "backup.json").write_text(name)
+    (stage / "S" / "backup.json").write_text(json.dumps({"config": {"name": "S", "description": name}, "state": {}}))
+    (stage / "S" / "stream.tar.s2").write_text(name)
     newset.publish_set(str(path), str(stage), name, about(name, complete))
 
 
@@ -127,7 +133,7 @@ def test_a_set_without_its_file_is_never_chosen_nor_removed(account: Path) -> No
     with pytest.raises(PathError, match="is not finished"):
         choose(sets_of(str(account)), str(account), DAYS[2])
     assert newset.clear_unfinished(str(account)) == []
-    prune(str(account), Keep(last=1), check=False)
+    DirectoryRetention(str(account)).prune(Keep(last=1), check=False)
     assert names(account) == DAYS[1:]
 
 
@@ -193,13 +199,14 @@ def test_links_share_content_and_survive_the_other(account: Path) -> None:
     target = account.parent / "S"
     size = newset.link_stream(str(account / DAYS[0] / "S"), str(target))
     one, other = account / DAYS[0] / "S" / "backup.json", target / "backup.json"
-    assert size == len(DAYS[0])
+    assert size == one.stat().st_size + len(DAYS[0])
     assert one.stat().st_ino == other.stat().st_ino
     newset.remove_set(str(account), DAYS[0])
-    assert other.read_text() == DAYS[0]
+    assert DAYS[0] in other.read_text()
 
 
 def test_what_is_no_whole_backup_is_not_carried_on(account: Path) -> None:
+    (account / DAYS[0] / "S" / "backup.json").write_text("{")
     wrong = newset.link_verified(str(account / DAYS[0] / "S"), str(account.parent / "S"), "S")
     assert "JSON" in wrong
     assert not (account.parent / "S").exists()
@@ -221,19 +228,19 @@ NOW = datetime.datetime(2026, 11, 22, 12, 0, 0, tzinfo=datetime.timezone.utc)
     ],
 )
 def test_retention(account: Path, keep: Keep, removed: list[str]) -> None:
-    assert [one.name for one in plan_prune(sets_of(str(account)), keep, NOW).removed] == removed
+    assert [one.name for one in plan_prune(facts_of(sets_of(str(account))), keep, NOW).removed] == removed
 
 
 def test_the_newest_complete_set_stays(account: Path) -> None:
     make_set(account, "20261123T020000Z", complete=False)
-    done = prune(str(account), Keep(last=1), check=False)
+    done = DirectoryRetention(str(account)).prune(Keep(last=1), check=False)
     assert [one.name for one in done.removed] == DAYS[:2]
     assert [reason for _one, reason in done.kept] == ["it is the newest complete one", "it is the newest"]
     assert names(account) == [DAYS[2], "20261123T020000Z"]
 
 
 def test_check_mode_removes_nothing(account: Path) -> None:
-    assert len(prune(str(account), Keep(last=1), check=True).removed) == 2
+    assert len(DirectoryRetention(str(account)).prune(Keep(last=1), check=True).removed) == 2
     assert names(account) == DAYS
 
 
@@ -251,7 +258,7 @@ def test_moments() -> None:
 
 @pytest.mark.parametrize(("copied", "waiting"), [(DAYS[0], DAYS[1:2]), (DAYS[1], []), ("", [])])
 def test_a_set_stays_until_it_is_copied(account: Path, copied: str, waiting: list[str]) -> None:
-    decisions = plan_prune(sets_of(str(account)), Keep(last=1), NOW, {"s3://far": copied}).decisions[:2]
+    decisions = plan_prune(facts_of(sets_of(str(account))), Keep(last=1), NOW, {"s3://far": copied}).decisions[:2]
     kept = [(one.set.name, one.reason, one.waits_for) for one in decisions if one.kept]
     assert kept == [(name, "it is not yet copied to s3://far", ("s3://far",)) for name in waiting]
 
@@ -266,8 +273,8 @@ def test_a_set_stays_until_it_is_copied(account: Path, copied: str, waiting: lis
 )
 def test_a_pin_keeps_a_set_until_it_ends(account: Path, until: str, reason: str) -> None:
     found = sets_of(str(account))
-    pin(found[0], "audit", until)
-    assert plan_prune(found, Keep(last=1), NOW).decisions[0].reason == reason
+    write_pin(found[0].path, Pin("audit", until))
+    assert plan_prune(facts_of(found), Keep(last=1), NOW).decisions[0].reason == reason
 
 
 def test_a_damaged_pin_holds_for_ever(account: Path) -> None:
@@ -359,5 +366,5 @@ def test_a_damaged_backup_leaves_a_gap_in_what_can_be_restored() -> None:
 
 def test_the_file_of_a_set_whose_directory_is_gone_is_pruned(account: Path) -> None:
     shutil.rmtree(account / DAYS[0])
-    prune(str(account), Keep(last=9), check=False)
+    DirectoryRetention(str(account)).prune(Keep(last=9), check=False)
     assert sorted(path.stem for path in account.glob("*.json")) == DAYS[1:]

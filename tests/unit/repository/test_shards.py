@@ -14,14 +14,16 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._repository.erro
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local import prune, set_file
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.retention import Keep
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.set_file import Vanished
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.sets import BackupSet
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.prune import (
+    Pin,
+)
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.remote import (
     download,
     last_copy,
     layout,
     sets,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.remote.prune import prune_place
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.remote.repository import StoreRepository
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.remote.shards import copy_part
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.selection import Shard
 from ansible_collections.natsops.jetstream.plugins.module_utils._store.opening import open_store
@@ -85,10 +87,10 @@ def test_what_a_host_needs_stays_at_the_place(store: Store, tmp_path: Path) -> N
         assert copy(tmp_path, store, "a", mine) == ["b"]
         assert copy(tmp_path, store, "b", mine) == []
     path = tmp_path / "b/APP/20260104T020007Z"
-    prune.pin(BackupSet(path.name, str(path)), "an audit", "")
+    prune.write_pin(str(path), Pin("an audit", ""))
     copy(tmp_path, store, "b", "once more")
-    done = prune_place(store, "APP", Keep(last=1), lambda: pytest.fail("there are no locks"), check=False)
-    kept = {one.name: reason for one, reason in done.plan.kept}
+    done = StoreRepository(store, "APP").retention.prune(Keep(last=1), check=False)
+    kept = {one.name: reason for one, reason in done.kept}
     assert kept == {
         "20260101T020007Z": "a stream may have to be restored from it",
         "20260102T020007Z": "a stream may have to be restored from it",

@@ -24,12 +24,15 @@ Params = t.Mapping[str, t.Any]
 
 
 @contextlib.contextmanager
-def open_repository(address: str, params: Params) -> t.Iterator[Repository]:
-    """The repository of one account: a directory, or an address such as `s3://bucket/prefix/APP`."""
+def open_repository(address: str, params: Params, *, brief: bool = False) -> t.Iterator[Repository]:
+    """The repository of one account: a directory, or an address such as `s3://bucket/prefix/APP`.
+
+    `brief`: for a prune, whose requests to a store must end before its mark does.
+    """
     if is_address(address):
         from .store_repository import store_repository  # noqa: PLC0415  it loads slowly
 
-        with store_repository(address, params) as repository:
+        with store_repository(address, params, brief=brief) as repository:
             yield repository
     else:
         if odd := [name for name in ("recipients", "lock_days") if params.get(name)]:

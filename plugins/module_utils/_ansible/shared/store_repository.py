@@ -14,13 +14,15 @@ from ..._repository.remote.outline import scratch_account
 from ..._repository.remote.repository import StoreRepository
 from ..._repository.remote.upload import CopyOptions
 from ..._store.age import one_key_each
-from .places import account_at, keys, locks_of
+from .places import account_at, keys, locks_of, login_of
 
 
 @contextlib.contextmanager
-def store_repository(address: str, params: t.Mapping[str, t.Any]) -> t.Iterator[StoreRepository]:
+def store_repository(
+    address: str, params: t.Mapping[str, t.Any], *, brief: bool = False
+) -> t.Iterator[StoreRepository]:
     """The repository at the address of an account's sets. Raises StoreError and PathError."""
-    store, account = account_at(address, params)
+    store, account = account_at(address, params, brief=brief)
     options = None
     if "recipients" in params:
         if params["take_over"]:
@@ -33,4 +35,4 @@ def store_repository(address: str, params: t.Mapping[str, t.Any]) -> t.Iterator[
             take_over=params["take_over"],
         )
     with scratch_account(params.get("temp_path") or "", account) as path:
-        yield StoreRepository(store, path, lambda: keys(params), options)
+        yield StoreRepository(store, path, lambda: keys(params), options, login_of(params))

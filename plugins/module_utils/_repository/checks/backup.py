@@ -78,7 +78,7 @@ class Backup:
     inode of the directory. `fitted`: the consumers as the restored stream can have them. `unwritten`: in check
     mode, a derived backup has no file of its own. Then this is the backup that it is a part of, which part, and how
     its messages are edited. `copied`: the positions of the sources, where no manifest has them.
-    `deferred`: see `inspect`.
+    `deferred`: see `inspect`. `notes`: the results of checks and drills by file name, if they are not beside it.
     """
 
     path: str
@@ -97,6 +97,7 @@ class Backup:
     unwritten: tuple[Backup, Selection, t.Callable[[Message], Message] | None] | None = None
     copied: tuple[SourceRecord, ...] = ()
     deferred: DeferredDigest | None = None
+    notes: t.Mapping[str, Json] | None = None
 
     @property
     def sources(self) -> tuple[SourceRecord, ...]:

@@ -55,6 +55,8 @@ def read_note(backup: Backup, name: str, form: Shape) -> Json | None:
 
     Raises UnreadableError, unless the backup already has that as a problem.
     """
+    if backup.notes is not None:
+        return {**backup.notes[name], "identity": identity(backup)} if name in backup.notes else None
     if any(one.id == UNREADABLE and one.place in (name, backup.path) for one in backup.problems):
         return None
     path = os.path.join(backup.path, name)
@@ -195,6 +197,13 @@ def last_drill(backup: Backup) -> DrillRecord | None:
     """The last drill of exactly these files; `None` if there was none."""
     note = read_note(backup, DRILLED, formats.DRILLED)
     return DrillRecord(**note) if note and note["identity"] == identity(backup) else None
+
+
+def known_damage(backup: Backup) -> str:
+    """What this check, an earlier one or a drill has found wrong with a backup; empty if nothing."""
+    errors = (one.message for one in with_known_damage(backup, last_check(backup)).problems if one.severity == ERROR)
+    drill = last_drill(backup)
+    return next(errors, drill.damage if drill else "")
 
 
 def save_drill(backup: Backup, drilled: DrillRecord) -> Note | None:

@@ -13,6 +13,7 @@ from ..records import DirectoryRecords
 from ..repository import Repository, Stop, never
 from ..writer import SetWriter
 from .directory import Staging
+from .prune import DirectoryRetention
 from .sets import BackupSet, choose, listed_sets, sets_of
 from .stream_directory import directory_of
 from .writer import DirectoryWriter
@@ -24,6 +25,7 @@ class DirectoryRepository(Repository):
     def __init__(self, path: str) -> None:
         self.address = self.path = path
         self.records = self.public_records = DirectoryRecords(path)
+        self.retention = DirectoryRetention(path)
 
     def set_names(self) -> list[str]:
         return [one.name for one in sets_of(self.path) if one.whole]

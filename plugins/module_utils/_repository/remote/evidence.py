@@ -2,34 +2,110 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Notes at a place which sets are worth keeping. Checks, drills and pins are at first only beside the backups.
+"""What protects the sets in a store. A prune reads it without a key, so it has no names of streams.
 
-`<account>/evidence.json` has names of sets, and no names of streams.
+Only the runs that add sets write `<account>/evidence.json`. Pins, holds and checks come from runs beside them, so each
+is an object of its own in `<account>/evidence/sets`.
 """
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import datetime
+import hashlib
 import json
 import typing as t
 import zlib
 
 from ..._base import shapes as s
 from ..._base.shapes import stamped
+from ..._nats.model import Json
 from ..._store.place import MissingObjectError, StoreError
 from ..._store.store import Store
 from .. import formats
-from ..local.prune import drilled, needed_by_streams, pin_of, verified
-from ..local.sets import BackupSet, parse_moment, sets_of
+from ..local.prune import facts_of
+from ..local.sets import BackupSet, sets_of
+from ..prune import DAMAGED_PIN, Pin
+from ..records import Records
 from .last_copy import last_copy, remember
+from .layout import is_own, set_names
+from .records import PublicRecords
 
 _EVIDENCE = s.record(
     {"verified": s.text, "drilled": s.text, "needed": s.listed(s.text), "pinned": s.mapped(s.moment_or_nothing)},
     {"crc32": s.count},
 )
 
+_PIN = s.record({"reason": s.text, "until": s.moment_or_nothing, "at": s.moment, "reason_sha256": s.text})
 _NAME = "evidence.json"
+# Store policies let a prune read `*/sets/*`.
+FOLDER = "evidence/sets"
+#: The folder of the encrypted records with the reasons of pins.
+REASONS = "pins"
+#: Kinds of labels. UNPINNED: the pin that a directory has copied here no longer counts.
+PIN, UNPINNED, HELD, VERIFIED = "pin", "unpinned", "held", "verified"
+
+
+class Labels:
+    """The objects `<set>.<kind>` and `<set>.<kind>-<id>`, from one listing. An empty object is a removed label."""
+
+    def __init__(self, store: Store, account: str) -> None:
+        self.store, self.account = store, account
+        self.listed = {one.key.rpartition("/")[2]: one for one in store.list(f"{account}/{FOLDER}") if is_own(one.key)}
+        self._names = {name for name, one in self.listed.items() if one.size}
+        self._objects = PublicRecords(store, account)
+
+    def sets(self, kind: str) -> set[str]:
+        """The sets with a label of this kind."""
+        return {name.partition(".")[0] for name in self._names if name.partition("-")[0].endswith(f".{kind}")}
+
+    def read(self, name: str, form: s.Shape) -> Json | None:
+        """The content of a label, if it exists. Raises ValueError if it is damaged, and NewerVersionError."""
+        content = self._objects.read(FOLDER, name) if name in self._names else None
+        where = f"{self.store.place}/{self.account}/{FOLDER}/{name}"
+        return None if content is None else formats.read_note(content, form, where)
+
+    def write(self, name: str, content: Json | None = None) -> None:
+        """Add a label, or replace its content."""
+        if content or name not in self._names:
+            self._objects.write(FOLDER, name, json.dumps(stamped(content or {})).encode())
+            self._names.add(name)
+
+    def remove(self, name: str) -> None:
+        """Remove a label if it exists."""
+        if name in self._names:
+            self._objects.write(FOLDER, name, b"")
+            self._names.remove(name)
+
+    def pins(self, copied: Evidence, reason: str = "") -> dict[str, Pin]:
+        """The pin of each set that ends last. `reason` is filled in where a pin has only its digest."""
+        revoked = self.sets(UNPINNED)
+        found = {name: Pin("", until) for name, until in copied.pinned.items() if name not in revoked}
+        for name in self.sets(PIN):
+            try:
+                if (body := self.read(f"{name}.{PIN}", _PIN)) is None:
+                    continue
+                own = Pin(
+                    reason if body["reason_sha256"] == sha256(reason) else body["reason"], body["until"], body["at"]
+                )
+            except ValueError:
+                own = DAMAGED_PIN
+            found[name] = max(own, found.get(name, own), key=lambda pin: pin.end)
+        return found
+
+
+def with_reason(name: str, pin: Pin, records: Records) -> Pin:
+    """The pin of the set `name` with its encrypted reason, if this run can read that."""
+    if pin.at and not pin.reason:
+        with contextlib.suppress(StoreError):
+            return dataclasses.replace(pin, reason=(records.read(REASONS, name) or b"").decode(errors="replace"))
+    return pin
+
+
+def sha256(text: str) -> str:
+    """Stands for a text that must not be stored in plaintext."""
+    return hashlib.sha256(json.dumps(text).encode()).hexdigest()
 
 
 @dataclasses.dataclass(frozen=True)
@@ -87,7 +163,7 @@ def all_evidence(store: Store, account: str, there: t.Sequence[str], needs: t.Se
         needed += [holder for each in part.needed for holder in _holders(each, there)]
         for each, until in part.pinned.items():
             for holder in _holders(each, there):
-                pinned[holder] = max(pinned.get(holder, until), until, key=_end)
+                pinned[holder] = max(pinned.get(holder, until), until, key=lambda end: Pin("", end).end)
     return dataclasses.replace(found, needed=tuple(needed), pinned=pinned)
 
 
@@ -95,10 +171,6 @@ def _holders(name: str, there: t.Sequence[str]) -> list[str]:
     if name in there:
         return [name]
     return [*[one for one in there if one < name][-1:], *[one for one in there if one > name][:1]]
-
-
-def _end(until: str) -> datetime.datetime:
-    return parse_moment(until) if until else datetime.datetime.max.replace(tzinfo=datetime.timezone.utc)
 
 
 def keep_sets(
@@ -132,12 +204,15 @@ def save_evidence(path: str, store: Store, account: str, there: t.Collection[str
     before, place = found or Evidence(), str(store.place)
     names, now = {one.name for one in whole}, datetime.datetime.now(datetime.timezone.utc)
     copied = [one for one in whole if one.name in there]
-    pins = {one.name: pin.until for one in whole for pin in [pin_of(one)] if pin is not None and pin.holds(now)}
-    needed, said = needed_by_streams(whole), last_copy(path, place)
+    facts = facts_of(whole, damage=False)
+    pins = {name: pin.until for name, pin in facts.pins.items() if pin.holds(now)}
+    needed, said = {*facts.needed(whole), *facts.held}, last_copy(path, place)
+    if pins:
+        _reinstate(store, account.partition("/")[0], pins)
     unpinned = names.intersection(said.pinned)
     after = Evidence(
-        _newest(copied, verified) or before.verified,
-        _newest(copied, drilled) or before.drilled,
+        _newest(copied, facts.verified) or before.verified,
+        _newest(copied, facts.drilled) or before.drilled,
         tuple(sorted({*needed, *(set(before.needed) - names.intersection(said.needed))})),
         {**{name: until for name, until in before.pinned.items() if name not in unpinned}, **pins},
     )
@@ -147,6 +222,15 @@ def save_evidence(path: str, store: Store, account: str, there: t.Collection[str
         _write(store, account, after)
     remember(path, place, pinned=pins, needed=needed)
     return after
+
+
+def _reinstate(store: Store, account: str, pinned: t.Iterable[str]) -> None:
+    """Let the pins of a directory count again. Only those of a lost host can be removed for good at the store."""
+    labels = Labels(store, account)
+    there = set_names(store, account) if labels.sets(UNPINNED) else []
+    for name in pinned:
+        for holder in _holders(name, there):
+            labels.remove(f"{holder}.{UNPINNED}")
 
 
 def _undamaged(store: Store, account: str, needs: t.Sequence[str] = ()) -> Evidence | None:

@@ -92,6 +92,11 @@ class StoredData:
         name = layout.data_name(file.sha256, recipients)
         return self._good.get(name, resumes and self._fits(file, recipients))
 
+    def version(self, sha256: str, recipients: t.Sequence[str]) -> str:
+        """Changes whenever the object of a file is written, also with the same content. Empty if it is missing."""
+        found = self._objects.get(layout.data_name(sha256, recipients))
+        return f"{found.tag} {found.modified.timestamp()}" if found else ""
+
     def is_new(self, file: FileDigest, recipients: t.Sequence[str]) -> bool:
         """Whether an earlier set of this run has the object."""
         return layout.data_name(file.sha256, recipients) in self._new

@@ -2,49 +2,50 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Removes old sets of an account from an object store, and then the data that no other set needs."""
+"""Retention in an object store: reads the facts without a key, removes sets and their data, keeps pins and holds."""
 
 from __future__ import annotations
 
 import contextlib
-import dataclasses
 import datetime
 import functools
 import itertools
+import time
 import typing as t
 from concurrent.futures import ThreadPoolExecutor
 
-from ..._base.times import SECOND, format_time
+from ..._base.times import SECOND, format_time, now
 from ..._store.place import MissingObjectError, StoreError
 from ..._store.store import Store
 from ..._store.versions import Locks
-from ..local.prune import Decision, Pruned, newest_of_each_kind
-from ..local.retention import Keep, kept_by
 from ..local.set_file import SetFile
-from ..local.sets import BackupSet, parse_moment
+from ..local.sets import BackupSet
+from ..prune import Facts, Freed, Pin, Retention
+from ..records import Records
 from . import layout
-from .evidence import Evidence, all_evidence
+from .evidence import (
+    FOLDER,
+    HELD,
+    PIN,
+    REASONS,
+    UNPINNED,
+    VERIFIED,
+    Labels,
+    all_evidence,
+    sha256,
+    with_reason,
+)
 from .listing import StoredData
-from .marks import USES, Mark, removing
+from .marks import USES, Mark, removing, using
+from .records import PublicRecords, record_key
+from .results import Results, is_result
+from .sets import choose
 
 # The next copy goes on with what a killed one has sent, if it runs in this time.
 _RESUMED = datetime.timedelta(days=7)
 # More could take longer than a brief store allows.
 _AT_ONCE = 500
 _READERS = 8
-
-
-@dataclasses.dataclass(frozen=True)
-class PrunedPlace:
-    """`size`: bytes of the removed data. `postponed`: another run was at work, so some of the data is still there.
-
-    `damaged`: the sets that stay although the place lacks data of them.
-    """
-
-    plan: Pruned
-    size: int = 0
-    postponed: bool = False
-    damaged: tuple[str, ...] = ()
 
 
 def require_sets(store: Store, account: str) -> None:
@@ -71,75 +72,106 @@ def read_sets(store: Store, account: str) -> dict[str, layout.StoredSet]:
         return {one.name: one for one in pool.map(read, layout.set_names(store, account)) if one is not None}
 
 
-def plan_prune(
-    sets: t.Mapping[str, layout.StoredSet],
-    keep: Keep,
-    known: Evidence,
-    now: datetime.datetime,
-    locked_until: t.Callable[[str], datetime.datetime],
-    damaged: t.Collection[str] = (),
-) -> Pruned:
-    """Decide about each set of a place, the oldest first. `locked_until`: asked only for sets that could go.
+class StoreRetention(Retention):
+    """For a prune, `store` must be brief: see `marks`. `records`: the encrypted ones.
 
-    The rules count twice: all sets, and those that are not `damaged`. So a damaged set pushes no whole one out.
+    `locks` makes what asks for object locks. That needs another library, so it is called only if there are any.
     """
-    found = [BackupSet(one.name, "", SetFile("", one.finished_at, one.complete, {})) for one in sets.values()]
-    rules = kept_by(found, keep, now)
-    always = newest_of_each_kind(found, lambda one: one.name == known.verified, lambda one: one.name == known.drilled)
-    whole = [one for one in found if one.name not in damaged]
-    if damaged:
-        standing_in = kept_by(whole, keep, now) if whole else {}
-        newest = newest_of_each_kind(whole, lambda _one: False, lambda _one: False)
-        for one in found:
-            if not rules[one.name] and (not whole or one.name in newest or standing_in.get(one.name)):
-                always.setdefault(one.name, "a later set has lost data")
-    for name in known.needed:
-        always.setdefault(name, "a stream may have to be restored from it")
-    for name, end in known.pinned.items():
-        if not end or parse_moment(end) > now:
-            always.setdefault(name, f"pinned{f' until {end}' if end else ''}")
-    decisions = []
-    for one in found:
-        reason = always.get(one.name) or ", ".join(rules[one.name])
-        if not reason and sets[one.name].locked and (until := locked_until(one.name)) > now:
-            reason = f"locked until {format_time(int(until.timestamp()) * SECOND)}"
-        decisions.append(Decision(one, bool(reason), reason or "no rule covers it"))
-    return Pruned(tuple(decisions))
+
+    def __init__(self, store: Store, account: str, records: Records, locks: t.Callable[[], Locks]) -> None:
+        self._store, self._account, self._records = store, account, records
+        self._locks = functools.lru_cache(maxsize=1)(locks)
+
+    @contextlib.contextmanager
+    def pruning(self, *, check: bool) -> t.Iterator[Facts]:
+        store, account = self._store, self._account
+        require_sets(store, account)
+        with contextlib.nullcontext() if check else removing(store, account) as mark:
+            # If no other run uses the data now, none begins until this one has ended. So no sets are added.
+            self._alone = mark if mark and USES not in mark.renew() else None
+            sets = self._sets = read_sets(store, account)
+            labels, holdings = self._labels, self._holdings = Labels(store, account), StoredData(store, account)
+            results = self._results = Results(labels, lambda: holdings)
+            self._lost = _damaged(holdings, sets)
+            known = all_evidence(store, account, list(sets), sets[max(sets)].needs if sets else ())
+            verified = {known.verified, *labels.sets(VERIFIED)}
+            yield Facts(
+                [BackupSet(one.name, "", SetFile("", one.finished_at, one.complete, {})) for one in sets.values()],
+                pins=labels.pins(known),
+                held=labels.sets(HELD),
+                damaged={name: () for name, about in sets.items() if name in self._lost or results.damage(about)},
+                verified=lambda one: one.name in verified,
+                drilled=lambda one: one.name == known.drilled or results.drilled(sets[one.name]),
+                needed=lambda _asked: dict.fromkeys(known.needed, "a stream may have to be restored from it"),
+                locked=self._locked,
+            )
+
+    def _locked(self, one: BackupSet) -> str:
+        if not self._sets[one.name].locked:
+            return ""
+        until = self._locks().locked_until(layout.set_key(self._account, one.name)).timestamp()
+        return f"locked until {format_time(int(until) * SECOND)}" if until > time.time() else ""
+
+    def remove(self, sets: t.Sequence[BackupSet]) -> Freed:
+        store, account, kept = self._store, self._account, self._sets
+        if sets:
+            store.delete([layout.set_key(account, one.name) for one in sets])
+        unneeded = {each for one in sets for each in kept.pop(one.name).data}
+        if self._alone is None:
+            return Freed(postponed=True)
+        self._remove_labels()
+        return Freed(*_remove_data(store, account, self._alone, _needed(self._holdings, kept, self._lost), unneeded))
+
+    def _remove_labels(self) -> None:
+        """Remove the labels of sets that are gone, and outdated results."""
+        listed = self._labels.listed
+        gone = [name for name in listed if not is_result(name) and name.partition(".")[0] not in self._sets]
+        keys = [record_key(self._account, REASONS, name.partition(".")[0]) for name in gone if name.endswith(PIN)]
+        keys += (listed[name].key for name in (*gone, *self._results.outdated(self._sets.values())))
+        for start in range(0, len(keys), _AT_ONCE):
+            self._store.delete(keys[start : start + _AT_ONCE])
+
+    def pin(self, wanted: str, pin: Pin | None, *, check: bool) -> tuple[str, Pin | None]:
+        store, account = self._store, self._account
+        about, labels = choose(store, account, wanted), Labels(store, account)
+        name, copied = about.name, all_evidence(store, account, layout.set_names(store, account))
+        before = labels.pins(copied, pin.reason if pin else "").get(name)
+        if pin == before:
+            return name, before
+        before = before and with_reason(name, before, self._records)
+        if check:
+            return name, before
+        if pin is None:
+            labels.remove(f"{name}.{PIN}")
+        else:
+            # A reason can name streams.
+            if about.recipients:
+                self._records.write(REASONS, name, pin.reason.encode())
+            reason = {"reason": "" if about.recipients else pin.reason, "reason_sha256": sha256(pin.reason)}
+            labels.write(f"{name}.{PIN}", {**reason, "until": pin.until, "at": now()})
+            self._require_kept(name)
+        if name in copied.pinned:
+            labels.write(f"{name}.{UNPINNED}")
+        return name, before
+
+    def hold(self, name: str, streams: t.Iterable[str]) -> None:
+        labels = Labels(self._store, self._account)
+        for stream in streams:
+            labels.write(_hold(name, stream))
+        self._require_kept(name)
+
+    def release(self, name: str, streams: t.Iterable[str]) -> None:
+        for stream in streams:
+            PublicRecords(self._store, self._account).delete(FOLDER, _hold(name, stream))
+
+    def _require_kept(self, name: str) -> None:
+        """Wait for the prunes that have not seen a new label. Raises PathError if one of them has removed the set."""
+        with using(self._store, self._account):
+            choose(self._store, self._account, name)
 
 
-def prune_place(store: Store, account: str, keep: Keep, locks: t.Callable[[], Locks], *, check: bool) -> PrunedPlace:
-    """Remove the sets that are not to be kept; with `check`, only decide. `store` must be brief, see `at_work`.
-
-    `locks` makes what asks for locks. That needs another library, so it is called only if there are any.
-    If a set cannot be read, nobody knows what it needs. Then StoreError is raised before anything is removed.
-    """
-    require_sets(store, account)
-    with contextlib.nullcontext() if check else removing(store, account) as mark:
-        # As long as nobody is at work now, no copy begins until this run has ended. So no sets are added.
-        postponed = mark is not None and USES in mark.renew()
-        sets = read_sets(store, account)
-        now = datetime.datetime.now(datetime.timezone.utc)
-        ask = functools.lru_cache(maxsize=1)(locks)
-        holdings = StoredData(store, account)
-        damaged = _damaged(holdings, sets)
-        plan = plan_prune(
-            sets,
-            keep,
-            all_evidence(store, account, list(sets), sets[max(sets)].needs if sets else ()),
-            now,
-            lambda name: ask().locked_until(layout.set_key(account, name)),
-            damaged,
-        )
-        stay = tuple(one.name for one, _reason in plan.kept if one.name in damaged)
-        if mark is None:
-            return PrunedPlace(plan, damaged=stay)
-        removed = [one.name for one in plan.removed]
-        if removed:
-            store.delete([layout.set_key(account, name) for name in removed])
-        unneeded = {each for name in removed for each in sets.pop(name).data}
-        if postponed:
-            return PrunedPlace(plan, 0, postponed, stay)
-        return PrunedPlace(plan, *_remove_data(store, account, mark, _needed(holdings, sets, damaged), unneeded), stay)
+def _hold(name: str, stream: str) -> str:
+    return f"{name}.{HELD}-{sha256(stream)[:32]}"
 
 
 def _damaged(holdings: StoredData, sets: t.Mapping[str, layout.StoredSet]) -> set[str]:
@@ -181,11 +213,11 @@ def _remove_data(
     """
     store.clear(account, layout.is_own, _RESUMED)
     stored = [*store.list(f"{account}/data"), *store.list(f"{account}/at-work")]
-    now = max(one.modified for one in stored)  # the mark was written a moment ago
+    latest = max(one.modified for one in stored)  # the mark was written a moment ago
     old, size = [], 0
     for one in stored:
         name = one.key.rpartition("/")[2]
-        if layout.is_own(one.key) and name not in needed and (name in unneeded or now - one.modified > _RESUMED):
+        if layout.is_own(one.key) and name not in needed and (name in unneeded or latest - one.modified > _RESUMED):
             old.append(one)
     for start in range(0, len(old), _AT_ONCE):
         if USES in mark.renew():

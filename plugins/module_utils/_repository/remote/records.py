@@ -100,5 +100,10 @@ class PrivateRecords(Records):
         return name, content
 
 
+def record_key(prefix: str, folder: str, name: str) -> str:
+    """The object of a private record."""
+    return f"{prefix}/records/{_hash(folder)}/{_hash(name)}"
+
+
 def _hash(text: str) -> str:
     return hashlib.sha256(json.dumps(text).encode()).hexdigest()[:32]

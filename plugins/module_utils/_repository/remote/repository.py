@@ -10,7 +10,9 @@ import dataclasses
 import functools
 import typing as t
 
+from ..._store.place import Login
 from ..._store.store import Store
+from ..._store.versions import Locks
 from ..local.sets import LATEST, BackupSet
 from ..repository import Repository, Stop, never
 from ..writer import SetWriter
@@ -18,6 +20,7 @@ from . import layout
 from .inherited import Heir
 from .marks import using, writing
 from .outline import Outlines
+from .prune import StoreRetention
 from .records import PrivateRecords, PublicRecords
 from .sets import Source, choose
 from .upload import CopyOptions
@@ -28,10 +31,16 @@ class StoreRepository(Repository):
     """`path`: an empty temporary directory with the name that the account has in `store`.
 
     `keys` reads the secret keys; most runs need none. `options`: how sets are written, for the runs that do.
+    `login`: for a prune, which asks for object locks.
     """
 
     def __init__(
-        self, store: Store, path: str, keys: t.Callable[[], list[t.Any]] = list, options: CopyOptions | None = None
+        self,
+        store: Store,
+        path: str,
+        keys: t.Callable[[], list[t.Any]] = list,
+        options: CopyOptions | None = None,
+        login: Login | None = None,
     ) -> None:
         self._outlines = Outlines(store, path)
         self._store, self._account = store, self._outlines.account
@@ -40,6 +49,9 @@ class StoreRepository(Repository):
         self.address, self.path = f"{store.place}/{self._account}", path
         self.records = PrivateRecords(store, self._account, lambda: self._recipients, self._keys)
         self.public_records = PublicRecords(store, self._account)
+        self.retention = StoreRetention(
+            store, self._account, self.records, lambda: Locks(store.place, login or Login())
+        )
 
     @functools.cached_property
     def _recipients(self) -> t.Sequence[str]:

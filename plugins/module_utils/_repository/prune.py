@@ -1,0 +1,236 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Retention for every repository: which sets stay, and why. A repository supplies the facts, and removes the rest."""
+
+from __future__ import annotations
+
+import abc
+import dataclasses
+import datetime
+import itertools
+import typing as t
+
+from .._base.text import listing
+from .local.retention import Keep, kept_by
+from .local.sets import BackupSet, parse_moment, refuse_newer_set
+from .local.vanished import unconfirmed
+
+SetTest = t.Callable[[BackupSet], bool]
+
+
+@dataclasses.dataclass(frozen=True)
+class Pin:
+    """`reason` is empty if this run cannot read it. Times are RFC 3339; an empty `until` means for ever."""
+
+    reason: str
+    until: str
+    at: str = dataclasses.field(default="", compare=False)
+
+    @property
+    def end(self) -> datetime.datetime:
+        """When it ends."""
+        return parse_moment(self.until) if self.until else datetime.datetime.max.replace(tzinfo=datetime.timezone.utc)
+
+    def holds(self, now: datetime.datetime) -> bool:
+        """Whether the pin has not ended."""
+        return self.end > now
+
+    @property
+    def text(self) -> str:
+        """The pin in words."""
+        return f"pinned{f' until {self.until}' if self.until else ''}{f': {self.reason}' if self.reason else ''}"
+
+
+#: It holds for ever: somebody wanted the set.
+DAMAGED_PIN = Pin("its pin file cannot be read", "")
+
+
+@dataclasses.dataclass(frozen=True)
+class Facts:
+    """What a repository knows about its `sets`, the oldest first. The callables may be slow."""
+
+    sets: t.Sequence[BackupSet]
+    pins: t.Mapping[str, Pin]
+    #: The sets that held streams must be restored from.
+    held: t.Collection[str]
+    #: The sets with a damaged backup, each with the names of those streams if they are known.
+    damaged: t.Mapping[str, t.Sequence[str]]
+    verified: SetTest
+    drilled: SetTest
+    #: The result of `needed_by_streams`, at least for the given sets.
+    needed: t.Callable[[t.Sequence[BackupSet]], t.Mapping[str, str]]
+    #: Why a set cannot be removed now; empty if it can.
+    locked: t.Callable[[BackupSet], str]
+
+
+class Freed(t.NamedTuple):
+    """Bytes of removed data. `postponed`: another run was using the repository, so a later prune removes the rest."""
+
+    size: int = 0
+    postponed: bool = False
+
+
+@dataclasses.dataclass(frozen=True)
+class Decision:
+    """Whether a set is kept, and why. `waits_for`: it stays only because these places lack it."""
+
+    set: BackupSet
+    kept: bool
+    reason: str
+    waits_for: tuple[str, ...] = ()
+
+
+@dataclasses.dataclass(frozen=True)
+class Pruned:
+    """What was decided about each set, the oldest first. `damaged`: the damaged sets that stay."""
+
+    decisions: tuple[Decision, ...]
+    damaged: tuple[str, ...] = ()
+    freed: Freed | None = None
+
+    @property
+    def removed(self) -> list[BackupSet]:
+        """The sets that went, or would go."""
+        return [one.set for one in self.decisions if not one.kept]
+
+    @property
+    def kept(self) -> list[tuple[BackupSet, str]]:
+        """The sets that stay, each with its reason."""
+        return [(one.set, one.reason) for one in self.decisions if one.kept]
+
+
+class Retention(abc.ABC):
+    """The part of the repository interface that protects and removes sets. It needs no key."""
+
+    def prune(self, keep: Keep, *, check: bool, copies: t.Mapping[str, str] | None = None) -> Pruned:
+        """Remove the sets that are not to be kept; with `check`, only decide. `copies`: as in `plan_prune`."""
+        with self.pruning(check=check) as facts:
+            plan = plan_prune(facts, keep, datetime.datetime.now(datetime.timezone.utc), copies)
+            return plan if check else dataclasses.replace(plan, freed=self.remove(plan.removed))
+
+    @abc.abstractmethod
+    def pruning(self, *, check: bool) -> t.ContextManager[Facts]:
+        """Begin a prune. A fact that cannot be read raises an error, before anything is removed."""
+
+    @abc.abstractmethod
+    def remove(self, sets: t.Sequence[BackupSet]) -> Freed | None:
+        """Inside `pruning`: remove sets with their records, and the data that no other set needs."""
+
+    @abc.abstractmethod
+    def pin(self, wanted: str, pin: Pin | None, *, check: bool) -> tuple[str, Pin | None]:
+        """Set or remove the pin of a set, which may be `latest`. Returns its name, and its previous pin."""
+
+    def hold(self, name: str, streams: t.Iterable[str]) -> None:  # noqa: B027 - a directory reads the held records
+        """Keep a set until `release`, for held streams. Call it before their records are written."""
+
+    def release(self, name: str, streams: t.Iterable[str]) -> None:  # noqa: B027
+        """End `hold` for restored streams. Call it before their records are deleted."""
+
+
+def plan_prune(facts: Facts, keep: Keep, now: datetime.datetime, copies: t.Mapping[str, str] | None = None) -> Pruned:
+    """Decide about each set. Directories that are not finished sets always stay.
+
+    `copies`: destinations, each with its newest set. Later sets stay for it. One without any begins with the newest.
+    """
+    refuse_newer_set(facts.sets)
+    finished = [one for one in facts.sets if one.whole]
+    rules = kept_by(finished, keep, now)
+    # An old set that a rule covers stays in any case. It is not read to find one more reason.
+    protected = _protected(facts, finished, [one for one in finished if not (one.unread and rules[one.name])], now)
+    substitutes = _substitutes(finished, facts.damaged, keep, now)
+
+    def decide(one: BackupSet) -> Decision:
+        if one.gone and finished:
+            return Decision(one, False, "its directory is gone")
+        if not one.whole:
+            return Decision(one, True, "a newer version made it" if one.newer else "it is not finished")
+        if reason := protected.get(one.name) or ", ".join(rules[one.name]):
+            return Decision(one, True, reason)
+        if lacking := tuple(place for place, last in (copies or {}).items() if last and last < one.name):
+            return Decision(one, True, f"it is not yet copied to {listing(lacking, 5)}", lacking)
+        reason = substitutes.get(one.name) or facts.locked(one)
+        return Decision(one, bool(reason), reason or "no rule covers it")
+
+    decisions = tuple(map(decide, facts.sets))
+    return Pruned(decisions, tuple(one.set.name for one in decisions if one.kept and one.set.name in facts.damaged))
+
+
+def _protected(
+    facts: Facts, finished: t.Sequence[BackupSet], asked: t.Sequence[BackupSet], now: datetime.datetime
+) -> dict[str, str]:
+    """The sets that stay whatever the policy says, each with its first reason. Those not in `asked` may be missing."""
+
+    def passed(test: SetTest) -> list[str]:
+        def is_one(one: BackupSet) -> bool:
+            return one.name not in facts.damaged and test(one)
+
+        first = _newest(asked, is_one)
+        return first and _newest(finished, lambda one: one.name in first or is_one(one))
+
+    reasons = [
+        *((one.name, "it is the newest") for one in finished[-1:]),
+        *((name, "it is the newest complete one") for name in _newest(finished, lambda one: one.complete)),
+        *((name, "it is the newest one that passed a full check") for name in passed(facts.verified)),
+        *((name, "it is the newest one that passed a drill") for name in passed(facts.drilled)),
+        *facts.needed(asked).items(),
+        *((name, "a stream on hold must be restored from it") for name in facts.held),
+        *((name, pin.text) for name, pin in facts.pins.items() if pin.holds(now)),
+    ]
+    return dict(reversed(reasons))
+
+
+def _newest(sets: t.Sequence[BackupSet], test: SetTest) -> list[str]:
+    """The name of the newest set that passes, if there is one."""
+    return [one.name for one in itertools.islice(filter(test, reversed(sets)), 1)]
+
+
+def _substitutes(
+    finished: t.Sequence[BackupSet], damaged: t.Mapping[str, t.Sequence[str]], keep: Keep, now: datetime.datetime
+) -> dict[str, str]:
+    """The sets that stay in place of damaged ones. The policy counts a second time, for the intact sets alone."""
+    if not damaged:
+        return {}
+    intact = [one for one in finished if one.name not in damaged]
+    newest = intact[-1].name if intact else ""
+    names = [
+        *(name for name, rules in kept_by(intact, keep, now).items() if rules),
+        *_newest(intact, lambda one: one.complete),
+        # Each of them can have the last intact backup of a stream.
+        *(one.name for one in finished if one.name >= newest),
+    ]
+    found = dict.fromkeys(names, "a later set has lost data")
+    later = [set(streams) for name, streams in damaged.items() if name > newest]
+    if streams := sorted(set.intersection(*later) if later else ()):
+        found[newest] = f"it has the newest backup of {listing(streams, 5)} that is whole"
+    return found
+
+
+def needed_by_streams(
+    sets: t.Sequence[BackupSet],
+    asked: t.Sequence[BackupSet] = (),
+    found_suspect: t.Callable[[BackupSet, str], bool] = lambda _one, _stream: False,
+) -> dict[str, str]:
+    """The sets with messages that the newest of these finished `sets` lacks, or may lack, each with the reason.
+
+    It takes the names of streams, so the runs that add sets to a store record its result for the prune.
+    `asked`: only these sets matter. `found_suspect`: whether a later check has made a backup suspect.
+    """
+    wanted = {name for one in asked or sets for name, member in one.streams.items() if member.digest}
+    doubted: set[str] = set()
+    found: dict[str, str] = {}
+    for one in reversed(sets):
+        own = {name for name in wanted if name in one.streams and one.streams[name].digest}
+        good = {name for name in own if not (one.streams[name].suspect or found_suspect(one, name))}
+        if last := sorted(good & doubted):
+            found[one.name] = f"it has the newest backup of {listing(last, 5)} that is not suspect"
+        wanted -= good
+        doubted |= own - good
+    last_of: dict[str, list[str]] = {}
+    for stream, gone in sorted(unconfirmed(sets[-1] if sets else None).items()):
+        for name in gone.sets:
+            last_of.setdefault(name, []).append(stream)
+    for name, streams in last_of.items():
+        found.setdefault(name, f"it has messages of {listing(streams, 5)} that the account no longer has")
+    return found
