@@ -19,7 +19,9 @@
     - name: Write the page
       natsops.jetstream.jetstream_backup_report:
         path: "{{ jetstream_repository | default(report_usable.defaults.backups) }}"
-        store: "{{ jetstream_store | default(omit, true) }}"
+        store: >-
+          {{ jetstream_store | default({})
+             or jetstream_copies | default([]) | natsops.jetstream.runbook_store(jetstream_repository | default('')) or omit }}
         identity_file: "{{ jetstream_identity_file | default(omit, true) }}"
         identity_command: "{{ jetstream_identity_command | default(omit, true) }}"
         dest: >-

@@ -95,6 +95,7 @@ options:
     description:
       - Path of a JSON file, on the host that runs the module, with an earlier result of
         M(natsops.jetstream.jetstream_cluster_info). It shows what a server held when it was last seen alive.
+      - With the address of a repository in an object store, it is the state that the runbook C(assess) saved there.
     type: path
   backups:
     description:

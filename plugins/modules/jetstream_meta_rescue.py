@@ -61,8 +61,13 @@ options:
     description:
       - Path of a JSON file, on the host that runs the module, with an earlier result of
         M(natsops.jetstream.jetstream_cluster_info).
+      - With the address of a repository in an object store, it is the state that the runbook C(assess) saved there.
       - It adds its streams to O(known_states), except those that only dead servers had.
     type: path
+  place:
+    description: Address of a repository in an object store. Its newest sets count like O(backups).
+    type: str
+    version_added: 1.2.0
   backups:
     description:
       - Directories of backups on the host that runs the module. Each can be the backup of a stream or an account, or
@@ -79,6 +84,8 @@ options:
 extends_documentation_fragment:
   - natsops.jetstream.progress
   - natsops.jetstream.connection
+  - natsops.jetstream.store
+  - natsops.jetstream.identity
   - natsops.jetstream.attributes
   - natsops.jetstream.attributes.actiongroup
 attributes:

@@ -94,6 +94,8 @@ extends_documentation_fragment:
   - natsops.jetstream.result
   - natsops.jetstream.cluster
   - natsops.jetstream.connection
+  - natsops.jetstream.store
+  - natsops.jetstream.identity
   - natsops.jetstream.attributes
   - natsops.jetstream.attributes.actiongroup
 attributes:

@@ -20,7 +20,7 @@ options:
     description: The content of each file by its path. Missing directories are created. Only the user can read them.
     type: dict
   directories:
-    description: Directories that the run will write to. They are checked, and not created.
+    description: Directories or object store addresses that the run will write to. They are checked, and not created.
     type: list
     elements: str
     version_added: 1.2.0
@@ -28,8 +28,18 @@ options:
     description: Default directories by their names. One that this user cannot use is replaced by one in their home.
     type: dict
     version_added: 1.2.0
+  repository:
+    description: Address of a repository in an object store. Without O(records), its records are read.
+    type: str
+    version_added: 1.2.0
+  records:
+    description: What to save in O(repository), as a JSON object with C(state), C(given_up), C(replaces) or C(repair).
+    type: str
+    version_added: 1.2.0
 extends_documentation_fragment:
   - natsops.jetstream.attributes
+  - natsops.jetstream.store
+  - natsops.jetstream.identity
 attributes:
   check_mode:
     support: full
@@ -58,6 +68,10 @@ defaults:
   description: The directory to use for each of O(defaults).
   type: dict
   returned: success
+records:
+  description: When the saved cluster state was C(taken), the losses that were C(given_up), and earlier C(repairs).
+  type: dict
+  returned: with O(repository), without O(records)
 duration:
   description: Seconds the module took.
   type: float

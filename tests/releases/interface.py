@@ -28,6 +28,7 @@ RULES = ("mutually_exclusive", "required_together", "required_one_of", "required
 _OF_OPTION = ("type", "elements", "default", "choices", "aliases", "required", "env", "ini")
 _SHARED = re.compile(r"(jetstream|natsops|report)_\w+")
 _JINJA = NativeEnvironment(undefined=jinja2.ChainableUndefined)
+_JINJA.filters["natsops.jetstream.runbook_store"] = lambda _copies, _repository: {}
 _WORDS = {"Warnings": "warning", "Problems of a backup": "problem", "Problems of a repository": "problem"}
 
 # The options that each module really takes. Its documentation is only what it says.

@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import dataclasses
 import typing as t
 
@@ -29,6 +30,7 @@ RESCUE = (
             "confirmed_dead": {"type": "list", "elements": "str", "required": True},
             "quorum_needed": {"type": "str", "default": "auto"},
             "known_states": {"type": "dict"},
+            "place": {"type": "str"},
             "accept_stale": {"type": "bool", "default": False},
         }
     )
@@ -81,7 +83,11 @@ async def rescue(context: Context) -> Outcome:
     """`jetstream_meta_rescue`."""
     params = context.params
     wanted, given = _quorum(params["quorum_needed"]), _known_states(params["known_states"])
-    last, (backups, unusable) = read_last_picture(context), read_backups(context)
+    last, (backups, unusable) = await asyncio.to_thread(read_last_picture, context), read_backups(context)
+    if params["place"]:
+        from .shared.place_streams import RemoteSets  # noqa: PLC0415  it loads slowly
+
+        backups += (await asyncio.to_thread(RemoteSets, params)).newest
 
     def planned(picture: Picture) -> Rescue:
         states = {picture.accounts.get(account, account): streams for account, streams in given.items()}

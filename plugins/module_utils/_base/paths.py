@@ -24,6 +24,8 @@ from .text import shown
 #: The bucket with the locks of runs, and its stream. It has no backups, and nobody misses it after a loss.
 LOCK_BUCKET = "natsops-locks"
 LOCK_STREAM = f"KV_{LOCK_BUCKET}"
+#: Prefixes in an object store, beside those of the accounts. The directory of an account never begins with a dot.
+CLUSTER_RECORDS, SALVAGED = ".cluster", ".salvage"
 _LONGEST = 255  # bytes; every usual file system has this limit
 #: Names of files and links that this collection writes into the directory of an account or a stream.
 _OURS = re.compile(r"latest|(?:backup|manifest|checked|drill)\.json|stream\.(?:tar|arc)\.s2|\d{8}T\d{6}Z(?:\.json)?")
@@ -44,6 +46,11 @@ class NameRefusedError(ValueError):
 def is_address(path: str) -> bool:
     """Say whether a path is the address of an object store, such as `s3://bucket/prefix`."""
     return "://" in path
+
+
+def main_repository(address: str) -> str:
+    """Return the repository that an address of salvaged streams is in; any other address as it is."""
+    return f"{address}/".partition(f"/{SALVAGED}/")[0].rstrip("/")
 
 
 def path_of_url(path: str) -> str:

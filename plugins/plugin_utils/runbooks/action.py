@@ -46,8 +46,8 @@ _ABOUT_A_SERVER = ("evacuate", "node_loss", "salvage")
 _SITES = "site_"
 # Options of jetstream_backup_copy that each place can have.
 _OF_COPIES = ("recipients", "show_names", "store", "lock_days", "lock_mode", "take_over", "resend", "keep")
-# Options that are logins, or commands of the user, which may have a password in them.
-_PRIVATE = frozenset({*CONNECTION, "system", "origin", "store", "identity_command", "argv", "kubeconfig"})
+# Options that are logins, or commands of the user, which may have a password in them. `records` is long.
+_PRIVATE = frozenset({*CONNECTION, "system", "origin", "store", "identity_command", "argv", "kubeconfig", "records"})
 
 # Not path: it would expand ~ on the controller.
 _FROM_TEXT: dict[str, t.Callable[[str], t.Any]] = {
@@ -230,8 +230,8 @@ def refusal(verb: str, given: t.Any, options: t.Any) -> str:
             variables.check_accounts(known[accounts], accounts)
         if system in known:
             variables.check_connection(known[system], system)
-        if verb != "salvage":  # its store is the directory of a dead server
-            _check_store(known.get(f"{verb}_store") or {}, f"{verb}_store")
+        store = "salvage_repository_store" if verb == "salvage" else f"{verb}_store"
+        _check_store(known.get(store) or {}, store)
         _check_copies(known.get(f"{verb}_copies") or [], f"{verb}_copies")
     except (InputError, StoreError) as exc:
         return str(exc)

@@ -52,7 +52,6 @@ _FATES = {
 }
 _UNREADABLE = "file_refused"
 _QUORUM_LOST = "meta_quorum_lost"
-_DIRECTORY = "# First set jetstream_repository to a directory: this runbook does not take an address."
 #: What to run for a finding.
 _NEXT = {
     **dict.fromkeys(("backup_missing", "backup_old", "backup_carried", "backup_damaged", "no_backups"), "backup"),
@@ -95,9 +94,9 @@ class Facts(ClusterFacts, total=False):
     #: What could not be read.
     unchecked: list[Finding]
     saved_in: str
-    #: The path of the last picture, and whether there is one.
+    #: The path of the last picture, and where this run found one.
     picture: str
-    pictured: bool
+    pictured: str | None
     #: Whether the repository is in an object store, and whether that could not be read.
     in_store: bool
     unread: bool
@@ -126,6 +125,8 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
         facts["empty"] = own["repository"]
     facts.update({"picture": comparison.picture_path(own), "saved_in": strays.place(own)})
     options, facts["unchecked"] = comparison.known_before(ask, own, facts["picture"])
+    if facts.get("unread"):  # the finding about the backups has the cause
+        facts["unchecked"] = [one for one in facts["unchecked"] if comparison.STORED_RECORDS not in one["objects"]]
     if facts["backups"].get("backups"):
         options.update(comparison.backups_in(own))
     options.update(sample_interval=own["sample_interval"], accounts=own["accounts"])
@@ -135,7 +136,7 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
         why = f"The older sets were not looked at: {sentence_of(facts['overview'])}"
         facts["unchecked"].append(verdict.not_checked("the older backup sets", why))
     facts.update({"accounts": [one["name"] for one in own["accounts"]], "in_store": bool(store_options(own))})
-    facts.update({"pictured": bool(options["last_picture"]), "given_up": options["given_up"]})
+    facts.update({"pictured": options["last_picture"], "given_up": options["given_up"]})
     if own.get("kubernetes"):
         try:
             facts["kubernetes"] = StatefulSet(ask, own).look()
@@ -330,6 +331,8 @@ def why_not_kept(facts: Facts) -> str:
     if facts.get("unread"):
         # Later runs take a picture for proof that the backups before it show no loss.
         return f"the backups{' in the object store' if facts.get('in_store') else ''} could not be read"
+    if any(comparison.STORED_RECORDS in one["objects"] for one in facts.get("unchecked") or ()):
+        return "the one in the repository could not be read"
     silent = [cluster.label(one) for one in picture.get("servers") or () if _hides_streams(one)]
     return f"the streams of {listing(silent)} are missing in it" if silent else ""
 
@@ -350,6 +353,14 @@ def files_to_keep(facts: Facts) -> dict[str, str]:
     # A repository that is not mounted looks like one without backups. So this picture proves nothing about them.
     alone = {} if ran(facts.get("backups")).get("backups") else {"without_backups": True}
     return {**beside, facts["picture"]: json.dumps({**cluster, **alone})}
+
+
+def records_to_keep(facts: Facts) -> Json:
+    """The same for a repository in an object store. One without backups gets nothing: its address may be wrong."""
+    if not facts.get("in_store") or facts.get("empty") or not (files := files_to_keep(facts)):
+        return {}
+    accepted = given_up.to_keep(facts["given_up"], facts["cluster"])
+    return {"state": files[facts["picture"]], "given_up": accepted, "replaces": facts["given_up"]}
 
 
 def _only_on_dead(facts: Facts, cluster: Picture) -> list[str]:
@@ -382,9 +393,7 @@ def conclude(facts: Facts) -> Draft:
     troubles = [one["detail"] for one in facts.get("unchecked") or ()]
     report["warnings"] = [*module_warnings(cluster), *troubles, routes.warning(cluster)]
     if decision["why_not_kept"] and facts.get("reports"):
-        earlier = (
-            f" {facts['reports']}/latest-picture.json keeps the last healthy one." if facts.get("pictured") else ""
-        )
+        earlier = f" {facts['pictured']} keeps the last healthy one." if facts.get("pictured") else ""
         report["warnings"].append(f"This picture was not saved, because {decision['why_not_kept']}.{earlier}")
     report["evidence"] = _evidence(facts, cluster)
     report["next"] = _next(facts, found, cluster)
@@ -474,7 +483,7 @@ def _before_repair(facts: Facts, cluster: Picture) -> list[str]:
     steps = []
     if "accounts" in facts and (lacking or not given):
         steps.append(f"# First put the credentials of {listing(lacking) or 'all accounts'} into jetstream_accounts.")
-    return [*steps, *([_DIRECTORY] if facts.get("in_store") else [])]
+    return steps
 
 
 def _before_backup(cluster: Picture) -> list[str]:
@@ -529,4 +538,6 @@ def _lag_of(facts: Facts, stream: Stream) -> Json:
     return {}
 
 
-RUNBOOK = Runbook(look, conclude, files=files_to_keep, stats={"status": "unknown", "picture": ""})
+RUNBOOK = Runbook(
+    look, conclude, files=files_to_keep, records=records_to_keep, stats={"status": "unknown", "picture": ""}
+)

@@ -67,7 +67,7 @@ _LOGIN_IN_URL = re.compile(r"(?<=://)(?!/)(?:(?!://)\S)+(?=@)")
 _LOGIN_OF_SERVER = re.compile(r"(?<![^\s,])(?!\w+://)[^\s,]+(?=@)")
 HIDDEN = "HIDDEN"
 # Variables that mean the same in every runbook, after its name, and the runbooks that have a variable for a first try.
-_SHARED = ("repository", "accounts", "system", "reports", "store", "identity_file", "identity_command", "fetch_path")
+_SHARED = ("repository", "accounts", "system", "reports", "identity_file", "identity_command", "fetch_path")
 # These mean the same in the runbooks about two sites, and in assess.
 _OF_SITES = ("site", "origin")
 _WITH_PATH = ("assess", "backup", "drill", "restore", "verify")
@@ -214,8 +214,10 @@ def _name_for(verb: str, name: str, call: Call) -> str:
     own = name[len(call.verb) + 1 :]
     if own == "path" and call.verb in _WITH_PATH:
         return f"{verb}_{'path' if verb in _WITH_PATH else 'repository'}"
-    if own == "store" and "salvage" in (verb, call.verb):
+    if (call.verb, own) == ("salvage", "store"):
         return ""  # there it is the directory of a dead server
+    if own in ("store", "repository_store"):
+        return "salvage_repository_store" if verb == "salvage" else f"{verb}_store"
     if own == "as_of":
         return f"{verb}_{own}" if verb in _WITH_PAST else ""
     of_sites = own in _OF_SITES and (verb.startswith("site_") or verb == "assess")

@@ -16,6 +16,8 @@ from .report import Json
 from .shared import strays
 from .shared.facts import Output
 from .shared.modules import WRITE, Ask, checked
+from .shared.repository import store_login
+from .shared.variables import BaseVariables
 
 #: Variables with a default that only root can create, each with its directory below ~/.local/state/natsops.
 _FALLBACKS = {"repository": "backups", "reports": "reports", "fetch_path": "fetched", "save_path": "survivors"}
@@ -63,10 +65,11 @@ def usable_defaults(verb: str, own: Json, unset: t.Container[str], ask: Ask) -> 
     return {name: chosen[fallback] for name, fallback in names.items()}
 
 
-def check_writable(ask: Ask, own: t.Mapping[str, t.Any], outputs: t.Iterable[Output], *, reports: bool) -> None:
+def check_writable(ask: Ask, own: BaseVariables, outputs: t.Iterable[Output], *, reports: bool, acts: bool) -> None:
     """Raise InputError unless the run can write to its `outputs`, and to the directory for backups that it fetches.
 
-    `reports`: whether the run must be able to write its report.
+    `reports`: whether the run must be able to write its report. An object store is probed only if the run `acts`,
+    so that read-only credentials can show a plan.
     """
     fetches = own.get("fetch_path") and is_address(own["repository"])
     outputs = [
@@ -74,12 +77,17 @@ def check_writable(ask: Ask, own: t.Mapping[str, t.Any], outputs: t.Iterable[Out
         *([Output(own["fetch_path"], "fetch_path")] if fetches else ()),
         *([Output(own["reports"], "reports")] if reports else ()),
     ]
-    wanted = {one.directory: one for one in outputs}
-    for one in checked(ask(WRITE, {"directories": list(wanted)}))["unwritable"] if wanted else ():
+    wanted = {one.directory: one for one in outputs if acts or not is_address(one.directory)}
+    for one in checked(ask(WRITE, {"directories": list(wanted), **store_login(own)}))["unwritable"] if wanted else ():
         output = wanted[one["directory"]]
         # A full log partition must not hold up a repair.
         if (output.variable, one["cause"]) == ("reports", "full") or (output.if_exists and not one["exists"]):
             continue
+        if is_address(output.directory):
+            raise InputError(
+                f"Nothing was touched. The run has to write to {output.directory}, so that the next one can finish it"
+                f" after a failure. Use credentials that may write there. {one['reason']}"
+            )
         raise InputError(
             f"Nothing was touched. The run has to write to {output.directory}, but {one['reason']}. Correct that, or"
             f" set {own['verb']}_{output.variable} to another directory."

@@ -29,6 +29,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.command
 
 from . import directories, failures, wording
 from .report import Json, Report, add_warnings, make_report, plain
+from .shared import records
 from .shared.facts import BaseDecision, BaseFacts
 from .shared.modules import Ask
 from .shared.repository import check_repository, fetch, remove_copy
@@ -108,7 +109,7 @@ def plan(verb: str, own: BaseVariables, ask: Ask, *, check_mode: bool) -> Plan:
         acts = _has_work(decision) and bool(decision["confirmed"]) and (runbook.runs_in_check_mode or not check_mode)
         if _has_work(decision):
             outputs = runbook.outputs(own, decision) if runbook.outputs else ()
-            directories.check_writable(ask, own, outputs, reports=verb not in HARMLESS)
+            directories.check_writable(ask, own, outputs, reports=verb not in HARMLESS, acts=acts)
         if acts and "sets" in decision:
             fetch(ask, own, facts, decision["sets"])
     except InputError as exc:
@@ -170,6 +171,8 @@ def finish(verb: str, own: BaseVariables, ask: Ask, known: Run) -> tuple[Report,
     parts = wording.on_kubernetes(parts) if own.get("kubernetes") else parts
     report = make_report({"started_at": known["started_at"], "check_mode": known["check_mode"], **parts})
     add_warnings(report, tolerated)
+    if not known["check_mode"]:
+        records.keep(ask, own, report, runbook.records(facts) if runbook.records else {})
     if facts.get("copy"):
         with contextlib.suppress(InputError):  # it is among the problems
             remove_copy(ask, facts["copy"], report)

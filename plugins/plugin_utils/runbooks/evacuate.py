@@ -17,7 +17,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import 
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.sources_at_risk import warn_of_sources
 
 from .report import Draft, ResultEntry, Step, result_entry
-from .shared import cluster, comparison
+from .shared import cluster, comparison, loss
 from .shared.facts import BaseDecision, ClusterFacts, draft_of
 from .shared.modules import (
     CLUSTER_INFO,
@@ -30,6 +30,7 @@ from .shared.modules import (
     refusal_words,
     status_of,
 )
+from .shared.repository import store_options
 from .shared.results import Evacuation, Picture, StepDown
 from .shared.runbook import Runbook
 from .shared.variables import ClusterVariables
@@ -93,9 +94,10 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
     cluster.need_picture(facts["cluster"])
     cluster.need_quorum(facts["cluster"])
     peers = check_names(own["server"], facts["cluster"])
+    loss.need_store(ask, own)
     # If JetStream is off on the server, only the last picture shows what it holds.
     facts["last_picture"] = comparison.picture_of(ask, own)
-    options = {"peers": peers, "accounts": own["accounts"], "last_picture": facts["last_picture"]}
+    options = {"peers": peers, "accounts": own["accounts"], "last_picture": facts["last_picture"], **store_options(own)}
     facts["preview"] = ask(PEER_EVACUATE, options, check=True)
     if keeps_copies(facts["cluster"], facts["preview"]):
         facts["alone"] = ask(PEER_EVACUATE, {**options, "only_copies": True}, check=True)
@@ -319,7 +321,7 @@ def look_again(ask: Ask, own: Variables, facts: Facts) -> None:
     """Add `after`, in which the loss of all the servers is simulated. Raises InputError if that is not safe."""
     servers = facts["decision"]["servers"]
     if facts["decision"]["confirmed"] and not facts["check_mode"]:
-        options = {"simulate_loss": servers, "last_picture": facts["last_picture"]}
+        options = {"simulate_loss": servers, "last_picture": facts["last_picture"], **store_options(own)}
         facts["after"] = comparison.poll(
             lambda: ask(CLUSTER_INFO, options), lambda found: not safe_to_stop(found, servers), 4
         )

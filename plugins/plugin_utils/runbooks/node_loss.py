@@ -21,13 +21,12 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.text impor
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 
 from .report import Draft, ResultEntry, Step, result_entry
-from .shared import cluster, comparison, given_up, loss, pods
+from .shared import cluster, comparison, given_up, loss, pods, records
 from .shared.facts import BaseDecision, Output, PodSet, draft_of
 from .shared.loss import LossFacts
 from .shared.modules import (
     ACCOUNT_HOLD,
     ACCOUNT_RECOVER,
-    BACKUP_INFO,
     CLUSTER_INFO,
     PEER_EVACUATE,
     PEER_REMOVE,
@@ -39,7 +38,7 @@ from .shared.modules import (
     refusal_words,
     status_of,
 )
-from .shared.repository import newest_backups, only_older
+from .shared.repository import newest_backups, only_older, store_options, stored_backups
 from .shared.results import Evacuation, Holding, Picture, RecoveredConsumer, RecoveredStream, Removal
 from .shared.runbook import Runbook
 from .shared.steps import StepRunner, hold_streams
@@ -95,6 +94,7 @@ Runner = StepRunner[Variables, Decision]
 
 def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
     """Gather the facts, and decide."""
+    loss.need_store(ask, own)
     server, picture = own["server"], comparison.picture_of(ask, own)
     facts.update({"last_picture": picture, "accounts": [one["name"] for one in own["accounts"]]})
     facts.update(
@@ -104,13 +104,13 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
         return _look_at_pod(ask, own, facts)
     facts["accept_no_spare"] = own["accept_no_spare"]
     facts["fence"] = "stop" in own["commands"].get(server, {}) or server in own["hosts"]
-    options = {"peer": server, "accounts": own["accounts"], "last_picture": picture}
+    options = {"peer": server, "accounts": own["accounts"], "last_picture": picture, **store_options(own)}
     removal = ask(PEER_REMOVE, {**options, "accept_data_loss": True}, check=True)
     facts["removal"] = removal
     # The removal waited until an election that the loss began was over. Without a meta leader, no account can say what
     # the server held.
     options_now = {"accounts": own["accounts"], "last_picture": picture, "given_up": own["given_up"]}
-    facts["cluster"] = checked(ask(CLUSTER_INFO, {**options_now, "sample_interval": 0}))
+    facts["cluster"] = checked(ask(CLUSTER_INFO, {**options_now, **store_options(own), "sample_interval": 0}))
     needed = removal.get("needed")
     if needed and own["disk"] != "lost":
         facts["evacuation"] = ask(PEER_EVACUATE, options, check=True)
@@ -121,10 +121,16 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
     elif needed is not None:
         facts["previews"] = each_account(ask, own, ACCOUNT_RECOVER, loss.recovery_options(own), check=True)
     if removal.get("lost"):
-        facts["backups"] = ask(BACKUP_INFO, {"path": own["repository"], "newest_only": True})
+        facts["backups"] = stored_backups(ask, own)
     if needed is False:
-        facts["earlier"] = loss.has_report(ask, own, "node_loss", f'.*"server": "{re.escape(str(server))}"')
-    return decide(facts)
+        facts["earlier"] = records.has_repair(ask, own, server) or loss.has_report(
+            ask, own, "node_loss", f'.*"server": "{re.escape(str(server))}"'
+        )
+    decision = decide(facts)
+    if decision["confirmed"] and decision["action"] in ("remove", "restore"):
+        # Now, because a killed run writes no report.
+        records.note_repair(ask, own, server)
+    return decision
 
 
 def _look_at_pod(ask: Ask, own: Variables, facts: Facts) -> Decision:
@@ -132,13 +138,13 @@ def _look_at_pod(ask: Ask, own: Variables, facts: Facts) -> Decision:
     facts["kubernetes"] = statefulset.look()
     pods.need_pods(facts["kubernetes"], [own["server"]], claims=own["disk"] == "lost")
     options = {"accounts": own["accounts"], "last_picture": facts["last_picture"], "given_up": own["given_up"]}
-    facts["cluster"] = checked(ask(CLUSTER_INFO, options))
+    facts["cluster"] = checked(ask(CLUSTER_INFO, {**options, **store_options(own)}))
     back = _is_back(facts)
     if back:
         facts["previews"] = each_account(ask, own, ACCOUNT_RECOVER, loss.recovery_options(own), check=True)
     else:
         facts["previews_held"] = each_account(ask, own, ACCOUNT_HOLD, loss.recovery_options(own), check=True)
-        facts["backups"] = ask(BACKUP_INFO, {"path": own["repository"], "newest_only": True})
+        facts["backups"] = stored_backups(ask, own)
     decision = decide_for_pod(facts)
     if decision["action"] == "replace":
         statefulset.need_rights([*HOLD, *WIPE])

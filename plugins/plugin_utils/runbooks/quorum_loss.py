@@ -31,6 +31,7 @@ from .shared.modules import (
     refusal_words,
     status_of,
 )
+from .shared.repository import store_options
 from .shared.results import Finding, Picture, Removal, Rescue, StreamBackup
 from .shared.runbook import Runbook
 from .shared.steps import StepRunner, hold_streams
@@ -116,6 +117,7 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
     """Gather the facts, and decide."""
     start = [name for name, one in own["commands"].items() if "start" in one]
     facts.update({"dead": own["dead"] or [], "confirm": own["confirm_dead"], "start": start})
+    place, login = loss.need_store(ask, own), store_options(own)
     cluster = checked(ask(CLUSTER_INFO, {"sample_interval": 0, "given_up": own["given_up"]}))
     facts["cluster"] = cluster
     meta = cluster.get("meta") or {}
@@ -128,17 +130,18 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
     facts["rescue_options"] = {
         "confirmed_dead": [one for one in own["dead"] if one not in back] or own["dead"],
         "last_picture": own["last_picture"] or None,
-        "backups": [own["repository"]] if path_exists(ask, own["repository"]) else [],
+        "backups": [own["repository"]] if not login and path_exists(ask, own["repository"]) else [],
+        "place": own["repository"] if place else None,
         "accept_stale": own["accept_stale"],
     }
     if meta.get("has_quorum") and meta.get("leader"):
         facts["previews"] = each_account(ask, own, ACCOUNT_RECOVER, loss.recovery_options(own), check=True)
         if not all(one["alive"] for one in meta["members"]):
             # With the sources of the removal, so that both find the same losses.
-            sources = {"accounts": own["accounts"], "last_picture": own["last_picture"] or None}
+            sources = {"accounts": own["accounts"], "last_picture": own["last_picture"] or None, **login}
             facts["holdings"] = checked(ask(CLUSTER_INFO, {"sample_interval": 0, "streams": False, **sources}))
     else:
-        facts["rescue"] = ask(META_RESCUE, facts["rescue_options"], check=True)
+        facts["rescue"] = ask(META_RESCUE, {**facts["rescue_options"], **login}, check=True)
     return decide(facts)
 
 
@@ -406,7 +409,7 @@ def _wait_for_snapshot(runner: Runner) -> None:
 
 def _elect_leader(runner: Runner) -> None:
     """Only with a leader can streams be held before their servers are back, empty and open to publishers."""
-    rescued = runner.ask(META_RESCUE, runner.decision["rescue"])
+    rescued = runner.ask(META_RESCUE, {**runner.decision["rescue"], **store_options(runner.own)})
     # A survivor that never had a route cannot lead. It does when the others are back.
     if rescued.get("error") != "no_routes":
         runner.done["rescued"] = rescued

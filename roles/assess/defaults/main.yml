@@ -11,7 +11,7 @@ assess_fail_on: none
 assess_sample_interval: 12.0
 assess_site: "{{ jetstream_site | default({}) }}"
 assess_origin: "{{ jetstream_origin | default({}) }}"
-assess_store: "{{ jetstream_store | default({}) }}"
+assess_store: "{{ jetstream_store | default({}) or jetstream_copies | default([]) | natsops.jetstream.runbook_store(assess_repository) }}"
 assess_identity_file: "{{ jetstream_identity_file | default('') }}"
 assess_identity_command: "{{ jetstream_identity_command | default('') }}"
 assess_reports: "{{ jetstream_reports | default(assess_path ~ '/.reports' if assess_path and '://' not in assess_path else '/var/log/natsops') }}"

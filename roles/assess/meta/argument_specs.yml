@@ -85,7 +85,7 @@ argument_specs:
           - How to reach the object store, if O(assess_repository) is an address such as V(s3://bucket/prefix).
           - The options are those of C(store) in M(natsops.jetstream.jetstream_backup_fetch).
         type: raw
-        default: "{{ jetstream_store | default({}) }}"
+        default: "{{ jetstream_store | default({}) or jetstream_copies | default([]) | natsops.jetstream.runbook_store(assess_repository) }}"
       assess_identity_file:
         description:
           - File with a secret key of age or SSH, for encrypted backups in an object store.

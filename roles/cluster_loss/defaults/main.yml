@@ -11,7 +11,7 @@ cluster_loss_on_conflict: fail
 cluster_loss_safety_path: "{{ jetstream_safety_path | default('') }}"
 cluster_loss_options: {}
 cluster_loss_given_up: []
-cluster_loss_store: "{{ jetstream_store | default({}) }}"
+cluster_loss_store: "{{ jetstream_store | default({}) or jetstream_copies | default([]) | natsops.jetstream.runbook_store(cluster_loss_repository) }}"
 cluster_loss_identity_file: "{{ jetstream_identity_file | default('') }}"
 cluster_loss_identity_command: "{{ jetstream_identity_command | default('') }}"
 cluster_loss_as_of: ""

@@ -179,7 +179,8 @@ controller_templates:
         - question_name: Chain max
           question_description: The maximum number of increments behind a full backup. Then the run merges them from its own files, so that it never has
             to transfer a stream completely again. It also merges them if they are larger than the backup. Or their maximum size, with a unit, such as 2GiB.
-            Sets from before the merge still have the moments in between. 0 never merges.
+            Sets from before the merge still have the moments in between. 0 never merges. In an object store, a new full backup takes the place of the merge,
+            at the latest after 32 incremental backups.
           variable: backup_chain_max_text
           required: false
           type: text

@@ -14,7 +14,7 @@ drill_verify: quick
 drill_rto: 0
 drill_rpo: 0
 drill_page: ""
-drill_store: "{{ jetstream_store | default({}) }}"
+drill_store: "{{ jetstream_store | default({}) or jetstream_copies | default([]) | natsops.jetstream.runbook_store(drill_repository) }}"
 drill_identity_file: "{{ jetstream_identity_file | default('') }}"
 drill_identity_command: "{{ jetstream_identity_command | default('') }}"
 drill_as_of: ""

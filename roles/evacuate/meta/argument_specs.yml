@@ -32,10 +32,22 @@ argument_specs:
         default: 600.0
       evacuate_repository:
         description:
-          - Directory of the backups, with one directory for each account. At the end the run compares the streams
+          - Directory or object store address of the backups, with one directory for each account. At the end the run compares the streams
             with them.
         type: path
         default: "{{ jetstream_repository | default('/var/backups/nats') }}"
+      evacuate_store:
+        description: How to reach the object store of O(evacuate_repository), as C(store) of M(natsops.jetstream.jetstream_backup_fetch).
+        type: raw
+        default: "{{ jetstream_store | default({}) or jetstream_copies | default([]) | natsops.jetstream.runbook_store(evacuate_repository) }}"
+      evacuate_identity_file:
+        description: File with a secret key of age or SSH, for an encrypted repository.
+        type: path
+        default: "{{ jetstream_identity_file | default('') }}"
+      evacuate_identity_command:
+        description: A command that prints this key.
+        type: str
+        default: "{{ jetstream_identity_command | default('') }}"
       evacuate_given_up:
         description:
           - Streams that were deleted on purpose, or whose loss you accept, each as C(ACCOUNT > STREAM).

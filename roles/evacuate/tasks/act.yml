@@ -22,6 +22,9 @@
     last_picture: "{{ __common_plan.facts.last_picture or omit }}"
     only_copies: "{{ __common_plan.decision.action == 'step_down' }}"
     wait_timeout: "{{ evacuate_wait_timeout }}"
+    store: "{{ evacuate_store or omit }}"
+    identity_file: "{{ evacuate_identity_file or omit }}"
+    identity_command: "{{ evacuate_identity_command or omit }}"
   register: __evacuate_evacuated
   when: __common_plan.decision.action == 'evacuate' or __common_plan.decision.moves | default([]) | length > 0
 

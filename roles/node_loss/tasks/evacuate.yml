@@ -4,6 +4,9 @@
     peer: "{{ __common_plan.decision.server }}"
     accounts: "{{ node_loss_accounts }}"
     last_picture: "{{ __common_plan.facts.last_picture or omit }}"
+    store: "{{ node_loss_store or omit }}"
+    identity_file: "{{ node_loss_identity_file or omit }}"
+    identity_command: "{{ node_loss_identity_command or omit }}"
     wait_timeout: "{{ node_loss_wait_timeout }}"
   register: __node_loss_evacuated
 

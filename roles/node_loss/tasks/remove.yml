@@ -28,6 +28,9 @@
     path: "{{ __common_plan.paths.repository }}/{{ item | natsops.jetstream.directory }}"
     streams: "{{ __common_plan.decision.streams[item] }}"
     placement: "{{ node_loss_placement or omit }}"
+    store: "{{ node_loss_store or omit }}"
+    identity_file: "{{ node_loss_identity_file or omit }}"
+    identity_command: "{{ node_loss_identity_command or omit }}"
   module_defaults:
     group/natsops.jetstream.jetstream: "{{ node_loss_accounts | natsops.jetstream.account(item, node_loss_system) }}"
   register: __node_loss_held
@@ -40,6 +43,9 @@
     accounts: "{{ node_loss_accounts }}"
     last_picture: "{{ __common_plan.facts.last_picture or omit }}"
     wait_timeout: "{{ node_loss_wait_timeout }}"
+    store: "{{ node_loss_store or omit }}"
+    identity_file: "{{ node_loss_identity_file or omit }}"
+    identity_command: "{{ node_loss_identity_command or omit }}"
   register: __node_loss_removed
 
 - name: Restore what only this server held

@@ -3,6 +3,9 @@
   natsops.jetstream.jetstream_account_recover:
     path: "{{ __common_plan.paths.repository }}/{{ item | natsops.jetstream.directory }}"
     placement: "{{ node_loss_placement or omit }}"
+    store: "{{ node_loss_store or omit }}"
+    identity_file: "{{ node_loss_identity_file or omit }}"
+    identity_command: "{{ node_loss_identity_command or omit }}"
   module_defaults:
     group/natsops.jetstream.jetstream: "{{ node_loss_accounts | natsops.jetstream.account(item, node_loss_system) }}"
   register: __node_loss_recovered

@@ -74,9 +74,21 @@ argument_specs:
         type: str
         default: "{{ jetstream_last_picture | default('') }}"
       quorum_loss_repository:
-        description: Directory of the backups, with one directory for each account.
+        description: Directory or object store address of the backups, with one directory for each account.
         type: path
         default: "{{ jetstream_repository | default('/var/backups/nats') }}"
+      quorum_loss_store:
+        description: How to reach the object store of O(quorum_loss_repository), as C(store) of M(natsops.jetstream.jetstream_backup_fetch).
+        type: raw
+        default: "{{ jetstream_store | default({}) or jetstream_copies | default([]) | natsops.jetstream.runbook_store(quorum_loss_repository) }}"
+      quorum_loss_identity_file:
+        description: File with a secret key of age or SSH, for an encrypted repository.
+        type: path
+        default: "{{ jetstream_identity_file | default('') }}"
+      quorum_loss_identity_command:
+        description: A command that prints this key.
+        type: str
+        default: "{{ jetstream_identity_command | default('') }}"
       quorum_loss_given_up:
         description:
           - Streams that were deleted on purpose, or whose loss you accept, each as C(ACCOUNT > STREAM).

@@ -5,13 +5,20 @@
     confirmed_dead: "{{ __common_plan.decision.dead }}"
     last_picture: "{{ quorum_loss_last_picture or omit }}"
     backups: "{{ __common_plan.facts.rescue_options.backups }}"
+    place: "{{ __common_plan.facts.rescue_options.place or omit }}"
     accept_stale: "{{ quorum_loss_accept_stale }}"
+    store: "{{ quorum_loss_store or omit }}"
+    identity_file: "{{ quorum_loss_identity_file or omit }}"
+    identity_command: "{{ quorum_loss_identity_command or omit }}"
   register: __quorum_loss_rescued
 
 - name: Keep publishers away from streams that need a restore
   natsops.jetstream.jetstream_account_hold:
     path: "{{ __common_plan.paths.repository }}/{{ item | natsops.jetstream.directory }}"
     placement: "{{ quorum_loss_placement or omit }}"
+    store: "{{ quorum_loss_store or omit }}"
+    identity_file: "{{ quorum_loss_identity_file or omit }}"
+    identity_command: "{{ quorum_loss_identity_command or omit }}"
   module_defaults:
     group/natsops.jetstream.jetstream: "{{ quorum_loss_accounts | natsops.jetstream.account(item, quorum_loss_system) }}"
   register: __quorum_loss_held
@@ -29,6 +36,9 @@
     accounts: "{{ quorum_loss_accounts }}"
     last_picture: "{{ quorum_loss_last_picture or omit }}"
     wait_timeout: "{{ quorum_loss_wait_timeout }}"
+    store: "{{ quorum_loss_store or omit }}"
+    identity_file: "{{ quorum_loss_identity_file or omit }}"
+    identity_command: "{{ quorum_loss_identity_command or omit }}"
   register: __quorum_loss_removed
   loop: "{{ __common_plan.decision.dead }}"
 

@@ -3,6 +3,9 @@
   natsops.jetstream.jetstream_account_recover:
     path: "{{ __common_plan.paths.repository }}/{{ item | natsops.jetstream.directory }}"
     placement: "{{ quorum_loss_placement or omit }}"
+    store: "{{ quorum_loss_store or omit }}"
+    identity_file: "{{ quorum_loss_identity_file or omit }}"
+    identity_command: "{{ quorum_loss_identity_command or omit }}"
   module_defaults:
     group/natsops.jetstream.jetstream: "{{ quorum_loss_accounts | natsops.jetstream.account(item, quorum_loss_system) }}"
   register: __quorum_loss_recovered

@@ -17,7 +17,7 @@ restore_safety_path: "{{ jetstream_safety_path | default('') }}"
 restore_critical_warnings: []
 restore_accept_warnings: []
 restore_options: {}
-restore_store: "{{ jetstream_store | default({}) }}"
+restore_store: "{{ jetstream_store | default({}) or jetstream_copies | default([]) | natsops.jetstream.runbook_store(restore_repository) }}"
 restore_identity_file: "{{ jetstream_identity_file | default('') }}"
 restore_identity_command: "{{ jetstream_identity_command | default('') }}"
 restore_as_of: ""

@@ -77,10 +77,22 @@ argument_specs:
         default: "{{ jetstream_accounts | default([]) }}"
       salvage_repository:
         description:
-          - Directory of the backups, with one directory for each account. At the end the run compares the streams
+          - Directory or object store address of the backups, with one directory for each account. At the end the run compares the streams
             with them.
         type: path
         default: "{{ jetstream_repository | default('/var/backups/nats') }}"
+      salvage_repository_store:
+        description: How to reach the object store of O(salvage_repository), as C(store) of M(natsops.jetstream.jetstream_backup_fetch).
+        type: raw
+        default: "{{ jetstream_store | default({}) or jetstream_copies | default([]) | natsops.jetstream.runbook_store(salvage_repository) }}"
+      salvage_identity_file:
+        description: File with a secret key of age or SSH, for an encrypted repository.
+        type: path
+        default: "{{ jetstream_identity_file | default('') }}"
+      salvage_identity_command:
+        description: A command that prints this key.
+        type: str
+        default: "{{ jetstream_identity_command | default('') }}"
       salvage_given_up:
         description:
           - Streams that were deleted on purpose, or whose loss you accept, each as C(ACCOUNT > STREAM).

@@ -40,9 +40,21 @@ argument_specs:
         type: raw
         default: "{{ jetstream_accounts | default([]) }}"
       scale_down_repository:
-        description: Directory of the backups. At the end the run compares the streams with them.
+        description: Directory or object store address of the backups. At the end the run compares the streams with them.
         type: path
         default: "{{ jetstream_repository | default('/var/backups/nats') }}"
+      scale_down_store:
+        description: How to reach the object store of O(scale_down_repository), as C(store) of M(natsops.jetstream.jetstream_backup_fetch).
+        type: raw
+        default: "{{ jetstream_store | default({}) or jetstream_copies | default([]) | natsops.jetstream.runbook_store(scale_down_repository) }}"
+      scale_down_identity_file:
+        description: File with a secret key of age or SSH, for an encrypted repository.
+        type: path
+        default: "{{ jetstream_identity_file | default('') }}"
+      scale_down_identity_command:
+        description: A command that prints this key.
+        type: str
+        default: "{{ jetstream_identity_command | default('') }}"
       scale_down_given_up:
         description:
           - Streams that were deleted on purpose, or whose loss you accept, each as C(ACCOUNT > STREAM).

@@ -32,7 +32,7 @@ class Host:
 
     def __init__(self, **answers: Any) -> None:
         empty = {"find": {"files": [], "matched": 0}, "stat": {"stat": {"exists": False}}, "backup_info": {}}
-        empty |= {"runbook_write": {"unwritable": []}, "site_info": {}}
+        empty |= {"runbook_write": {"unwritable": [], "records": {}}, "site_info": {}}
         self._answers = {**empty, **answers}
         self._asked: list[tuple[str, Json]] = []
 

@@ -86,7 +86,7 @@ def test_assess_says_what_its_commands_need_before() -> None:
     fails = "# This saves the other streams. It fails for APP > ONE until that is repaired:"
     assert before(accounts=["APP", "OTHER"]) == [fails]
     assert before(accounts=["APP"]) == ["# First put the credentials of OTHER into jetstream_accounts.", fails]
-    assert before(accounts=["OTHER"], in_store=True)[0].startswith("# First set jetstream_repository to a directory")
+    assert before(accounts=["OTHER"], in_store=True) == [fails]
 
 
 def test_more_than_one_server_may_be_needed_and_some_only_lack_jetstream() -> None:

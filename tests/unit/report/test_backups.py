@@ -326,7 +326,9 @@ def test_assess_fails_when_told_to_and_keeps_no_picture_with_a_hole() -> None:
     cluster["only_on_dead"] = [
         {"account": "APP", "stream": "ALONE", "consumer": "", "name": "APP > ALONE", "servers": ["n2"], "last_seq": 57}
     ]
-    facts = assessed([stored(), stored("ALONE")], cluster=cluster, fail_on="warning", reports="/l", pictured=True)
+    facts = assessed(
+        [stored(), stored("ALONE")], cluster=cluster, fail_on="warning", reports="/l", pictured="/l/latest-picture.json"
+    )
     decision = assess.decide(facts)
     assert decision["why_not_kept"]
     assert not assess.decide(assessed([stored()]))["why_not_kept"]

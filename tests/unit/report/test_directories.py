@@ -16,7 +16,7 @@ from unit.report.playing import Host, variables
 
 
 def real_write(options):
-    params = {"files": None, "directories": None, "defaults": None, **options}
+    params = {**dict.fromkeys(runbook_write.WRITE.argument_spec), **options}
     return asyncio.run(runbook_write.write(Context(params, check_mode=False, options=None))).values
 
 
@@ -26,7 +26,7 @@ DECISION = {"action": "rescue", "save": [{"account": "APP"}], "server": "n2", "a
 
 def check_writable(own):
     outputs = engine.runbook_of(own["verb"]).outputs
-    directories.check_writable(HOST, own, outputs(own, DECISION) if outputs else (), reports=True)
+    directories.check_writable(HOST, own, outputs(own, DECISION) if outputs else (), reports=True, acts=True)
 
 
 @pytest.fixture

@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import contextlib
 import dataclasses
 import functools
@@ -17,7 +18,7 @@ from ..._base.connection_options import INHERITED
 from ..._base.files import PICTURE, read_text, unreadable
 from ..._base.lookup import is_dir, subdirectories
 from ..._base.notes import Note
-from ..._base.paths import account_of
+from ..._base.paths import account_of, is_address
 from ..._base.times import parse_ns
 from ..._cluster.errors import LastPictureError
 from ..._cluster.findings.losses import Accepted, Earlier, Older
@@ -45,13 +46,13 @@ from ..._repository.local.merge_log import Merges
 from ..._repository.local.sets import LATEST, BackupSet, sets_of
 from ..._repository.manifest import Manifest, load_manifest
 from ..._snapshot.states import Key, State, of_backup
-from ..argspec import OTHER_CONNECTION, ArgumentSpec
+from ..argspec import OPENS, OTHER_CONNECTION, ArgumentSpec
 from ..module import Context
 
 # The environment is for the system account, so it does not count here.
 _ACCOUNT = {"name": {"type": "str", "required": True}, **OTHER_CONNECTION}
 ACCOUNTS = ArgumentSpec({"accounts": {"type": "list", "elements": "dict", "options": _ACCOUNT}})
-LAST_PICTURE = ArgumentSpec({"last_picture": {"type": "path"}})
+LAST_PICTURE = ArgumentSpec({"last_picture": {"type": "path"}, **OPENS})
 #: After these seconds, the servers list a new stream.
 _PAUSE = 2.0
 #: The id of an account in operator mode.
@@ -116,10 +117,16 @@ def _both(account: str, name: str) -> str:
 
 
 def read_last_picture(context: Context) -> LastPicture | None:
-    """The file given by `last_picture`, if any."""
+    """The cluster state in the file or the object store that `last_picture` names, if any."""
     path = context.params.get("last_picture")
     if not path:
         return None
+    if is_address(path):
+        from .cluster_records import ClusterRecords  # noqa: PLC0415  it loads slowly
+
+        if state := ClusterRecords(path, context.params).state():
+            return state
+        raise LastPictureError(f"last_picture {path} has no saved cluster state. The runbook assess saves one.")
     try:
         text = read_text(path, PICTURE)
     except OSError as exc:
@@ -207,7 +214,7 @@ async def inventory_of(context: Context, picture: Picture, peer: str, known: Kno
 
     `known`: the result of `read_backups`, if there is one already.
     """
-    last = read_last_picture(context)
+    last = await asyncio.to_thread(read_last_picture, context)
     backups, warnings = known or read_backups(context)
     names: list[AccountNames] = []
     silent: dict[str, str] = {}

@@ -39,10 +39,10 @@ def account_at(address: str, params: t.Mapping[str, t.Any], *, brief: bool = Fal
             "The address names no account. Write it as s3://bucket/prefix/APP. The account's directory is at its end.",
             error="invalid_options",
         )
-    return _opened(above, params, brief=brief), account
+    return store_at(above, params, brief=brief), account
 
 
-def _opened(address: str, params: t.Mapping[str, t.Any], *, brief: bool = False) -> Store:
+def store_at(address: str, params: t.Mapping[str, t.Any], *, brief: bool = False) -> Store:
     """The store at an address. With the option `as_of`, as it was at that moment."""
     store = open_store(address, login_of(params), brief=brief)
     return Past(store.place, login_of(params), parse_moment(params["as_of"])) if params.get("as_of") else store
@@ -51,12 +51,12 @@ def _opened(address: str, params: t.Mapping[str, t.Any], *, brief: bool = False)
 def accounts_at(address: str, params: t.Mapping[str, t.Any]) -> tuple[Store, list[tuple[str, list[SetHead]]]]:
     """The accounts at an address, with their sets. It may also be the address of one account. Raises PathError."""
     address = address.rstrip("/")
-    store = _opened(address, params)
+    store = store_at(address, params)
     # Runbooks make directories with these names. Whoever can write there could choose a name such as "..".
     folders = sorted(one for one in store.folders() if not wrong_in_name(one))
     above, _slash, name = address.rpartition("/")
     if "sets" in folders:
-        store, folders = _opened(above, params), [name]
+        store, folders = store_at(above, params), [name]
     found = [(one, set_heads(store, one)) for one in folders]
     accounts = [one for one in found if one[1]]
     if not accounts:

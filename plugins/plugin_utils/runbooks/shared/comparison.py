@@ -10,6 +10,7 @@ The same check of the cluster shows what a repair has left broken.
 
 from __future__ import annotations
 
+import contextlib
 import time
 import typing as t
 
@@ -19,10 +20,10 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.text impor
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 
 from ..report import Draft, Json, result_entry, sentence_of
-from . import cluster, files, given_up, loss, pods, restoring, strays, verdict
+from . import cluster, files, given_up, loss, pods, records, restoring, strays, verdict
 from .facts import ClusterFacts, Comparison
-from .modules import BACKUP_INFO, CLUSTER_INFO, STAT, Ask, ran
-from .repository import store_options
+from .modules import CLUSTER_INFO, STAT, Ask, StoredRecords, ran
+from .repository import store_options, stored_backups
 from .results import Finding, Picture
 from .variables import ClusterVariables
 
@@ -33,6 +34,7 @@ _PAUSE = 5.0
 #: The option sample_interval for a look that only compares.
 BRIEF = 1.0
 SAVED_STATE = "the saved cluster state"
+STORED_RECORDS = "the saved cluster state and the accepted losses in the repository"
 #: Errors of a module that cannot use a picture.
 _UNUSABLE = ("invalid_picture", "newer_version")
 _RESTORABLE = ("stream_lost", "stream_recreated", "stream_behind")
@@ -57,13 +59,33 @@ def known_before(
 
     `restored`: by this run.
     """
+    options, taken, unread = _known_on_host(ask, own, picture_path(own) if is_address(picture) else picture)
+    options["given_up"] += restored
+    try:
+        stored = records.read(ask, own)
+    except InputError as exc:
+        return options, [verdict.not_checked(STORED_RECORDS, str(exc))]
+    options["given_up"] += stored.get("given_up", ())
+    if is_address(picture) or (picture == picture_path(own) and _is_newer(stored, taken)):
+        options.update(last_picture=picture if is_address(picture) else own["repository"], **store_options(own))
+    return options, unread
+
+
+def _is_newer(stored: StoredRecords, on_host: float | None) -> bool:
+    """Whether the repository has the newest cluster state. `on_host`: when this host saved one."""
+    taken = stored.get("taken")
+    return taken is not None and (on_host is None or taken > on_host)
+
+
+def _known_on_host(ask: Ask, own: ClusterVariables, picture: str) -> tuple[Json, float | None, list[Finding]]:
+    """The part of `known_before` that is in files, with the time of the picture."""
     directory, _slash, name = picture.rpartition("/")
     patterns = [name, given_up.FILE, *(f"{verb}-*.json" for verb in _RESTORING)]
-    options: Json = {"last_picture": None, "given_up": [*own["given_up"], *restored]}
+    options: Json = {"last_picture": None, "given_up": list(own["given_up"])}
     try:
         found = files.find(ask, {"paths": list({own["reports"], directory}), "patterns": patterns})
     except InputError as exc:
-        return options, [verdict.not_checked(SAVED_STATE, str(exc))]
+        return options, None, [verdict.not_checked(SAVED_STATE, str(exc))]
     times = {one["path"]: one["mtime"] for one in found["files"]}
     # The host writes ~ as the whole path.
     taken = [times.pop(path) for path in list(times) if path.endswith(picture.lstrip("~"))]
@@ -75,7 +97,7 @@ def known_before(
         except InputError as exc:
             unread.append(verdict.not_checked("the losses that were accepted earlier", str(exc)))
     options["given_up"] += given_up.restored_by(reports)
-    return {**options, "last_picture": picture if taken else None}, unread[:1]
+    return {**options, "last_picture": picture if taken else None}, max(taken, default=None), unread[:1]
 
 
 def backups_in(own: ClusterVariables) -> Json:
@@ -89,7 +111,7 @@ def compare(ask: Ask, own: ClusterVariables, facts: ClusterFacts) -> None:
     """Add `compared`: the streams against what was known. A server calls a stream healthy that came back empty."""
     picture = own.get("last_picture") or picture_path(own)
     # A directory may have no backups. A place that cannot be read makes the comparison fail.
-    stored = {} if store_options(own) else ask(BACKUP_INFO, {"path": own["repository"], "newest_only": True})
+    stored = {} if store_options(own) else stored_backups(ask, own)
     backups = backups_in(own) if store_options(own) or stored.get("backups") else {}
     restored = given_up.restored_now(facts.get("recovered"))
     restored += restoring.restored(restoring.rows_of(facts.get("runs") or (), []))
@@ -112,7 +134,10 @@ def compare(ask: Ask, own: ClusterVariables, facts: ClusterFacts) -> None:
     # New replicas need some seconds to catch up, and to elect a leader.
     tries = 7 if facts.get("acted") else 2
     result, warnings = poll(lambda: ask(CLUSTER_INFO, options), whole, tries), []
-    if result.get("error") in _UNUSABLE and options["last_picture"] == picture_path(own):
+    if result.get("error") == "set_not_found":
+        options["place"], backups = None, {}
+        result = poll(lambda: ask(CLUSTER_INFO, options), whole, tries)
+    if result.get("error") in _UNUSABLE and options["last_picture"] in (picture_path(own), own["repository"]):
         warnings.append(f"The run went on without the last picture: {sentence_of(result)}")
         unchecked.append(verdict.not_checked(SAVED_STATE, sentence_of(result)))
         options["last_picture"] = None
@@ -140,9 +165,14 @@ def picture_of(ask: Ask, own: ClusterVariables) -> str | None:
     path = picture_path(own)
     if own.get("last_picture") and own["last_picture"] != path:
         return str(own["last_picture"])
-    if not (ask(STAT, {"path": path}).get("stat") or {}).get("exists"):
+    file, stored = ask(STAT, {"path": path}).get("stat") or {}, StoredRecords()
+    with contextlib.suppress(InputError):
+        stored = records.read(ask, own)
+    if _is_newer(stored, file.get("mtime")):
+        path = own["repository"]
+    elif not file.get("exists"):
         return None
-    tried = ask(CLUSTER_INFO, {"last_picture": path, "sample_interval": 0})
+    tried = ask(CLUSTER_INFO, {"last_picture": path, "sample_interval": 0, **store_options(own)})
     return None if tried.get("error") in _UNUSABLE else path
 
 

@@ -53,12 +53,17 @@ def restored_by(files: t.Iterable[Slurp]) -> list[str]:
             continue
         if newer := too_new(report, one.get("source", FILE), "version" if is_note else "schema"):
             raise InputError(newer)
-        with contextlib.suppress(KeyError, TypeError):
+        with contextlib.suppress(AttributeError, KeyError, TypeError):
             if is_note:
                 found += report["given_up"]
             else:
-                found += [f"{label} @ {report['finished_at']}" for label in report["details"]["restored"]]
+                found += accepted_in(report)
     return found
+
+
+def accepted_in(report: t.Mapping[str, t.Any]) -> list[str]:
+    """What a report says was restored, with its time."""
+    return [f"{label} @ {report['finished_at']}" for label in report["details"].get("restored") or ()]
 
 
 def up_to(account: str, stream: str, last_seq: t.Any) -> str:

@@ -20,6 +20,7 @@ from . import files
 from .cluster import whole_again
 from .facts import ClusterFacts, Output, Recoveries
 from .modules import Ask, has_failed, ran, status_of
+from .repository import store_options, stored_backups
 from .results import Backup, Command, Holding, RecoveredConsumer, RecoveredStream, Recovery, Removal, Result
 from .variables import ClusterVariables
 
@@ -57,6 +58,7 @@ def recovery_options(own: ClusterVariables) -> t.Callable[[str], Json]:
     return lambda name: {
         "path": f"{own['repository']}/{account_directory_name(name)}",
         "placement": own["placement"] or None,
+        **store_options(own),
     }
 
 
@@ -76,6 +78,14 @@ def unreadable(result: Result) -> str:
     """The message of a module that could not read the backups or the streams; empty if it could, or there are none."""
     failed = has_failed(result) and result.get("error") not in _NO_BACKUPS and "streams" not in result
     return sentence_of(result) if failed else ""
+
+
+def need_store(ask: Ask, own: ClusterVariables) -> bool:
+    """Whether the repository is an object store with backups. Raises InputError for one that cannot be read."""
+    stored = stored_backups(ask, own) if store_options(own) else {}
+    if why := unreadable(stored):
+        raise InputError(f"Nothing was touched: the repository cannot be read. {why}")
+    return bool(stored.get("sets"))
 
 
 def why_unplanned(facts: LossFacts) -> str:

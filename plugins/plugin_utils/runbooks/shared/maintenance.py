@@ -13,7 +13,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices im
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 
 from ..report import Draft
-from . import cluster, comparison, pods
+from . import cluster, comparison, loss, pods
 from .facts import BaseDecision, ClusterFacts, draft_of
 from .modules import CLUSTER_INFO, Ask, checked, ran
 from .results import Picture
@@ -71,6 +71,7 @@ def look(ask: Ask, own: MaintenanceVariables, facts: MaintenanceFacts, rights: l
     facts["cluster"] = checked(ask(CLUSTER_INFO, {"accounts": own["accounts"], "given_up": own["given_up"]}))
     cluster.need_picture(facts["cluster"])
     cluster.need_quorum(facts["cluster"])
+    loss.need_store(ask, own)
 
 
 def need_whole(facts: MaintenanceFacts, off: t.Collection[str]) -> None:

@@ -27,11 +27,20 @@ class ModuleError(InputError):
     """A module could not do its work at all."""
 
 
+class StoredRecords(t.TypedDict, total=False):
+    """`taken`: the time of the saved cluster state, if there is one."""
+
+    taken: float | None
+    given_up: list[str]
+    repairs: list[str]
+
+
 class Written(Result, total=False):
     """The result of runbook_write."""
 
     defaults: dict[str, str]
     unwritable: list[Json]
+    records: StoredRecords
 
 
 class Module(str, t.Generic[R]):

@@ -29,12 +29,27 @@ _NO_SET = ("unfinished", "foreign")
 _MOST = 20
 
 
+def store_login(own: BaseVariables) -> Json:
+    """Options of modules that open an object store."""
+    keys = {name: own.get(name) or None for name in ("identity_file", "identity_command")}
+    return {"store": own.get("repository_store", own.get("store")) or None, **keys}
+
+
 def store_options(own: BaseVariables) -> Json:
-    """Options of jetstream_backup_info for the repository; none for a directory."""
-    if not is_address(own["repository"]):
+    """Options of modules that open the repository; none for a directory."""
+    if not is_address(str(own.get("repository"))):
         return {}
-    options = {name: own[name] or None for name in ("store", "identity_file", "identity_command")}
+    options = store_login(own)
     return {**options, "as_of": own["as_of"]} if own.get("as_of") else options
+
+
+def stored_backups(ask: Ask, own: BaseVariables) -> Backups:
+    """The newest backup of each stream. In an object store, only the newest sets are opened."""
+    options = store_options(own)
+    return ask(
+        BACKUP_INFO,
+        {"path": own["repository"], "newest_only": True, **({"set": "latest"} if options else {}), **options},
+    )
 
 
 def check_repository(verb: str, own: BaseVariables) -> None:

@@ -688,6 +688,7 @@ class Apply(Result, total=False):
 
 class FileState(t.TypedDict, total=False):
     exists: bool
+    mtime: float
     isdir: bool
     readable: bool
     pw_name: str

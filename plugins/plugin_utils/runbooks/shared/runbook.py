@@ -9,7 +9,7 @@ from __future__ import annotations
 import dataclasses
 import typing as t
 
-from ..report import Draft
+from ..report import Draft, Json
 from .facts import BaseDecision, BaseFacts, Output
 from .modules import Ask
 from .steps import StepRunner
@@ -36,6 +36,8 @@ class Runbook(t.Generic[V, F, D]):
     look_again: t.Callable[[Ask, V, F], None] | None = None
     #: Files to write beside the report, by their paths.
     files: t.Callable[[F], dict[str, str]] | None = None
+    #: The same for a repository in an object store, as the option `records` of runbook_write.
+    records: t.Callable[[F], Json] | None = None
     #: Whether its tasks also run in check mode: they predict, or only read.
     runs_in_check_mode: bool = False
     #: Facts for the next node of a workflow, with the values that stand for nothing.

@@ -40,6 +40,8 @@ class BaseVariables(t.TypedDict, total=False):
     before: str
     #: For a repository in an object store.
     store: object
+    #: For salvage, whose `store` is the directory of a dead server.
+    repository_store: object
     identity_file: str
     identity_command: str
     as_of: str

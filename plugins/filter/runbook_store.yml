@@ -1,0 +1,31 @@
+---
+DOCUMENTATION:
+  name: runbook_store
+  short_description: Return the object store login of a repository
+  version_added: 1.2.0
+  author:
+    - The natsops.jetstream authors (@natsops)
+  description:
+    - Internal. Only the roles of this collection use it, and it may change with them.
+  positional: repository
+  options:
+    _input:
+      description: The entries of C(jetstream_copies).
+      type: list
+      elements: dict
+      required: true
+    repository:
+      description: Address of the repository.
+      type: str
+      required: true
+
+EXAMPLES: |
+  - name: List the backups
+    natsops.jetstream.jetstream_backup_info:
+      path: "{{ jetstream_repository }}"
+      store: "{{ jetstream_copies | natsops.jetstream.runbook_store(jetstream_repository) }}"
+
+RETURN:
+  _value:
+    description: The C(store) of the entry whose C(dest) is the repository; empty if there is none.
+    type: dict

@@ -1,0 +1,96 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The records of runbooks in an object store: the saved cluster state, accepted losses and earlier repairs."""
+
+from __future__ import annotations
+
+import functools
+import hashlib
+import json
+import typing as t
+
+from ..._base import shapes as s
+from ..._base.paths import CLUSTER_RECORDS, wrong_in_name
+from ..._cluster.errors import LastPictureError
+from ..._cluster.picture.holdings import LastPicture
+from ..._nats.model import Json
+from ..._repository import formats
+from ..._repository.remote import layout
+from ..._repository.remote.records import PrivateRecords
+from ..._store.place import StoreError
+from ..._store.store import Store
+from .places import keys, store_at
+
+_STATE = ("state", "latest")
+_LOSSES, _REPAIRS = "accepted-losses", "repairs"
+_ACCEPTED = s.record({"given_up": s.listed(s.text)})
+
+
+def newest_set(store: Store) -> layout.StoredSet | None:
+    """The set whose recipients also get what belongs to no account. An encrypted one is preferred."""
+    names = {one: layout.set_names(store, one) for one in sorted(store.folders()) if not wrong_in_name(one)}
+    newest = (layout.read_set(store, account, sets[-1]) for account, sets in names.items() if sets)
+    return max(newest, key=lambda one: (bool(one.recipients), one.name), default=None)
+
+
+class ClusterRecords:
+    """The records of the repository at `address`. Methods raise StoreError."""
+
+    def __init__(self, address: str, params: t.Mapping[str, t.Any]) -> None:
+        self._store = store_at(address.rstrip("/"), params)
+        self._where = f"{self._store.place}/{CLUSTER_RECORDS}"
+        identities = functools.cache(lambda: keys(params))
+        self._records = PrivateRecords(self._store, CLUSTER_RECORDS, functools.cache(self._recipients), identities)
+
+    def _recipients(self) -> t.Sequence[str]:
+        newest = newest_set(self._store)
+        if newest is None:
+            # The address may be wrong, and nothing says whether to encrypt.
+            raise StoreError(f"There are no backups in {self._store.place} yet.", error="set_not_found")
+        return newest.recipients
+
+    def state(self) -> LastPicture | None:
+        """The saved cluster state, if there is one. Raises LastPictureError if it is unusable."""
+        try:
+            content = self._records.read(*_STATE)
+        except StoreError as exc:
+            if exc.error not in ("wrong_key", "backup_invalid"):
+                raise
+            raise LastPictureError(f"last_picture: {exc.message}") from None
+        return LastPicture.parse(content.decode(errors="replace"), self._where) if content else None
+
+    def summary(self) -> Json:
+        """The result `records` of runbook_write."""
+        taken: float | None
+        try:
+            taken = state.taken if (state := self.state()) else None
+        except LastPictureError:
+            taken = 0.0  # The module that uses it reports why.
+        given_up = [label for labels in self._losses().values() for label in labels]
+        return {"taken": taken, "given_up": given_up, "repairs": list(self._records.read_all(_REPAIRS))}
+
+    def save(
+        self, state: str = "", given_up: t.Sequence[str] = (), replaces: t.Sequence[str] = (), repair: str = ""
+    ) -> None:
+        """Add records. `replaces`: accepted losses that `given_up` sums up. Those of a concurrent run stay."""
+        content = json.dumps(s.stamped({"given_up": given_up})).encode()
+        own = hashlib.sha256(content).hexdigest()
+        if given_up:
+            self._records.write(_LOSSES, own, content)
+        if repair:
+            self._records.write(_REPAIRS, repair, json.dumps(s.stamped({})).encode())
+        if state:
+            self._records.write(*_STATE, state.encode())
+        for name, labels in self._losses().items() if replaces else ():
+            if name != own and set(labels) <= set(replaces):
+                self._records.delete(_LOSSES, name)
+
+    def _losses(self) -> dict[str, list[str]]:
+        stored = self._records.read_all(_LOSSES)
+        try:
+            return {name: formats.read_note(one, _ACCEPTED, self._where)["given_up"] for name, one in stored.items()}
+        except ValueError as exc:
+            text = f"A record of accepted losses in {self._where} is damaged: {exc}. Delete the objects there."
+            raise StoreError(text, error="backup_invalid") from None
