@@ -22,13 +22,14 @@ description:
     intervals. It never removes a set that another run made, that is pinned, or that somebody reads.
   - SIGTERM and SIGINT write one more increment, and the module ends with success. It also ends so when
     C(ansible-playbook) was killed.
-  - If servers or the connection are lost, the module waits for them and goes on.
+  - If servers, the connection or the object store are lost, the module waits for them and goes on.
   - If a stream is deleted or loses messages, new sets keep its last backup for 10 minutes, and while a restore is
     running. After that they show the stream as it is. The set with the lost messages stays.
 options:
   path:
     description:
       - The account's directory in a repository of sets, C(<repository>/<account>).
+      - Or its address in an object store, such as V(s3://bucket/prefix/APP). The host then needs no persistent disk.
     type: path
     required: true
   streams:
@@ -63,6 +64,8 @@ options:
       - The maximum number of increments behind a full backup. Then the run merges them into a new full backup, from its
         own files. V(0) means 10000.
       - Or their maximum size on the disk, with a unit, such as V(2GiB).
+      - In an object store, a new full backup ends the chain. Each stream gets it between half of this limit and all of it,
+        so that they are not all transferred in one interval.
       - The set before the merge stays, because only it has the earlier moments.
     type: str
     default: "0"
@@ -81,6 +84,9 @@ extends_documentation_fragment:
   - natsops.jetstream.progress
   - natsops.jetstream.result
   - natsops.jetstream.warnings
+  - natsops.jetstream.store
+  - natsops.jetstream.identity
+  - natsops.jetstream.copies
   - natsops.jetstream.lock
   - natsops.jetstream.connection
   - natsops.jetstream.attributes
@@ -110,6 +116,13 @@ EXAMPLES = r"""
     path: /var/backups/nats/APP
     interval: 10
     duration: 3540
+
+- name: Archive it into an encrypted object store, until a signal
+  natsops.jetstream.jetstream_account_archive:
+    context: production-app
+    path: s3://backups/site-a/APP
+    recipients: ["{{ backup_public_key }}"]
+    identity_file: /etc/natsops/backup.key
 """
 
 RETURN = r"""
@@ -122,7 +135,7 @@ account_name:
   type: str
   returned: success and failure of the last interval
 path:
-  description: Directory of the account's sets.
+  description: Directory or address of the account's sets.
   type: str
   returned: success and failure of the last interval
 set:

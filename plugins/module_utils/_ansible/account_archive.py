@@ -16,31 +16,27 @@ import time
 import typing as t
 
 from .._backup.account import AccountOptions
-from .._backup.continuous import Follow, Followed
+from .._backup.continuous.follow import Follow, Followed
 from .._backup.options import BackupOptions
 from .._backup.plan import MOST_MOMENTS
 from .._backup.sets import SetBackup
-from .._base.directories import directory
-from .._base.files import make_directories
-from .._base.lookup import status
-from .._base.progress import meter
+from .._base.paths import is_address
 from .._base.text import count, duration
-from .._base.threads import in_thread
-from .._base.waiting import Deadline
+from .._base.threads import entered, in_thread
 from .._nats.errors import MissingLibraryError, NatsError, OptionsError
 from .._nats.model import Json
 from .._nats.session import Session
 from .._render import metrics
-from .._repository.errors import BackupError, LockedError, LockLostError
+from .._repository.errors import BackupError, LockLostError
 from .._repository.local.directory import normal_path, os_errors
-from .._repository.local.lock_file import LockFile
-from .._repository.local.repository import DirectoryRepository
 from .._repository.local.wrong_path import account_path, check_backup_path
-from .argspec import CRITICAL, PROGRESS, ArgumentSpec, critical, named, positive
+from .._repository.repository import Repository
+from .argspec import COPIES, CRITICAL, PROGRESS, ArgumentSpec, critical, named, positive
 from .backup_metrics import check_dest, write_samples
 from .module import Context, Outcome
 from .shared.backup import chain_limits
 from .shared.lock import LOCK, lock_streams, under_lock
+from .shared.repository import in_repository
 
 ARCHIVE = ArgumentSpec(
     {
@@ -52,6 +48,7 @@ ARCHIVE = ArgumentSpec(
         "parallel": {"type": "int", "default": 4},
         "chain_max": {"type": "str", "default": "0"},
         "metrics": {"type": "path"},
+        **COPIES,
         **LOCK,
         "lock_key": {**LOCK["lock_key"], "default": "archive"},
         **CRITICAL,
@@ -78,8 +75,10 @@ async def account_archive(context: Context) -> Outcome:
         check_dest(params["metrics"])
         if not metrics.FOUND:
             raise MissingLibraryError("prometheus-client is not installed", "prometheus-client")
-    path = account_path(normal_path(params["path"]))
-    check_backup_path(path, sets=True)
+    path = params["path"]
+    if not is_address(path):
+        path = account_path(normal_path(path))
+        check_backup_path(path, sets=True)
     options = AccountOptions(
         streams=named(params),
         exclude=tuple(params["exclude"]),
@@ -89,42 +88,25 @@ async def account_archive(context: Context) -> Outcome:
             mode="incremental", chain_max=most or MOST_MOMENTS - 1, chain_bytes=size, critical=critical(params)
         ),
     )
-    if context.check_mode:
-        return await _predict(context, path, options)
-    with os_errors(path):
-        make_directories(os.path.dirname(path))
-        with directory(os.path.dirname(path)) as parent:
-            name = f".{os.path.basename(path)}.natsops-archive"
-            lock = LockFile(f"the archive of {path}", name, parent, like=status(path))
-            await _take(lock, params["lock_wait"])
-            try:
-                follow = await _follow(context, path, options)
-            finally:
-                lock.release()
-    return _outcome(follow, path, context.took)
+
+    async def work(repository: Repository) -> Outcome:
+        if context.check_mode:
+            return await _predict(context, repository, options)
+        async with entered(lambda stop: repository.following(params["lock_wait"], stop)):
+            with os_errors(repository.path):
+                follow = await _follow(context, repository, options)
+        return _outcome(follow, repository.address, context.took)
+
+    return await in_repository(path, params, work)
 
 
-async def _take(lock: LockFile, patience: float) -> None:
-    deadline = Deadline(patience)
-    while True:
-        try:
-            lock.take()
-            break
-        except LockedError as exc:
-            if not deadline.left:
-                raise
-            meter.wait(exc.message)
-            await deadline.pause(0.2)
-    meter.wait("")
-
-
-async def _predict(context: Context, path: str, options: AccountOptions) -> Outcome:
+async def _predict(context: Context, repository: Repository, options: AccountOptions) -> Outcome:
     """What the first interval would do."""
     async with Session(context.connection) as session:
-        run = SetBackup(session, DirectoryRepository(path), options, check=True)
+        run = SetBackup(session, repository, options, check=True)
         results, notes = await run.run()
         values: Json = {
-            "path": path,
+            "path": repository.address,
             "account": session.account,
             "account_name": session.account_name or session.account,
         }
@@ -133,13 +115,16 @@ async def _predict(context: Context, path: str, options: AccountOptions) -> Outc
     return Outcome(run.changed, values, warnings=tuple(notes), sentence=sentence)
 
 
-async def _follow(context: Context, path: str, options: AccountOptions) -> Follow:
+async def _follow(context: Context, repository: Repository, options: AccountOptions) -> Follow:
     """Follow the account until the time is up, or until a signal."""
     params, stop = context.params, asyncio.Event()
     options = dataclasses.replace(options, consistent=True)
-    follow = Follow(context.connection, path, options, params["interval"], params["duration"], stop)
+    follow = Follow(context.connection, repository, options, params["interval"], params["duration"], stop)
     with _signals(stop):
-        beside = [asyncio.ensure_future(_watch(stop)), asyncio.ensure_future(_measure(follow, path, params["metrics"]))]
+        beside = [
+            asyncio.ensure_future(_watch(stop)),
+            asyncio.ensure_future(_measure(follow, repository.address, params["metrics"])),
+        ]
         try:
             while True:
                 try:

@@ -30,7 +30,7 @@ from .._repository.local.consumer_states import given_up
 from .._repository.local.directory import BACKUP_JSON, DATA_V2, MANIFEST
 from .._repository.local.merge import merge_in_place
 from .._repository.local.previous import DIRECTORIES
-from .._repository.manifest import MOST_DELETED, ConsumerRecord, Manifest, digest_of, readable, tails_of
+from .._repository.manifest import MOST_DELETED, ConsumerRecord, FileDigest, Manifest, digest_of, readable, tails_of
 from .._repository.results import StreamResult
 from .._repository.writer import ChainEnd, Increment, PreviousBackups
 from .._snapshot.errors import FormatError
@@ -67,7 +67,7 @@ async def take_increment(
     limits: Limits | None = None,
     previous: PreviousBackups = DIRECTORIES,
 ) -> StreamResult | str:
-    """Write an increment behind the backup `before` into the empty directory `stage`.
+    """Write an increment behind the backup `before` into the directory `stage`, which is empty or does not exist.
 
     Returns why that is impossible, and the directory is empty again, if the stream has to be transferred completely.
     That reason is a `Note` if somebody has to look at it. `config` is saved in place of the stream's own.
@@ -279,7 +279,7 @@ async def with_given_up(
     clustered = js.clustered or bool((info.cluster or {}).get("name"))
     if not unclear or info.bytes > _SMALL or (clustered and js.line_of(info).writes_v2):
         return tuple(records)
-    path = os.path.join(stage, "consumers")
+    path = _in_stage(stage, "consumers")
     try:
         async with fitted(js, info, Transfer()) as sizes:
             snapshot = await Receiver(js, info, sizes, worker).receive(path, consumers=True, health_check=False)
@@ -310,6 +310,13 @@ def _unclear(info: StreamInfo, records: t.Sequence[ConsumerRecord]) -> set[str]:
         if (one.num_redelivered or one.config.get("max_deliver") == 1)
         and one.position["stream_seq"] > max(slowest, info.state.first_seq - 1)
     }
+
+
+def _in_stage(stage: str, name: str) -> str:
+    """The path for a file in `stage`. Most small increments never need that directory."""
+    with contextlib.suppress(FileExistsError):
+        make_directory(stage)
+    return os.path.join(stage, name)
 
 
 def _remove(path: str) -> None:
@@ -365,7 +372,7 @@ class IncrementWriter:
 
     def messages(self, messages: t.Sequence[Message]) -> None:
         """Write the next messages."""
-        self._disk = self._disk or self._begin(create_file(self._new))
+        self._disk = self._disk or self._begin(create_file(_in_stage(self._stage, "new")))
         self._disk[1].messages(messages)
         self.count += len(messages)
 
@@ -391,17 +398,18 @@ class IncrementWriter:
         position, size = writer.finish(moment), file.tell()
         increment = Increment(size, memory.getvalue(), self._new if self._disk else "")
         file.close()
-        files = self._previous.append(self._before, increment, self._stage)
         chain = self._manifest.chain or _new_chain(self._manifest)
-        position += files[-1].size - size
-        manifest = dataclasses.replace(
-            manifest,
-            files=files,
-            chain={**chain, "moments": chain["moments"] + 1, "last_at": position, "time_ns": moment.time_ns},
-            deleted=moment.gone.pairs if moment.state.num_deleted <= MOST_DELETED else None,
-        )
-        write_new(os.path.join(self._stage, MANIFEST), manifest.dump())
-        return manifest, size
+
+        def describe(files: tuple[FileDigest, ...]) -> Manifest:
+            last_at = position + files[-1].size - size
+            return dataclasses.replace(
+                manifest,
+                files=files,
+                chain={**chain, "moments": chain["moments"] + 1, "last_at": last_at, "time_ns": moment.time_ns},
+                deleted=moment.gone.pairs if moment.state.num_deleted <= MOST_DELETED else None,
+            )
+
+        return self._previous.extend(self._before, increment, self._stage, describe), size
 
 
 def _new_chain(base: Manifest) -> Json:

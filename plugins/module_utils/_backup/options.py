@@ -51,6 +51,8 @@ class BackupOptions:
     mode: str = "full"
     chain_max: int = 0
     chain_bytes: int = 0
+    #: The share of both limits at which the chain ends.
+    chain_share: float = 1.0
     reads_memory: bool = False
     positions: tuple[ConsumerInfo, ...] | None = None
 

@@ -295,7 +295,8 @@ def is_too_long(manifest: Manifest, options: BackupOptions, *, more: int = 0) ->
     tails = set(tails_of(manifest))
     new = sum(file.size for file in manifest.files if file.name in tails)
     base = sum(file.size for file in manifest.files if file.name not in tails)
-    return bool(manifest.chain["moments"] + more > options.chain_max or new > (options.chain_bytes or max(base, LARGE)))
+    used = max((manifest.chain["moments"] + more) / options.chain_max, new / (options.chain_bytes or max(base, LARGE)))
+    return bool(used > options.chain_share)
 
 
 def expected_size(source: Source, before: Backup) -> int:

@@ -13,8 +13,9 @@ import datetime
 import os
 import typing as t
 
+from .._base.lookup import exists
 from .._base.notes import Note
-from .._base.threads import Worker, in_thread
+from .._base.threads import Worker, entered, in_thread
 from .._base.times import now
 from .._nats.errors import NatsError
 from .._nats.model import Listing, StreamInfo, StreamState
@@ -26,7 +27,6 @@ from .._repository.local.set_file import Member, SetFile, Vanished, is_complete,
 from .._repository.local.sets import (
     LATEST,
     BackupSet,
-    newest,
     set_name,
 )
 from .._repository.local.stream_directory import directory_of
@@ -34,6 +34,7 @@ from .._repository.local.vanished import loss_notes, vanished_streams
 from .._repository.manifest import load_manifest
 from .._repository.repository import Repository
 from .._repository.results import StreamResult
+from .._repository.writer import SetWriter
 from .._snapshot.states import traits_of
 from .._store.place import StoreError
 from .account import AccountBackup, AccountOptions
@@ -59,6 +60,7 @@ class SetBackup(AccountBackup):
         check: bool,
         allow_empty: bool = False,
         given_up: tuple[str, ...] = (),
+        writer: SetWriter | None = None,
     ) -> None:
         options = dataclasses.replace(options, stream=dataclasses.replace(options.stream, replaces=False))
         super().__init__(session, repository.path, options, check=check, allow_empty=allow_empty)
@@ -68,8 +70,7 @@ class SetBackup(AccountBackup):
         self._recovered: set[tuple[str, str]] = set()
         #: For the vanished streams that exist: the value of on_conflict that brings their messages back.
         self.advice: dict[str, str] = {}
-        self._writer = repository.writer(check=check, given_up=given_up)
-        self._backups = self._writer.previous
+        self._writer = writer or repository.writer(check=check, given_up=given_up)
         self._inherited: dict[str, Vanished] = {}
         #: Limits the staging space to the streams that are being transferred or uploaded.
         self._staged = asyncio.Semaphore(options.parallel)
@@ -90,14 +91,16 @@ class SetBackup(AccountBackup):
 
     async def run(self) -> tuple[list[StreamResult], list[Note]]:
         """Back up every selected stream; see `AccountBackup.run`. Raises StoreError too."""
-        with contextlib.ExitStack() as turn:
-            await in_thread(lambda stop: turn.enter_context(self._writer.turn(stop)))
+        async with entered(self._writer.turn):
+            self._backups = self._writer.previous
             results, notes = await self._run()
-            if (about := self.about) is not None:
-                inherited = await in_thread(lambda _stop: self._writer.release(about, self._recovered))
-                self._inherited = {name: one for name, one in inherited.vanished.items() if name not in self._vanished}
-                notes += [*loss_notes(self._inherited), *inherited.notes]
-        return results, notes
+            return results, [*notes, *(await self._release(self.about) if self.about else ())]
+
+    async def _release(self, about: SetFile) -> list[Note]:
+        """End the protection of sets that are no longer needed; returns warnings about the others."""
+        inherited = await in_thread(lambda _stop: self._writer.release(about, self._recovered))
+        self._inherited = {name: one for name, one in inherited.vanished.items() if name not in self._vanished}
+        return [*loss_notes(self._inherited), *inherited.notes]
 
     async def _run(self) -> tuple[list[StreamResult], list[Note]]:
         self._moment = now()
@@ -163,9 +166,10 @@ class SetBackup(AccountBackup):
             return await super()._back_up(info, slots, staging, committer, writer)
         async with self._staged:
             result = await super()._back_up(info, slots, staging, committer, writer)
+            staged = directory_of(staging.stage, info.name)
             try:
-                if result.changed:
-                    await in_thread(lambda _stop: self._writer.add(directory_of(staging.stage, info.name)))
+                if result.changed and exists(staged):
+                    await in_thread(lambda _stop: self._writer.add(staged))
             except StoreError as exc:
                 # The other transfers have to end before their staging directory is removed.
                 self._upload_failure, self._stop = self._upload_failure or exc, True
@@ -177,7 +181,7 @@ class SetBackup(AccountBackup):
 
     def _find_previous(self) -> BackupSet | None:
         """The newest finished set, to compare with. Raises PathError if it belongs to another account."""
-        found = newest(self._writer.sets())
+        found = self._writer.newest()
         self._require_account(found.about if found else None)
         return found
 

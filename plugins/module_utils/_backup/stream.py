@@ -11,6 +11,7 @@ import os
 import typing as t
 
 from .._base.directories import lacking_room, remove_path
+from .._base.lookup import exists
 from .._base.notes import Note
 from .._base.progress import meter
 from .._base.threads import Worker, in_thread
@@ -21,7 +22,6 @@ from .._nats.session import Session
 from .._nats.subjects import check_stream_name
 from .._repository.errors import (
     InvalidBackupError,
-    PathError,
     SnapshotError,
     VerificationError,
 )
@@ -150,7 +150,7 @@ async def _increment(
     source = plan.source
 
     async def take(js: JetStream) -> StreamResult | str:
-        stage = await _make(source, staging, writer)
+        stage = await _cleared(source, staging, writer)
         return await take_increment(js, source, plan.base, stage, writer, options.config, previous=previous)
 
     result = await session.run(take)
@@ -173,15 +173,12 @@ async def _increment(
         )
 
 
-async def _make(source: Source, staging: Staging, writer: Worker) -> str:
-    """Make the empty directory of a stream in the workplace."""
+async def _cleared(source: Source, staging: Staging, writer: Worker) -> str:
+    """The path of a stream's staging directory, which does not exist."""
     directory = directory_of(staging.stage, source.info.name)
-    try:
-        staging.make(source.info.name)
-    except PathError:
+    if exists(directory):
         # An attempt before the connection was lost created it, and the writer's thread may still write there.
         await writer.call(lambda: remove_path(directory))
-        staging.make(source.info.name)
     return directory
 
 
@@ -192,7 +189,8 @@ async def _transfer(
     from .full import transfer  # noqa: PLC0415
     from .positions import torn_stream  # noqa: PLC0415
 
-    stage = await _make(source, staging, writer)
+    await _cleared(source, staging, writer)
+    stage = staging.make(source.info.name)
     if lacks_snapshots(js, source.info):
         from .increment import from_messages  # noqa: PLC0415  as in _increment
 

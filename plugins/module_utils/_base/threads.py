@@ -7,6 +7,7 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import os
 import queue
 import threading
@@ -93,3 +94,14 @@ async def in_thread(function: t.Callable[[t.Callable[[], bool]], T]) -> T:
     except BaseException:
         stop.set()
         raise
+
+
+@contextlib.asynccontextmanager
+async def entered(manager: t.Callable[[t.Callable[[], bool]], t.ContextManager[object]]) -> t.AsyncIterator[None]:
+    """Enter and leave a blocking context manager in threads. `manager` is called as in `in_thread`."""
+    stack = contextlib.ExitStack()
+    try:
+        await to_its_end(lambda stop: stack.enter_context(manager(stop)))
+        yield
+    finally:
+        await to_its_end(lambda _stop: stack.close())

@@ -85,3 +85,7 @@ class VerificationError(BackupError):
     """The written backup, or the restored stream, is not what it should be."""
 
     error = "verification_failed"
+
+
+class FollowedError(LockedError):
+    """Another continuous backup writes into the repository. Unlike other runs, it need not ever end."""

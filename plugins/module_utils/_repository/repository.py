@@ -61,5 +61,15 @@ class Repository(abc.ABC):
         """Exclude other runs that add sets. Raises LockedError."""
 
     @abc.abstractmethod
-    def writer(self, *, check: bool, given_up: t.Sequence[str] = ()) -> SetWriter:
-        """A writer for the next set. `given_up`: globs of the streams whose loss is accepted."""
+    def writer(self, *, check: bool, given_up: t.Sequence[str] = (), continuous: bool = False) -> SetWriter:
+        """A writer for the next set. `given_up`: globs of the streams whose loss is accepted.
+
+        `continuous`: inside `following`. It adds a set in each turn until one fails, and steps back for other runs.
+        """
+
+    @abc.abstractmethod
+    def following(self, patience: float, stop: Stop = never) -> t.ContextManager[object]:
+        """Be the only continuous backup of the account.
+
+        If another one does not end within `patience` seconds, this or a writer's turn raises FollowedError.
+        """

@@ -9,14 +9,17 @@ from __future__ import annotations
 import abc
 import contextlib
 import dataclasses
+import os
 import typing as t
 
+from .._base.files import make_directory, write_new
 from .._base.notes import Note
 from .._nats.model import StreamInfo
 from .._snapshot.ranges import Ranges
 from .checks.backup import Backup
+from .local.directory import MANIFEST
 from .local.set_file import SetFile, Vanished
-from .local.sets import BackupSet
+from .local.sets import BackupSet, newest
 from .manifest import FileDigest, Manifest
 
 Stop = t.Callable[[], bool]
@@ -75,6 +78,16 @@ class PreviousBackups(abc.ABC):
         deleted = None if manifest.deleted is None else Ranges((first, last) for first, last in manifest.deleted)
         return ChainEnd((manifest.chain or {}).get("time_ns", 0), deleted)
 
+    def extend(
+        self, backup: Backup, increment: Increment, stage: str, describe: t.Callable[[tuple[FileDigest, ...]], Manifest]
+    ) -> Manifest:
+        """Add an increment. `describe` makes the new manifest from the files of `append`. `stage` need not exist."""
+        with contextlib.suppress(FileExistsError):
+            make_directory(stage)
+        manifest = describe(self.append(backup, increment, stage))
+        write_new(os.path.join(stage, MANIFEST), manifest.dump())
+        return manifest
+
     @abc.abstractmethod
     def append(self, backup: Backup, increment: Increment, stage: str) -> tuple[FileDigest, ...]:
         """Stage the backup with one more increment. Returns all its files; the last one ends with the increment.
@@ -93,6 +106,11 @@ class SetWriter(abc.ABC):
     #: Whether `add` uploads a backup and frees its staging space.
     uploads = False
 
+    @property
+    def unchanged(self) -> bool:
+        """Whether the repository is as the last turn of a continuous writer left it."""
+        return False
+
     def turn(self, stop: Stop) -> t.ContextManager[object]:  # noqa: ARG002 - the `Staging` locks a directory
         """Wait for other writers. The run lists the streams afterwards, so no set is newer than that list."""
         return contextlib.nullcontext()
@@ -104,6 +122,10 @@ class SetWriter(abc.ABC):
     @abc.abstractmethod
     def sets(self) -> list[BackupSet]:
         """All sets, the oldest first. The newest usable one is open, and so are those that it protects."""
+
+    def newest(self) -> BackupSet | None:
+        """The newest usable set. While the repository is `unchanged`, this reads nothing."""
+        return newest(self.sets())
 
     @abc.abstractmethod
     def taken_names(self) -> set[str]:

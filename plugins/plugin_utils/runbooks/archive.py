@@ -10,7 +10,7 @@ import typing as t
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._base import text
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError, one_of
-from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import account_directory_name
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import account_directory_name, is_address
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 
 from .report import Draft, Step, module_warnings, result_entry, sentence_of
@@ -75,7 +75,9 @@ def decide(facts: Facts) -> Decision:
 
 
 def outputs(own: Variables, decision: Decision) -> list[Output]:
-    """The directory of the account."""
+    """The directory of the account. The first interval tests an object store, with the login of its entry."""
+    if is_address(own["repository"]):
+        return []
     return [Output(f"{own['repository']}/{account_directory_name(decision['account'])}", "repository")]
 
 

@@ -3,6 +3,10 @@ archive_accounts: "{{ jetstream_accounts | default([]) }}"
 archive_account: ""
 archive_path: ""
 archive_repository: "{{ archive_path or jetstream_repository | default('/var/backups/nats') }}"
+archive_copies: "{{ jetstream_copies | default([]) }}"
+archive_store: "{{ jetstream_store | default({}) }}"
+archive_identity_file: "{{ jetstream_identity_file | default('') }}"
+archive_identity_command: "{{ jetstream_identity_command | default('') }}"
 archive_streams: ["*"]
 archive_exclude: []
 archive_interval: 10.0

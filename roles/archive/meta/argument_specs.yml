@@ -28,8 +28,34 @@ argument_specs:
       archive_repository:
         description:
           - Directory of the backups. It contains one directory for each account, with the account's sets.
+          - Or the address of an object store, such as V(s3://bucket/prefix).
         type: path
         default: "{{ archive_path or jetstream_repository | default('/var/backups/nats') }}"
+      archive_copies:
+        description:
+          - The entry whose C(dest) is O(archive_repository) says how to write there, as for the role C(backup). The other
+            entries are ignored.
+        type: raw
+        default: "{{ jetstream_copies | default([]) }}"
+        version_added: 1.2.0
+      archive_store:
+        description:
+          - How to reach the object store, if its entry has no C(store).
+        type: raw
+        default: "{{ jetstream_store | default({}) }}"
+        version_added: 1.2.0
+      archive_identity_file:
+        description:
+          - File with a secret key, if the repository is encrypted. A key of its C(metadata_recipients) is enough.
+        type: path
+        default: "{{ jetstream_identity_file | default('') }}"
+        version_added: 1.2.0
+      archive_identity_command:
+        description:
+          - A command that prints this key.
+        type: str
+        default: "{{ jetstream_identity_command | default('') }}"
+        version_added: 1.2.0
       archive_streams:
         description:
           - Names of the streams, or globs.
@@ -55,7 +81,7 @@ argument_specs:
         default: 3540.0
       archive_chain_max:
         description:
-          - The maximum number of increments behind a full backup. Then the run merges them. 0 means 10000.
+          - The maximum number of increments behind a full backup. Then a new full backup ends the chain. 0 means 10000.
           - Or their maximum size, with a unit, such as V(2GiB).
         type: str
         default: "0"

@@ -7,12 +7,20 @@
 from __future__ import annotations
 
 import contextlib
+import os
+import time
 import typing as t
 
+from ..._base.directories import directory
+from ..._base.files import make_directories
+from ..._base.lookup import status
+from ..._base.progress import meter
+from ..errors import FollowedError, LockedError
 from ..records import DirectoryRecords
 from ..repository import Repository, Stop, never
 from ..writer import SetWriter
-from .directory import Staging
+from .directory import Staging, os_errors
+from .lock_file import LockFile
 from .prune import DirectoryRetention
 from .sets import BackupSet, choose, listed_sets, sets_of
 from .stream_directory import directory_of
@@ -42,5 +50,30 @@ class DirectoryRepository(Repository):
     def lock(self, stop: Stop = never) -> t.ContextManager[object]:  # noqa: ARG002
         return Staging(self.path)
 
-    def writer(self, *, check: bool, given_up: t.Sequence[str] = ()) -> SetWriter:  # noqa: ARG002
+    def writer(self, *, check: bool, given_up: t.Sequence[str] = (), continuous: bool = False) -> SetWriter:  # noqa: ARG002
+        if continuous:
+            from .continuous import ContinuousWriter  # noqa: PLC0415  few runs need it
+
+            return ContinuousWriter(self.path)
         return DirectoryWriter(self.path, check=check)
+
+    @contextlib.contextmanager
+    def following(self, patience: float, stop: Stop = never) -> t.Iterator[None]:
+        (above, name), deadline = os.path.split(self.path), time.monotonic() + patience
+        with os_errors(self.path):
+            make_directories(above)
+        with os_errors(self.path), directory(above) as parent:
+            lock = LockFile(f"the archive of {self.path}", f".{name}.natsops-archive", parent, like=status(self.path))
+            while True:
+                try:
+                    lock.take()
+                    break
+                except LockedError as exc:
+                    if stop() or time.monotonic() >= deadline:
+                        raise FollowedError(exc.message) from None
+                    with meter.waiting(exc.message):
+                        time.sleep(0.2)
+            try:
+                yield
+            finally:
+                lock.release()

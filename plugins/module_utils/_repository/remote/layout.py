@@ -56,7 +56,7 @@ _HEAD = s.record(
     {"names": s.listed(s.text), "checked": s.moment},
 )
 _OWN = re.compile(
-    r"data/[0-9a-f]{64}(\.[0-9a-f]{8}\.age)?|sets/\d{8}T\d{6}Z\.json|at-work/(uses|removes|writes)-[0-9a-f]+"
+    r"data/[0-9a-f]{64}(\.[0-9a-f]{8}\.age)?|sets/\d{8}T\d{6}Z\.json|at-work/(uses|removes|writes|follows)-[0-9a-f]+"
     r"|evidence/sets/\d{8}T\d{6}Z\.(pin|unpinned|verified|(held|passed|damage)-[0-9a-f]+)"
     r"|parts/[^/]+\.json|(parts/[^/]+/)?evidence\.json|merges/[0-9a-f]{32}\.json|records(/[0-9a-f]{32}){2}"
 )

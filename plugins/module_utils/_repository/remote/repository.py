@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import functools
 import typing as t
@@ -18,7 +19,7 @@ from ..repository import Repository, Stop, never
 from ..writer import SetWriter
 from . import layout
 from .inherited import Heir
-from .marks import using, writing
+from .marks import Turns, using, writing
 from .outline import Outlines
 from .prune import StoreRetention
 from .records import PrivateRecords, PublicRecords
@@ -46,6 +47,7 @@ class StoreRepository(Repository):
         self._store, self._account = store, self._outlines.account
         self._keys = functools.lru_cache(maxsize=1)(keys)
         self._options = options or CopyOptions(recipients=(), parallel=1)
+        self._turns: Turns | None = None
         self.address, self.path = f"{store.place}/{self._account}", path
         self.records = PrivateRecords(store, self._account, lambda: self._recipients, self._keys)
         self.public_records = PublicRecords(store, self._account)
@@ -77,5 +79,10 @@ class StoreRepository(Repository):
     def lock(self, stop: Stop = never) -> t.ContextManager[object]:
         return writing(self._store, self._account, stop)
 
-    def writer(self, *, check: bool, given_up: t.Sequence[str] = ()) -> SetWriter:
-        return StoreWriter(self._outlines, dataclasses.replace(self._options, check=check), Heir(self._keys, given_up))
+    def writer(self, *, check: bool, given_up: t.Sequence[str] = (), continuous: bool = False) -> SetWriter:
+        options, heir = dataclasses.replace(self._options, check=check), Heir(self._keys, given_up)
+        return StoreWriter(self._outlines, options, heir, self._turns if continuous else None)
+
+    def following(self, patience: float, stop: Stop = never) -> t.ContextManager[object]:  # noqa: ARG002
+        self._turns = Turns(self._store, self._account, patience)
+        return contextlib.nullcontext()

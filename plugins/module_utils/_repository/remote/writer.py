@@ -28,7 +28,7 @@ from . import layout, merge_logs
 from .evidence import keep_sets
 from .inherited import CLOSED, Heir
 from .listing import StoredData
-from .marks import Mark, using, writing
+from .marks import Mark, Turns, using, writing
 from .outline import Outlines
 from .ownership import moment_after, require_unused
 from .previous import StoredBackups
@@ -42,7 +42,8 @@ class StoreWriter(SetWriter):
 
     uploads = True
 
-    def __init__(self, outlines: Outlines, copies: CopyOptions, heir: Heir) -> None:
+    def __init__(self, outlines: Outlines, copies: CopyOptions, heir: Heir, turns: Turns | None = None) -> None:
+        self._turns = turns
         self._outlines, self._copies, self._heir = outlines, copies, heir
         self._store, self._account = outlines.store, outlines.account
         self.previous: StoredBackups = StoredBackups()
@@ -74,7 +75,12 @@ class StoreWriter(SetWriter):
         if not layout.set_names(store, account):
             require_unused(store, account)
         with contextlib.ExitStack() as marks:
-            if not copies.check:
+            if self._turns:
+                self._marks = [marks.enter_context(self._turns.take())]
+                for name in names_in(self._outlines.path):
+                    remove_path(os.path.join(self._outlines.path, name))
+                self.previous, self._sent, self._notes = StoredBackups(), {}, []
+            elif not copies.check:
                 entered = (writing(store, account, stop), using(store, account))
                 self._marks = [mark for one in entered if (mark := marks.enter_context(one))]
             self._read_sets()

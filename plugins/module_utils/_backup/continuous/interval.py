@@ -1,0 +1,271 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""One interval of a continuous backup: an incremental backup that touches only what has changed."""
+
+from __future__ import annotations
+
+import dataclasses
+import os
+import time
+import typing as t
+import zlib
+
+from ..._base.notes import Note
+from ..._base.threads import Worker
+from ..._base.times import now
+from ..._nats.model import ConsumerInfo, Listing, StreamInfo
+from ..._nats.session import Session
+from ..._repository.checks.compare import MARKER
+from ..._repository.errors import LockedError
+from ..._repository.local.commit import Committer
+from ..._repository.local.directory import DATA_V1, DATA_V2, Staging
+from ..._repository.local.set_file import Member, SetFile
+from ..._repository.local.sets import LATEST, BackupSet
+from ..._repository.manifest import Manifest
+from ..._repository.repository import Repository
+from ..._repository.results import StreamResult
+from ..._repository.writer import SetWriter
+from ..account import AccountOptions
+from ..continuity import is_earlier_state, merged_since
+from ..options import BackupOptions
+from ..order import Positions
+from ..sets import SetBackup
+from ..slots import Slots
+from .tracks import CONSUMERS_EVERY, Known, first_look
+
+#: A stream that is gone or went back keeps its last backup in new sets for so many seconds: it may be restored now.
+GRACE = 600.0
+# Some streams are transferred completely each time. That may take this many bytes in a second on average.
+_RATE = 5 << 20
+# Chains that began together end in so many groups, between half of their limit and all of it.
+_GROUPS = 32
+
+
+class Interval(SetBackup):
+    """One backup of an account in a row of many. `writer` and `known` go from one to the next."""
+
+    def __init__(
+        self, session: Session, repository: Repository, writer: SetWriter, options: AccountOptions, known: Known
+    ) -> None:
+        super().__init__(session, repository, options, check=False, writer=writer)
+        self._known = known
+        #: Whether the repository is as the last interval left it.
+        self._same = False
+        self._brief = bool(known.set)
+        #: When the server listed the streams.
+        self.listed = 0.0
+        self._kept: dict[str, str] = {}
+        self._results: dict[str, StreamResult] = {}
+        self._postponed: set[str] = set()
+        self._rests: dict[str, float] = {}
+
+    async def run(self) -> tuple[list[StreamResult], list[Note]]:
+        """Back up what has changed. Returns the results of all streams, and warnings."""
+        results, notes = await super().run()
+        known = self._known
+        known.set = self.set
+        for result in results:
+            self._remember(result)
+        for name in set(known.tracks) - {result.stream for result in results}:
+            del known.tracks[name]
+        return results, notes
+
+    def _remember(self, result: StreamResult) -> None:
+        track = self._known.track(result.stream)
+        track.rests = self._rests.get(result.stream, track.rests)
+        if result.status not in ("transferred", "unchanged") or result.manifest is None:
+            track.trouble = result.reason
+            return
+        manifest = result.manifest
+        if result.new_messages is not None:
+            track.messages += result.new_messages
+        elif result.changed:
+            track.messages += track.ahead(manifest.state)
+        if result.changed:
+            track.seen = (manifest.created, manifest.config, manifest.state)
+        track.manifest, track.trouble = manifest, ""
+        track.full_reason = result.full_reason or track.full_reason
+        if result.stream not in self._postponed:
+            track.current, track.behind = self.listed, 0
+
+    async def _look(self) -> tuple[Listing[StreamInfo], tuple[Note, ...]]:
+        self.listed, self._moment = time.monotonic(), now()
+        listing, notes = await super()._look()
+        self._same = self._writer.unchanged
+        self._glances = not self._same
+        if not self._same:
+            self._known.forget()
+        self._known.newest = self._writer.newest()
+        # The result of an archive warns only of what has happened, and this is always so.
+        return await self._without_kept(listing), tuple(note for note in notes if note.kind != "origin_elsewhere")
+
+    async def _require_own_history(self, listing: Listing[StreamInfo]) -> None:
+        newest_set = self._known.newest
+        if newest_set is None or newest_set.name != self._known.set:
+            await super()._require_own_history(listing)
+
+    async def _release(self, about: SetFile) -> list[Note]:
+        return [] if self._same and not self._recovered else await super()._release(about)
+
+    def _options_for(self, info: StreamInfo) -> BackupOptions:
+        options = super()._options_for(info)
+        if self._backups.can_merge:
+            return options  # the set before each merge stays, and a merge costs the servers nothing
+        return dataclasses.replace(options, chain_share=1 - zlib.crc32(info.name.encode()) % _GROUPS / (2 * _GROUPS))
+
+    async def _list_again(self, staging: Staging) -> Listing[StreamInfo]:
+        return await self._without_kept(await super()._list_again(staging))
+
+    async def _without_kept(self, listing: Listing[StreamInfo]) -> Listing[StreamInfo]:
+        self._kept = await self._missing(listing)
+        if self._kept:
+            items = tuple(info for info in listing.items if info.name not in self._kept)
+            missing = tuple(dict.fromkeys((*listing.missing, *self._kept)))
+            listing = dataclasses.replace(listing, items=items, missing=missing)
+        return listing
+
+    def _asks_positions(self, info: StreamInfo) -> bool:
+        track = self._known.track(info.name)
+        return super()._asks_positions(info) and not track.is_idle(info, self.listed) and not track.waits(self.listed)
+
+    def _positions(self, info: StreamInfo) -> Positions | None:
+        if self._order is None or self._order.has_read(info.name):
+            return super()._positions(info)
+        # It was idle when the positions were read. Those of its last backup are older still.
+        manifest = self._known.track(info.name).manifest
+        records = manifest.consumers if manifest and info.state.consumer_count else ()
+        return self._order.positions(info, tuple(ConsumerInfo.parse(one.dump()) for one in records))
+
+    async def _missing(self, listing: Listing[StreamInfo]) -> dict[str, str]:
+        """The streams that are gone or went back, and that new sets keep for now, with the reason.
+
+        Raises BackupError if all are gone.
+        """
+        known, there = self._known, listing.names
+        about = known.newest.about if known.newest else None
+        held = {name for name, member in about.streams.items() if member.digest} if about else set()
+        self._require_streams(there, f"its newest set {known.newest.path if known.newest else ''}", len(held))
+        found = {name: "it is gone" for name in held - there if self._selected(name)}
+        restoring, settled = bool(self._restoring), set[str]()
+        for info in listing.items:
+            marked = MARKER in (info.config.get("metadata") or {})
+            restoring |= marked
+            if info.name in held and self._selected(info.name) and known.went_back(info):
+                manifest = t.cast("Manifest", known.manifest(info.name))
+                if await merged_since(self._session, manifest, info, os.path.join(self._path, LATEST, info.name)):
+                    continue
+                found[info.name] = "it went back"
+                if not marked and is_earlier_state(manifest, info):
+                    settled.add(info.name)
+        moment = time.monotonic()
+        # While a restore is running, nobody has decided that the streams stay away.
+        known.missing = {name: moment if restoring else known.missing.get(name, moment) for name in found}
+        known.missing.update(dict.fromkeys(settled, moment - GRACE))
+        return {
+            name: f"{why}. New sets keep its last backup for {GRACE / 60:.0f} minutes, or as long as a restore runs."
+            for name, why in found.items()
+            if moment - known.missing[name] < GRACE
+        }
+
+    def _with_failures(self, done: t.Sequence[StreamResult], listing: Listing[StreamInfo]) -> list[StreamResult]:
+        return [
+            StreamResult(one.stream, "skipped", one.path, reason=self._kept[one.stream])
+            if one.stream in self._kept
+            else one
+            for one in super()._with_failures(list(done), listing)
+        ]
+
+    async def _back_up(
+        self,
+        info: StreamInfo,
+        slots: Slots,
+        staging: Staging,
+        committer: Committer | None,
+        writer: Worker,
+    ) -> StreamResult:
+        track, begun = self._known.track(info.name), time.monotonic()
+        if track.is_idle(info, self.listed):
+            return StreamResult(info.name, "unchanged", self._place(info.name), track.manifest)
+        if track.waits(self.listed):
+            track.behind = track.ahead(info.state)
+            self._postponed.add(info.name)
+            reason = "it waits for its next full backup"
+            return StreamResult(info.name, "unchanged", self._place(info.name), track.manifest, reason=reason)
+        first = not track.looked
+        if self._same and track.manifest and track.manifest.state.last_seq != info.state.last_seq:
+            # A thread costs more than this look. The manifest is parsed only if its file has other bytes now.
+            self._glanced[info.name] = self._backups.glance(self._place(info.name), info.name, known=track.manifest)
+        result = await super()._back_up(info, slots, staging, committer, writer)
+        if result.status == "unchanged":
+            track.seen = (info.created, info.config, info.state)
+        track.looked = first_look(info.name) if first else begun
+        if self._order and not self._order.has_read(info.name):
+            track.looked = begun - CONSUMERS_EVERY
+        # The full backup that ends a chain is followed by increments again.
+        ends_chain = track.manifest is not None and track.manifest.chain is not None
+        if result.changed and result.new_messages is None and not (first or ends_chain):
+            self._rests[info.name] = time.monotonic() + result.bytes / _RATE
+        elif result.status == "failed" and track.manifest:
+            track.behind = track.ahead(info.state)
+        return result
+
+    def _tidy(self) -> list[Note]:
+        if self._same and not self._writer.unchanged:
+            # It had the lock until now. What this interval has found out is older than its set.
+            raise LockedError(f"Another run has just written a set into {self._path}.")
+        return super()._tidy()
+
+    def _note_deleted(self, listing: Listing[StreamInfo], results: t.Sequence[StreamResult] = ()) -> list[Note]:
+        about = self._previous.about if self._previous else None
+        # A stream that goes back after the list is not among the missing ones, and gets a full backup.
+        doubtful = set(self._known.missing) - set(self._kept) or any(
+            r.changed and r.new_messages is None for r in results
+        )
+        if self._same and about and not about.vanished and not doubtful:
+            return []
+        return super()._note_deleted(listing, results)
+
+    async def _confirm(self, previous: BackupSet, results: list[StreamResult]) -> None:
+        # A stream that waits for its next full backup is not current.
+        await super()._confirm(previous, [one for one in results if one.stream not in self._postponed])
+
+    def _publish(self, name: str, stage: str, results: list[StreamResult], existing: set[str]) -> list[Note]:
+        self._results = {result.stream: result for result in results}
+        return super()._publish(name, stage, results, existing)
+
+    def _describe(self, name: str, members: dict[str, Member], moment: str) -> SetFile:
+        for stream, was in self._before().items():
+            if stream in self._postponed and stream in members:
+                members[stream] = dataclasses.replace(members[stream], current_at=was.current_at)
+        about = super()._describe(name, members, moment)
+        before = self._previous.about if self._previous else None
+        replaces = before.replaces if before else ""
+        if before and replaces and all(self._has_all(stream, was, members) for stream, was in before.streams.items()):
+            return dataclasses.replace(about, replaces=replaces)
+        return dataclasses.replace(about, replaces=name)
+
+    def _has_all(self, stream: str, was: Member, members: t.Mapping[str, Member]) -> bool:
+        """Whether the new set has all moments of a stream that the earlier set has."""
+        member = members.get(stream)
+        if not was.digest or (member and member.digest == was.digest):
+            return True
+        result = self._results.get(stream)
+        return member is not None and result is not None and continues(self._known.manifest(stream), result.manifest)
+
+
+def continues(before: Manifest | None, after: Manifest | None) -> bool:
+    """Whether a backup has every moment of an earlier one: the same full backup, and at least as many increments."""
+    if before is None or after is None or after.chain is None:
+        return False
+    if _base(before) != _base(after):
+        return False
+    if before.chain is None:
+        return before.state.last_seq == int(after.chain["after"])
+    same = all(before.chain[key] == after.chain[key] for key in ("after", "since"))
+    return same and int(before.chain["moments"]) <= int(after.chain["moments"])
+
+
+def _base(manifest: Manifest) -> str:
+    return next((file.sha256 for file in manifest.files if file.name in (DATA_V1, DATA_V2)), "")

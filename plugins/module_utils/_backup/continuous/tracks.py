@@ -1,0 +1,104 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""What a continuous backup remembers between two intervals, so that an idle stream costs no request and no file."""
+
+from __future__ import annotations
+
+import dataclasses
+import time
+import zlib
+
+from ..._nats.model import Json, StreamInfo, StreamState
+from ..._repository.checks.compare import went_back
+from ..._repository.errors import InvalidBackupError
+from ..._repository.local.sets import BackupSet
+from ..._repository.local.stream_directory import directory_of
+from ..._repository.manifest import Manifest, load_manifest
+
+#: Consumers acknowledge messages without changing their stream. They are asked for after so many seconds.
+CONSUMERS_EVERY = 60.0
+
+
+@dataclasses.dataclass
+class Track:
+    """A stream as the archive has it.
+
+    - `manifest`: of its newest backup.
+    - `seen`: configuration and state, as the server showed them when the backup was current.
+    - `current`: when it was current for the last time, by the clock of `time.monotonic`.
+    - `looked`: when its consumers were compared for the last time.
+    - `rests`: no full backup before this time. Those of some streams cost too much for each interval.
+    - `messages`: that came in since the run began.
+    - `behind`: messages that the archive lacks, as far as known. `trouble`: why.
+    - `full_reason`: why it last got a full backup in place of an increment.
+    """
+
+    manifest: Manifest | None = None
+    seen: tuple[str, Json, StreamState] | None = None
+    current: float = 0.0
+    looked: float = 0.0
+    rests: float = 0.0
+    messages: int = 0
+    behind: int = 0
+    trouble: str = ""
+    full_reason: str = ""
+
+    def is_idle(self, info: StreamInfo, now: float) -> bool:
+        """Whether nothing has changed since the newest backup, as far as the list of streams shows it."""
+        if self.manifest is None or self.seen != (info.created, info.config, info.state):
+            return False
+        return not info.state.consumer_count or now - self.looked < CONSUMERS_EVERY
+
+    def waits(self, now: float) -> bool:
+        """Whether its next backup is put off."""
+        return self.manifest is not None and now < self.rests
+
+    def ahead(self, state: StreamState) -> int:
+        """How many sequences a state of the stream is ahead of its newest backup; 0 without one."""
+        return max(0, state.last_seq - self.manifest.state.last_seq) if self.manifest else 0
+
+
+class Known:
+    """The newest set and its streams."""
+
+    def __init__(self) -> None:
+        #: The newest set after the last interval that succeeded.
+        self.set = ""
+        self.newest: BackupSet | None = None
+        self.tracks: dict[str, Track] = {}
+        #: Since when a stream is gone or lacks messages that the archive has.
+        self.missing: dict[str, float] = {}
+
+    def track(self, name: str) -> Track:
+        """What is known of a stream."""
+        return self.tracks.setdefault(name, Track())
+
+    def manifest(self, name: str) -> Manifest | None:
+        """The manifest of a stream in the newest set; `None` if it cannot be read."""
+        track = self.track(name)
+        if track.manifest is None and self.newest is not None:
+            try:
+                track.manifest = load_manifest(directory_of(self.newest.path, name))
+            except InvalidBackupError:
+                return None
+        return track.manifest
+
+    def went_back(self, info: StreamInfo) -> bool:
+        """Whether a stream lacks messages that the archive has."""
+        track = self.track(info.name)
+        if track.seen and track.seen[0] == info.created and info.state.last_seq >= track.seen[2].last_seq:
+            return False
+        manifest = self.manifest(info.name)
+        return manifest is not None and went_back(manifest, info.state, info.config)
+
+    def forget(self) -> None:
+        """Another run may have changed the repository: read everything again."""
+        for track in self.tracks.values():
+            track.manifest = track.seen = None
+
+
+def first_look(name: str) -> float:
+    """When the consumers of a stream count as compared. Not all streams shall be due in the same interval."""
+    return time.monotonic() - zlib.crc32(name.encode()) % int(CONSUMERS_EVERY)

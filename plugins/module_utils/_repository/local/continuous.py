@@ -1,0 +1,165 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Adds the sets of a continuous backup to a directory, and removes those whose recovery points a later one has."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import typing as t
+
+from ..._base.directories import remove_path
+from ..._base.locks import is_held
+from ..._base.lookup import exists
+from ..._base.notes import Note
+from ..writer import Stop
+from .directory import CHECKED, DRILLED, MANIFEST
+from .held import needed_sets
+from .new_set import link_stream, remove_set, removing
+from .prune import pin_path
+from .set_file import SetFile, set_path
+from .sets import LATEST, BackupSet, is_set_name
+from .stream_directory import directory_of
+from .writer import DirectoryWriter
+
+# How many sets this run remembers.
+_REMEMBERED = 5
+#: How many sets stay. A run that has just looked for the newest one can still open it.
+KEPT = 3
+
+
+class ContinuousWriter(DirectoryWriter):
+    """While the newest set is its own, it reads no other sets and checks no backups."""
+
+    def __init__(self, path: str) -> None:
+        super().__init__(path, check=False)
+        self._own: BackupSet | None = None
+        self._signature: tuple[int, int] | None = None
+        #: The digests of the backups in its last sets.
+        self._digests: dict[str, dict[str, str]] = {}
+        #: The streams that `commit` takes from its own set; `None` if another run wrote the newest one.
+        self._kept: list[str] | None = None
+
+    @property
+    def unchanged(self) -> bool:
+        try:
+            own, link = self._own, os.readlink(os.path.join(self._path, LATEST))
+            return own is not None and link == own.name and self._signature == _signature(own)
+        except OSError:
+            return False
+
+    def turn(self, stop: Stop) -> t.ContextManager[object]:
+        self._sets = None
+        return super().turn(stop)
+
+    def prepare(self) -> list[Note]:
+        self._sets = None  # they were listed without the lock
+        self._kept = [] if self.unchanged else None
+        return super().prepare() if self._kept is None else []
+
+    def newest(self) -> BackupSet | None:
+        return self._own if self.unchanged else super().newest()
+
+    def keep(self, path: str, stage: str, *, checked: bool) -> str:
+        if self._kept is None:
+            return super().keep(path, stage, checked=checked)
+        stream = os.path.basename(path)
+        if not checked:
+            remove_path(directory_of(stage, stream))  # a failed transfer left it
+        self._kept.append(stream)
+        return ""
+
+    def commit(self, stage: str, name: str, about: SetFile) -> None:
+        if self._kept is not None:
+            self._link(stage, {stream: about.streams[stream].digest for stream in self._kept})
+        super().commit(stage, name, about)
+        self._remember(name, about)
+
+    def confirm(self, newest: BackupSet, about: SetFile) -> None:
+        super().confirm(newest, about)
+        self._remember(newest.name, about)
+
+    def _remember(self, name: str, about: SetFile) -> None:
+        self._own = BackupSet(name, os.path.join(self._path, name), about)
+        self._signature = _signature(self._own)
+        self._digests[name] = {stream: member.digest for stream, member in about.streams.items()}
+        for old in sorted(self._digests)[:-_REMEMBERED]:
+            del self._digests[old]
+
+    def _link(self, stage: str, digests: t.Mapping[str, str]) -> None:
+        """Add the backups that stay as they are. Moving them from a set that goes anyway costs least."""
+        newest_set = t.cast("BackupSet", self._own)
+        with replaced_set(self._path, t.cast("SetFile", newest_set.about), newest_set.name) as old:
+            there = self._digests.get(os.path.basename(old), {})
+            for stream, digest in digests.items():
+                previous, target = directory_of(newest_set.path, stream), directory_of(stage, stream)
+                if there.get(stream) == digest:
+                    take_over(os.path.join(old, stream), previous, target)
+                else:
+                    link_stream(previous, target)
+
+
+def _signature(one: BackupSet) -> tuple[int, int]:
+    found = os.stat(set_path(one.path))
+    return found.st_ino, found.st_mtime_ns
+
+
+@contextlib.contextmanager
+def replaced_set(path: str, about: SetFile, name: str) -> t.Iterator[str]:
+    """Remove sets of the account's directory `path` that the newest set `name` replaces. Needs the directory's lock.
+
+    Yields the path of one of them, so that the next set can take over its directories; empty without one. A set stays
+    if it is pinned, if a process reads it, if a lost stream needs it, or if the result of a check is only there.
+    """
+    there = set(os.listdir(path))
+    replaced = sorted(one for one in there if is_set_name(one) and about.stands_for(one, name))
+    needed = {one for gone in about.vanished.values() for one in gone.sets}
+    old = []
+    for one in replaced[: 2 - KEPT or None]:
+        directory = os.path.join(path, one)
+        is_whole = os.path.basename(set_path(directory)) in there
+        if not is_whole or one in needed or os.path.basename(pin_path(directory)) in there:
+            continue
+        if is_held(directory) or one in needed_sets(path) or _has_own_notes(directory, os.path.join(path, name)):
+            continue
+        old.append(one)
+    for one in old[1:]:
+        remove_set(path, one)
+    if old:
+        # Without its file it does not count, and the next run removes the rest if this one is killed.
+        with removing(path, old[0]):
+            yield os.path.join(path, old[0])
+    else:
+        yield ""
+
+
+def take_over(old: str, previous: str, target: str) -> None:
+    """Move a stream's directory from a removed set to `target`. `previous`: the same backup in the newest set."""
+    os.rename(old, target)
+    for note in (CHECKED, DRILLED):
+        source = os.path.join(previous, note)
+        if exists(source):
+            with contextlib.suppress(OSError):
+                remove_path(os.path.join(target, note))
+                os.link(source, os.path.join(target, note), follow_symlinks=False)
+
+
+def _has_own_notes(old: str, new: str) -> bool:
+    """Whether results of checks are only in the set `old`. Those of backups that both sets have are linked first."""
+    own = False
+    for stream in os.listdir(old):
+        for note in (CHECKED, DRILLED):
+            source, target = os.path.join(old, stream, note), os.path.join(new, stream, note)
+            if not exists(source) or exists(target):
+                continue
+            try:
+                if os.path.samefile(os.path.join(old, stream, MANIFEST), os.path.join(new, stream, MANIFEST)):
+                    with contextlib.suppress(FileExistsError):
+                        os.link(source, target, follow_symlinks=False)
+                    continue
+            except OSError:
+                pass  # the stream is gone, or the file system has no links
+            own = True
+    return own

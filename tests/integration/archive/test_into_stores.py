@@ -1,0 +1,122 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""A continuous backup into an object store, by jobs that share nothing else."""
+
+from __future__ import annotations
+
+import datetime
+import json
+import re
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+import pyrage
+import pytest
+
+from integration import rounds
+from integration.archive.kit import Following
+from integration.rounds import create_stream, publish
+from servers import Server, oracle, wait_for
+from servers.ansible import play, run_module
+from servers.fixtures import MakeServer
+
+
+class Jobs:
+    """The jobs of one encrypted repository."""
+
+    def __init__(self, server: Server, home: Path) -> None:
+        key = pyrage.x25519.Identity.generate()
+        (home / "key").write_text(str(key))
+        (home / "store").mkdir()
+        self.server, self.home, self.recipients = server, home, [str(key.to_public())]
+        self.where: dict[str, Any] = {"path": f"file://{home}/store/APP", "identity_file": str(home / "key")}
+        self.started: list[Following] = []
+
+    def start(self, **more: Any) -> Following:
+        self.progress = self.home / f"progress-{len(self.started)}"
+        options = {**self.where, "recipients": self.recipients, "progress_file": str(self.progress), **more}
+        self.started.append(Following(self.server, **options))
+        return self.started[-1]
+
+    def _intervals(self) -> int:
+        assert self.started[-1].process.poll() is None, self.started[-1].wait()
+        text = self.progress.read_text() if self.progress.exists() else ""
+        return max(map(int, re.findall(r"Interval (\d+)", text)), default=0)
+
+    def settle(self) -> None:
+        """Wait for an interval that begins after now."""
+        for _step in range(2):
+            done = self._intervals()
+            wait_for(lambda done=done: self._intervals() > done + 1, 90, "an interval")
+
+    def run(self, module: str, **more: Any) -> dict[str, Any]:
+        done = run_module(f"jetstream_{module}", {**self.server.connection(), **self.where, **more})
+        assert not done.get("failed"), done
+        return done
+
+    def restores(self, expected: Any = None, **more: Any) -> None:
+        expected = expected or oracle.picture(self.server)
+        rounds.delete_all(self.server)
+        self.run("account_restore", **more)
+        assert not rounds.differences(expected, oracle.picture(self.server))
+
+
+def ended(run: Following) -> dict[str, Any]:
+    result = run.end()
+    assert not result.get("failed"), result
+    return result
+
+
+@pytest.fixture
+def jobs(make_server: MakeServer, tmp_path: Path) -> Iterator[Jobs]:
+    one = Jobs(make_server(), tmp_path)
+    for name in ("ORDERS", "IDLE"):
+        create_stream(one.server, name)
+        publish(one.server, f"{name}.a", b"1", b"2")
+    yield one
+    for run in one.started:
+        run.process.kill()
+        run.process.wait()
+
+
+def test_a_killed_job_is_continued_and_each_point_in_time_restores(jobs: Jobs) -> None:
+    points = []
+    for killed in (True, False):
+        run = jobs.start()
+        jobs.settle()
+        for _point in range(2):
+            publish(jobs.server, "ORDERS.b", b"more")
+            points.append((datetime.datetime.now(datetime.timezone.utc).isoformat(), oracle.picture(jobs.server)))
+        jobs.settle()
+        if killed:
+            run.kill()
+            publish(jobs.server, "ORDERS.b", b"between the jobs")
+    result = ended(run)
+    assert (result["path"], result["messages"], result["warning_kinds"]) == (jobs.where["path"], 3, [])
+    assert not any("full_reason" in one for one in result["streams"])
+    jobs.restores()
+    for moment, picture in points:
+        jobs.restores(picture, before=moment)
+
+
+def test_the_playbook_finds_its_entry(jobs: Jobs) -> None:
+    repository = jobs.where["path"].removesuffix("/APP")
+    variables = {
+        "jetstream_accounts": [{"name": "APP", **jobs.server.connection()}],
+        "jetstream_repository": repository,
+        "jetstream_copies": [
+            {"dest": f"{repository}-other"},
+            {"dest": f"{repository}/", "recipients": jobs.recipients},
+        ],
+        "jetstream_identity_file": jobs.where["identity_file"],
+        "jetstream_reports": str(jobs.home / "reports"),
+        "archive_duration": 0.01,
+    }
+    played = play(
+        [{"ansible.builtin.include_role": {"name": "natsops.jetstream.archive"}}], "-e", json.dumps(variables)
+    )
+    assert "Followed 2 streams" in played.output, played.output
+    assert not any(b"ORDERS" in one.read_bytes() for one in (jobs.home / "store").rglob("*") if one.is_file())
+    jobs.restores()
