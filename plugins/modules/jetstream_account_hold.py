@@ -31,6 +31,8 @@ options:
   path:
     description:
       - Directory of the account's backup. If it contains sets, the module uses the newest one (C(latest)).
+      - Or the address of its sets in an object store, such as V(s3://bucket/prefix/APP). The records of held streams are
+        kept there. A wrong key or a missing object fails the module before it touches a stream.
     type: path
     required: true
   streams:
@@ -50,9 +52,23 @@ options:
         description: Tags that a server must have.
         type: list
         elements: str
+  temp_path:
+    description:
+      - Directory for the manifests from an object store.
+      - By default the system's directory for temporary files.
+    type: path
+    version_added: 1.1.0
+  store:
+    version_added: 1.1.0
+  identity_file:
+    version_added: 1.1.0
+  identity_command:
+    version_added: 1.1.0
 extends_documentation_fragment:
   - natsops.jetstream.progress
   - natsops.jetstream.result
+  - natsops.jetstream.store
+  - natsops.jetstream.identity
   - natsops.jetstream.connection
   - natsops.jetstream.attributes
   - natsops.jetstream.attributes.actiongroup

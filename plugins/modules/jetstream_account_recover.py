@@ -30,6 +30,8 @@ options:
     description:
       - Directory of the account's backup. If it contains sets, the module uses the newest one (C(latest)).
         For a stream that lost messages before that set, it uses the last set that has them.
+      - Or the address of its sets in an object store, such as V(s3://bucket/prefix/APP). The records of held streams are
+        kept there. A wrong key or a missing object fails the module before it touches a stream.
     type: path
     required: true
   streams:
@@ -55,9 +57,23 @@ options:
         description: Tags that a server must have.
         type: list
         elements: str
+  temp_path:
+    description:
+      - Directory for downloads from an object store, a few streams at a time.
+      - By default the system's directory for temporary files.
+    type: path
+    version_added: 1.1.0
+  store:
+    version_added: 1.1.0
+  identity_file:
+    version_added: 1.1.0
+  identity_command:
+    version_added: 1.1.0
 extends_documentation_fragment:
   - natsops.jetstream.progress
   - natsops.jetstream.result
+  - natsops.jetstream.store
+  - natsops.jetstream.identity
   - natsops.jetstream.connection
   - natsops.jetstream.attributes
   - natsops.jetstream.attributes.actiongroup

@@ -20,7 +20,10 @@ description:
   - If a restore fails or is killed, run it again. Then no partial stream is left.
 options:
   path:
-    description: Directory of the stream's backup.
+    description:
+      - Directory of the stream's backup.
+      - Or its address in an object store, such as V(s3://bucket/prefix/APP/latest/ORDERS), with C(latest) or the name of a
+        set. The address of a safety backup works too. The module downloads it into O(temp_path).
     type: path
     required: true
   stream:
@@ -32,10 +35,23 @@ options:
         O(subjects) and O(exclude_subjects) can use either name of the bucket.
     type: str
     aliases: [name]
+  as_of:
+    description:
+      - Read the object store as it was at this time, as in M(natsops.jetstream.jetstream_backup_fetch).
+    type: str
+    version_added: 1.1.0
+  store:
+    version_added: 1.1.0
+  identity_file:
+    version_added: 1.1.0
+  identity_command:
+    version_added: 1.1.0
 extends_documentation_fragment:
   - natsops.jetstream.progress
   - natsops.jetstream.warnings
   - natsops.jetstream.restore
+  - natsops.jetstream.store
+  - natsops.jetstream.identity
   - natsops.jetstream.connection
   - natsops.jetstream.attributes
   - natsops.jetstream.attributes.actiongroup

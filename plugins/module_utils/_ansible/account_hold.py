@@ -11,29 +11,26 @@ import dataclasses
 from .._base.notes import Note
 from .._nats.model import Json
 from .._nats.session import Session
-from .._repository.local.directory import normal_path
-from .._repository.local.wrong_path import account_path
+from .._repository.local.held import Record
 from .._restore.recover.hold import Held, hold
-from .._restore.recover.newest import manifests, newest
-from .argspec import ArgumentSpec, named
+from .._restore.recover.newest import Newest, manifests
+from .argspec import ArgumentSpec
 from .module import Context, Outcome
 from .shared import sentences
-from .shared.recover import COMMON, open_record, placement_of
+from .shared.recover import COMMON, placement_of, with_backups
 
 HOLD = ArgumentSpec(dict(COMMON))
 
 
 async def account_hold(context: Context) -> Outcome:
     """The work of jetstream_account_hold."""
-    directory = account_path(normal_path(context.params["path"]))
-    backup = newest(directory, named(context.params))
-    path, selector = backup.path, backup.selector
-    known, without = manifests(path, selector.streams)
-    async with Session(context.connection) as session:
-        record = open_record(session, directory, selector.streams)
-        placement = placement_of(context.params)
-        results = await session.run(lambda js: hold(js, path, known, record, placement, check=context.check_mode))
-        account = session.account
+    return await with_backups(context, _hold)
+
+
+async def _hold(context: Context, session: Session, backup: Newest, record: Record) -> Outcome:
+    path, account, placement = backup.path, session.account, placement_of(context.params)
+    known, without = manifests(path, backup.selector.streams)
+    results = await session.run(lambda js: hold(js, path, known, record, placement, check=context.check_mode))
     warnings = tuple(_warning(one) for one in results if one.deleted or one.status == "failed")
     streams = [_held(one) for one in results]
     return Outcome(

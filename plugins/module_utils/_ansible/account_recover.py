@@ -13,15 +13,14 @@ from .._base.text import count
 from .._nats.model import Json
 from .._nats.session import Session
 from .._repository.errors import RestoreError
-from .._repository.local.directory import normal_path
-from .._repository.local.wrong_path import account_path
+from .._repository.local.held import Record
 from .._repository.results import failure_json
-from .._restore.recover.newest import manifests, newest
+from .._restore.recover.newest import Newest, manifests
 from .._restore.recover.recovery import Recovered, Recovery
-from .argspec import ArgumentSpec, named, positive
+from .argspec import ArgumentSpec, positive
 from .module import Context, Outcome
 from .shared import sentences
-from .shared.recover import COMMON, open_record, placement_of
+from .shared.recover import COMMON, placement_of, with_backups
 
 RECOVER = ArgumentSpec({**COMMON, "wait_timeout": {"type": "float", "default": 60.0}})
 
@@ -29,16 +28,17 @@ RECOVER = ArgumentSpec({**COMMON, "wait_timeout": {"type": "float", "default": 6
 async def account_recover(context: Context) -> Outcome:
     """The work of jetstream_account_recover."""
     positive(context.params, "wait_timeout")
-    directory = account_path(normal_path(context.params["path"]))
-    backup = newest(directory, named(context.params))
-    path, selector = backup.path, backup.selector
-    known, without = manifests(path, selector.streams)
-    async with Session(context.connection) as session:
-        record, placement = open_record(session, directory, selector.streams), placement_of(context.params)
-        older = backup.before_losses()
-        recovery = Recovery(session, path, known, record, placement, older=older, check=context.check_mode)
-        streams, consumers = await recovery.run(context.params["wait_timeout"])
-        account = session.account
+    return await with_backups(context, _recover)
+
+
+async def _recover(context: Context, session: Session, backup: Newest, record: Record) -> Outcome:
+    path, account, placement = backup.path, session.account, placement_of(context.params)
+    known, without = manifests(path, backup.selector.streams)
+    older, temp_path = backup.before_losses(), context.params["temp_path"] or ""
+    recovery = Recovery(
+        session, path, known, record, placement, older=older, check=context.check_mode, temp_path=temp_path
+    )
+    streams, consumers = await recovery.run(context.params["wait_timeout"])
     acts = {"restored", "would_restore", "released", "moved", "would_move"}
     values: Json = {
         "path": path,

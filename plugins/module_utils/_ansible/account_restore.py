@@ -7,23 +7,19 @@
 from __future__ import annotations
 
 import dataclasses
-import os
+import functools
 import typing as t
 
-from .._base.locks import hold
-from .._base.lookup import is_link
-from .._base.paths import is_address
+from .._base.threads import in_thread
 from .._base.times import with_both_names
 from .._nats.errors import OptionsError
 from .._nats.session import Session
 from .._nats.subscriptions import TO_CHANGE_STREAMS
-from .._repository.errors import CriticalWarningError, PathError, RestoreError
-from .._repository.local.as_of import AsOf, as_of
+from .._repository.errors import CriticalWarningError, RestoreError
 from .._repository.local.damage import skipped_sets
-from .._repository.local.directory import normal_path
-from .._repository.local.sets import LATEST, BackupSet, choose, holds_sets, listed_sets
+from .._repository.local.sets import LATEST, listed_sets
 from .._repository.local.vanished import lacking
-from .._repository.local.wrong_path import account_path, check_account
+from .._repository.repository import Repository
 from .._repository.results import RestoreResult, restore_json, summary_of_failures
 from .._repository.selection import is_one_name
 from .._restore.account import AccountRestore, AccountRestoreOptions
@@ -31,6 +27,7 @@ from .._restore.errors import nothing_done
 from .argspec import OPENS, ArgumentSpec, named
 from .module import Context, Outcome
 from .shared.restore import RESTORE, check_chunk, restore_diff, restore_options, stray_finder, unmatched_subjects
+from .shared.restore_source import AccountSource, account_source, restoring
 from .shared.sentences import restore_sentence
 
 ACCOUNT_RESTORE = ArgumentSpec(
@@ -72,28 +69,23 @@ async def account_restore(context: Context) -> Outcome:
     )
     if params["set"] and params["before"]:
         raise OptionsError("set and before exclude each other: name a set, or a moment.")
-    if is_address(params["path"]):
-        from .shared.place_restore import restore_from  # noqa: PLC0415  only places need it, and it loads slowly
-
-        return await restore_from(context, options, _restore_account)
-    if params["as_of"]:
-        raise OptionsError("as_of needs an S3 bucket that keeps versions, and path is a directory. Leave it out.")
-    return await _restore_account(context, options, account_path(normal_path(params["path"])))
+    source = account_source(params)
+    return await restoring(context, source.address, functools.partial(_restore_account, context, options, source))
 
 
-async def _restore_account(context: Context, options: AccountRestoreOptions, directory: str) -> Outcome:
+async def _restore_account(
+    context: Context, options: AccountRestoreOptions, source: AccountSource, repository: Repository
+) -> Outcome:
     params = context.params
-    path, chosen, moment = chosen_set(directory, params)
-    by_age = params["before"] or params["set"] == LATEST
-    skipped = skipped_sets(listed_sets(directory), chosen, params["before"] or "") if chosen and by_age else []
-    if moment is not None:
-        options = dataclasses.replace(
-            options, held=moment.held, until_ns=moment.time_ns, only_held=moment.chosen is None, carried=moment.carried
-        )
+    path, chosen, options, _moment = await in_thread(lambda _stop: source.open(repository, options))
+    by_age = source.before or source.set == LATEST
+    skipped = skipped_sets(listed_sets(repository.path), chosen, source.before) if chosen and by_age else []
     async with Session(context.connection) as session, stray_finder(context, session) as (strays, notes):
         check_chunk(session, params)
         await session.js.connection.subscriptions.require(TO_CHANGE_STREAMS)
-        options = dataclasses.replace(options, stream=dataclasses.replace(options.stream, strays=strays))
+        options = dataclasses.replace(
+            options, stream=dataclasses.replace(options.stream, strays=strays, repository=repository)
+        )
         if options.stream.critical.kinds and not context.check_mode:
             await _refuse_critical_warnings(session, path, options)
         restore = AccountRestore(session, path, options, check=context.check_mode)
@@ -139,28 +131,6 @@ async def _refuse_critical_warnings(session: Session, path: str, options: Accoun
     if failures or warnings:
         text = failures[0].message if failures else f"{options.stream.critical.reason(warnings)} Nothing was changed."
         raise CriticalWarningError(text, warnings=[*(note for one in failures for note in one.warnings), *warnings])
-
-
-def chosen_set(path: str, params: t.Mapping[str, t.Any]) -> tuple[str, BackupSet | None, AsOf | None]:
-    """The directory to restore, the set that it is, and the backups for a moment, where the options say so."""
-    wanted, before = params["set"], params["before"]
-    check_account(path, sets=bool(wanted or before))
-    if before:
-        moment = as_of(listed_sets(path), path, before)
-        chosen = moment.chosen or moment.later
-        return chosen.path, chosen, moment
-    if wanted:
-        chosen = choose(listed_sets(path), path, wanted)
-        return chosen.path, chosen, None
-    if holds_sets(path):
-        raise PathError(
-            f"path {path} holds sets of backups. Say which one by set (latest, or a name) or by before (a moment).",
-            error="path_not_backup",
-        )
-    # Another run may change a link such as latest while the streams are restored.
-    path = os.path.realpath(path) if is_link(path) else path
-    hold(path)
-    return path, None, None
 
 
 def _failure(results: t.Sequence[RestoreResult]) -> RestoreError | None:

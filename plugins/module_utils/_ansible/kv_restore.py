@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
+import functools
 import typing as t
 
 from .._base import values
@@ -20,14 +21,16 @@ from .._nats.model import Json
 from .._nats.session import Session
 from .._repository.errors import RestoreError
 from .._repository.local.directory import normal_path
+from .._repository.repository import Repository
 from .._restore.keys.plan import WRITES, KeyOptions, Status
 from .._restore.keys.report import MOST_LISTED, Report
 from .._restore.keys.run import KeyRestore, look
 from .._restore.keys.spool import Spool
 from .argspec import CRITICAL, OPENS, PROGRESS, ArgumentSpec, critical
 from .module import Context, Outcome
-from .shared.bucket_backup import later_set, read_backup
+from .shared.bucket_backup import bucket_source, read_backup
 from .shared.restore import RESTORE
+from .shared.restore_source import AccountSource, StreamSource, restoring
 from .shared.sentences import names
 
 KV_RESTORE = ArgumentSpec(
@@ -49,15 +52,22 @@ _WOULD = {Status.RESTORED.value: "would_restore", Status.DELETED.value: "would_d
 
 async def kv_restore(context: Context) -> Outcome:
     """The work of jetstream_kv_restore."""
-    options, check = _options(context.params), context.check_mode
+    options, source = _options(context.params), bucket_source(context.params)
+    return await restoring(context, source.address, functools.partial(_restore, context, options, source))
+
+
+async def _restore(
+    context: Context, options: KeyOptions, source: AccountSource | StreamSource, repository: Repository
+) -> Outcome:
+    check = context.check_mode
     with contextlib.closing(Spool(options.temp_path or temporary_directory())) as spool:
         async with Session(context.connection) as session:
             restore = KeyRestore(session, options, await look(session, options), spool)
-            found = await read_backup(context, options, restore.moment.read_backup)
+            found = await read_backup(repository, source, options, restore.moment.read_backup)
             restore.notes += found.warnings
             await restore.read_bucket()
-            if not (restore.moment.exact or restore.moment.covered):
-                await _read_later(context, options, restore)
+            if found.later and not (restore.moment.exact or restore.moment.covered):
+                await _read_later(repository, found.later, options, restore)
             failure: Exception | None = None
             try:
                 await restore.finish(found.values["path"], check=check)
@@ -110,16 +120,13 @@ def _options(params: t.Mapping[str, t.Any]) -> KeyOptions:
     )
 
 
-async def _read_later(context: Context, options: KeyOptions, restore: KeyRestore) -> None:
+async def _read_later(repository: Repository, name: str, options: KeyOptions, restore: KeyRestore) -> None:
     """Read the first set after the moment. It can only add what is known, so the run goes on without it."""
-    name = await later_set(context)
-    if not name:
-        return
-    later = dataclasses.replace(context, params={**context.params, "set": name, "before": None})
+    later = AccountSource(repository.address, name)
     try:
-        await read_backup(later, dataclasses.replace(options, moment_ns=None), restore.moment.read_later)
+        await read_backup(repository, later, dataclasses.replace(options, moment_ns=None), restore.moment.read_later)
     except NatsError as exc:
-        if exc.error not in ("stream_not_found", "nothing_selected", "nothing_restored"):
+        if exc.error not in ("stream_not_found", "nothing_restored"):
             text = f"bucket {options.bucket}: the set {name} may have writes from before the moment, but: {exc}"
             restore.notes.append(
                 Note("older_backup", text, cause="later_set_unusable", stream=stream_of(options.bucket))

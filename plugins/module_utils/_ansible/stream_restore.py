@@ -10,6 +10,7 @@ import asyncio
 import dataclasses
 
 from .._base.lookup import entries
+from .._base.paths import is_address
 from .._base.progress import meter
 from .._nats.session import Session
 from .._nats.subjects import check_stream_name
@@ -17,19 +18,23 @@ from .._nats.subscriptions import TO_CHANGE_STREAMS
 from .._repository.checks.backup import Backup, inspect
 from .._repository.errors import PathError
 from .._repository.local.chain import without_later_damage
-from .._repository.local.directory import looks_like_backup, normal_path
+from .._repository.local.directory import looks_like_backup
 from .._repository.local.sets import held_backup
 from .._repository.local.wrong_path import STREAM, wrong_path_error
+from .._repository.repository import Repository
 from .._repository.results import restore_json
 from .._restore.model import RestoreOptions
 from .._restore.renamed_bucket import notes_on_name
 from .._restore.stream import restore_stream
-from .argspec import ArgumentSpec
+from .argspec import OPENS, ArgumentSpec
 from .module import Context, Outcome
 from .shared.restore import RESTORE, check_chunk, restore_diff, restore_options, stray_finder, unmatched_subjects
+from .shared.restore_source import StreamSource, local_path, restoring, stream_address
 from .shared.sentences import restore_sentence
 
-STREAM_RESTORE = ArgumentSpec({"stream": {"type": "str", "aliases": ["name"]}, **RESTORE})
+STREAM_RESTORE = ArgumentSpec(
+    {"stream": {"type": "str", "aliases": ["name"]}, "as_of": {"type": "str"}, **OPENS, **RESTORE}
+)
 
 
 async def stream_restore(context: Context) -> Outcome:
@@ -38,7 +43,23 @@ async def stream_restore(context: Context) -> Outcome:
     options = restore_options(params)
     if options.stream:
         check_stream_name(options.stream)
-    path = normal_path(params["path"])
+    source = stream_address(params["path"]) if is_address(params["path"]) else StreamSource(local_path(params))
+    if source is None:
+        raise PathError(
+            "path is not the address of one stream's backup. Write it as s3://bucket/prefix/APP/latest/ORDERS, with"
+            " latest or the name of a set, or use jetstream_account_restore.",
+            error="path_not_backup",
+        )
+
+    async def work(repository: Repository) -> Outcome:
+        async with source.fetched(repository) as path:
+            return await _restore(context, path, dataclasses.replace(options, repository=repository))
+
+    return await restoring(context, source.address, work)
+
+
+async def _restore(context: Context, path: str, options: RestoreOptions) -> Outcome:
+    params = context.params
     backup = await asyncio.get_running_loop().run_in_executor(None, _open, path, options, context.check_mode)
     async with Session(context.connection) as session, stray_finder(context, session) as (strays, notes):
         check_chunk(session, params)

@@ -48,6 +48,7 @@ Kind = t.Literal[
     "replicas_behind",
     "replicas_may_differ",
     "repository_damaged",
+    "repository_not_written",
     "restart_needed",
     "resumed",
     "room_unproven",

@@ -34,12 +34,19 @@ class Records(abc.ABC):
     def delete(self, folder: str, name: str) -> None:
         """Delete a record if it exists."""
 
+    @abc.abstractmethod
+    def location(self, folder: str, name: str) -> str:
+        """The path or address of a record, for messages."""
+
 
 class DirectoryRecords(Records):
     """The files `<path>/<folder>/<name>`."""
 
     def __init__(self, path: str) -> None:
         self._path = path
+
+    def location(self, folder: str, name: str) -> str:
+        return os.path.join(self._path, folder, name)
 
     def read(self, folder: str, name: str) -> bytes | None:
         try:

@@ -7,16 +7,22 @@
 from __future__ import annotations
 
 import abc
+import contextlib
 import typing as t
 
+from .._store.place import MissingStoreLibraryError, StoreError
+from .errors import BackupError
 from .local.sets import BackupSet
 from .records import Records
 
 if t.TYPE_CHECKING:
+    from .local.as_of import AsOf
     from .prune import Retention
     from .writer import SetWriter
 
 Stop = t.Callable[[], bool]
+#: The part of a disk that downloads leave free. A full file system is slow, and a restore needs some space.
+SPARE = 0.02
 
 
 def never() -> bool:
@@ -49,6 +55,17 @@ class Repository(abc.ABC):
         """A set by its name or `latest`, with the manifests of all or these `streams`. Reads no message data."""
 
     @abc.abstractmethod
+    def open_moment(self, before: str) -> AsOf:
+        """The sets and backups for a point in time. Reads no message data."""
+
+    @abc.abstractmethod
+    def require_data(self, backups: t.Iterable[str]) -> dict[str, int]:
+        """Raise unless the keys open these backups of opened sets, and the store lists all their objects.
+
+        Their directories then lack only the message data. Returns the bytes that `data` will download for each.
+        """
+
+    @abc.abstractmethod
     def data(self, opened: BackupSet, stream: str, stop: Stop = never) -> t.ContextManager[str]:
         """Yield the directory of a stream's backup with all its files. The caller checks them against the manifest."""
 
@@ -73,3 +90,14 @@ class Repository(abc.ABC):
 
         If another one does not end within `patience` seconds, this or a writer's turn raises FollowedError.
         """
+
+
+@contextlib.contextmanager
+def store_errors(prefix: str = "") -> t.Iterator[None]:
+    """Turn a StoreError into a BackupError, which fails one stream and lets its restore roll back."""
+    try:
+        yield
+    except MissingStoreLibraryError:
+        raise
+    except StoreError as exc:
+        raise BackupError(prefix + exc.message, error=exc.error) from None

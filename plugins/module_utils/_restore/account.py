@@ -28,12 +28,14 @@ from .._repository.errors import InvalidBackupError, PathError, RestoreError
 from .._repository.local.chain import chained, without_later_damage
 from .._repository.local.damage import REASON, left_empty
 from .._repository.local.directory import has_increments, looks_like_backup
+from .._repository.local.repository import DirectoryRepository
 from .._repository.local.set_file import Member as SetMember
 from .._repository.local.set_file import SetFile, load
 from .._repository.local.wrong_path import no_account
 from .._repository.results import RestoreResult, SkipCause
 from .._repository.selection import Selector
 from .._snapshot.errors import FormatError
+from .downloads import Downloads
 from .errors import no_backup_there
 from .model import RestoreOptions, Target, with_options
 from .order import Member, end_of, restore_order
@@ -45,9 +47,6 @@ from .plan import look_at_target
 from .preflight.capacity import all_fit
 from .selective import why_rewrite
 from .stream import restore_stream
-
-if t.TYPE_CHECKING:
-    from .._repository.remote.download import Prefetcher
 
 # How many streams to check or send at once.
 _AHEAD = 32
@@ -63,6 +62,7 @@ class AccountRestore:
         self._path = path
         self._options = options
         self._check = check
+        self._downloads = options.downloads or Downloads(options.stream.repository or DirectoryRepository(path))
         self._stop = False
         self._carried: dict[str, SetMember] = {}
         #: What streams and exclude choose among the backups, once `run` has looked.
@@ -76,7 +76,7 @@ class AccountRestore:
 
         Raises errors of the whole run. The failure of a stream is in its result.
         """
-        found = find_members(self._path, self._options)
+        found = await in_thread(lambda _stop: find_members(self._path, self._options, self._downloads))
         members, results, self._carried = found.members, found.results, found.carried
         self.selector = found.selector
         target = await with_hubs(self._session.js, await look_at_target(self._session.js))
@@ -86,8 +86,7 @@ class AccountRestore:
             target = dataclasses.replace(target, spare_space=await self._all_fit(members, target))
         if target.spare_space is False:
             self._ahead = asyncio.Semaphore(1)
-        size = self._options.arrivals.size if self._options.arrivals else bytes_in
-        self._sizes = {member.name: size(member.path) for member in members}
+        self._sizes = {one.name: self._downloads.sizes.get(one.path) or bytes_in(one.path) for one in members}
         meter.plan(list(self._sizes.values()))
         done = list((await self._in_order(members, target)).values())
         results += await conclude(self._session, target, done, self._options.stream.settle_timeout, check=self._check)
@@ -197,19 +196,18 @@ class AccountRestore:
                 return RestoreResult(member.name, "failed", member.path, reason=str(exc), failure=exc)
 
     async def _restore(self, member: Member, target: Target, slots: asyncio.Semaphore) -> RestoreResult:
-        arrivals = self._options.arrivals
         async with contextlib.AsyncExitStack() as stack:
             backup = self._without_data(member, target)
-            if backup is None and arrivals is not None:
-                await stack.enter_async_context(arrivals.fetched(member.path, self._parallel()))
+            if backup is None:
+                await stack.enter_async_context(self._downloads.fetched(member.path, self._parallel()))
             backup = backup or await self._inspect(member)
             options = self._options.of(member.name, increments=chained(backup))
             return await restore_stream(self._session, backup, options, check=self._check, slot=slots, target=target)
 
     def _without_data(self, member: Member, target: Target) -> Backup | None:
         """A backup at a place, if its manifest is enough for a plan. A runbook would otherwise fetch all twice."""
-        arrivals, options = self._options.arrivals, self._options.of(member.name, increments=True)
-        if not (self._check and arrivals and arrivals.is_listed(member.path)) or options.verify == "full":
+        options = self._options.of(member.name, increments=True)
+        if not (self._check and member.path in self._downloads.sizes) or options.verify == "full":
             return None
         if member.name in {
             *(info.name for info in target.streams.items),
@@ -219,8 +217,8 @@ class AccountRestore:
             return None
         found = inspect(member.path, "none")
         backup = dataclasses.replace(found, problems=tuple(one for one in found.problems if one.id != "data_missing"))
-        plain = backup.valid and backup.stream == member.name and not why_rewrite(self._session.js, backup, options)
-        return backup if plain else None
+        intact = backup.valid and backup.manifest and backup.stream == member.name
+        return backup if intact and not why_rewrite(self._session.js, backup, options) else None
 
     async def _inspect(self, member: Member) -> Backup:
         options = self._options.of(member.name, increments=True)
@@ -249,8 +247,8 @@ class AccountRestoreOptions:
 
     `held`: backups of later sets that show the moment `until_ns`, by stream. They replace those of the set.
     `only_held`: the set is later than the moment, so its other backups are left out. `carried`: those of `held`
-    that end before the moment, because later backups failed. `arrivals`: the data of the backups is at a place.
-    `not_fetched`: the streams that the place has too. `on_conflict_streams`: if set, other streams fail on a conflict.
+    that end before the moment, because later backups failed. `downloads`: if several runs share the disk.
+    `on_conflict_streams`: if set, other streams fail on a conflict.
     """
 
     streams: tuple[str, ...] = ("*",)
@@ -263,8 +261,7 @@ class AccountRestoreOptions:
     until_ns: int | None = None
     only_held: bool = False
     carried: t.Mapping[str, SetMember] = dataclasses.field(default_factory=dict)
-    arrivals: Prefetcher | None = None
-    not_fetched: frozenset[str] = frozenset()
+    downloads: Downloads | None = None
     on_conflict_streams: frozenset[str] | None = None
 
     def of(self, name: str, *, increments: bool) -> RestoreOptions:
@@ -288,7 +285,7 @@ class Found:
     selector: Selector
 
 
-def find_members(path: str, options: AccountRestoreOptions) -> Found:
+def find_members(path: str, options: AccountRestoreOptions, downloads: Downloads) -> Found:
     """The streams to restore, and results for those that are left out. Raises PathError and OptionsError."""
     if not is_dir(path):
         raise no_account(path)
@@ -302,12 +299,14 @@ def find_members(path: str, options: AccountRestoreOptions) -> Found:
     held = options.held
     known = described.streams if described else {}
     carried = {name: one for name, one in known.items() if one.status == "carried" and name not in held}
-    places = {**{name: os.path.join(path, name) for name in names_in(path)}, **held}
-    places = {name: place for name, place in places.items() if not name.startswith(".") and is_dir(place)}
-    selector = Selector({*places, *known, *options.not_fetched}, options.streams, options.exclude)
+    listed = {name: os.path.join(path, name) for name, one in known.items() if one.digest and not options.only_held}
+    there = {name: os.path.join(path, name) for name in names_in(path) if not name.startswith(".")}
+    places = {**listed, **{name: place for name, place in there.items() if is_dir(place)}, **held}
+    selector = Selector({*places, *known}, options.streams, options.exclude)
+    downloads.require(place for name, place in {**listed, **held}.items() if name in selector)
     members, results = [], []
     for name, directory in sorted(places.items()):
-        if name not in selector:
+        if name not in selector or not is_dir(directory):
             continue
         left_out = None if name in held else _unusable(options, selector, name, directory, described)
         if left_out:

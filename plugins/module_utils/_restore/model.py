@@ -26,6 +26,7 @@ from .renamed_bucket import renamed_config
 from .send import Upload
 
 if t.TYPE_CHECKING:
+    from .._repository.repository import Repository
     from .._snapshot.reader import Snapshot
 
 
@@ -69,8 +70,8 @@ class RestoreOptions:
     places_sources: bool = True
     #: Look for streams of other accounts that copy from it. Between two sites, the mirrors would be taken for such.
     unseen_followers: bool = True
-    #: Stores the merge log of a stream, if its backup is only a temporary copy from an object store.
-    upload_log: t.Callable[[str], None] | None = None
+    #: Has the backup, and keeps merge logs and safety backups. Without it, all of them are in local directories.
+    repository: Repository | None = None
 
     def replaces(self, existing: StreamInfo | None) -> bool:
         """Whether the user allows to replace this stream if it differs."""

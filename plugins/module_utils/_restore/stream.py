@@ -7,6 +7,7 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import dataclasses
 
 from .._base.notes import Note
@@ -50,12 +51,13 @@ async def restore_stream(
     if target is None and options.origins:
         account = await with_hubs(session.js, account)
     job = RestoreJob(backup, options, account, replaced, check, turn, may_be_empty=target is not None)
-    job = dataclasses.replace(job, backup=await interrupted_backup(job) or backup)
-    result = await _after_unfinished_merges(session, job)
-    if result.status in ("created", "replaced"):
-        await log.note_restore(job)
-    if options.on_conflict == "merge" and not check:
-        result = dataclasses.replace(result, warnings=(*result.warnings, *await log.publish(job)))
+    async with contextlib.AsyncExitStack() as files:
+        job = dataclasses.replace(job, backup=await interrupted_backup(job, files) or backup)
+        result = await _after_unfinished_merges(session, job)
+        if result.status in ("created", "replaced"):
+            await log.note_restore(job)
+        if options.on_conflict == "merge" and not check:
+            result = dataclasses.replace(result, warnings=(*result.warnings, *await log.publish(job)))
     if target is None:
         (result,) = await conclude(session, account, [result], options.settle_timeout, check=check)
     return result
@@ -114,7 +116,7 @@ def _note_on(stream: str, left: safety.Note) -> Note:
 
 async def _put_back(session: Session, job: RestoreJob, replaced: ReplacedStream, left: safety.Note) -> None:
     """Give a stream what it had before an unfinished merge. An application may have created it again since."""
-    kept = ("temp_path", "settle_timeout", "upload", "safety_path", "storage", "allow_data_loss")
+    kept = ("temp_path", "settle_timeout", "upload", "safety_path", "storage", "allow_data_loss", "repository")
     options = RestoreOptions(
         on_conflict="merge", safety_backup=True, **{name: getattr(job.options, name) for name in kept}
     )

@@ -88,6 +88,20 @@ def plans(result):
     }
 
 
+def test_a_point_in_time_and_its_data(subject):
+    first = subject.backup()["set"]
+    subject.publish("A")
+    moment = oracle.stream_info(subject.server, "A")["state"]["last_ts"]
+    second = subject.backup()["set"]
+    with subject.open() as repository:
+        found = repository.open_moment(moment)
+        assert (found.chosen.name, found.held) == (first, {"A": f"{repository.path}/{second}/A"})
+        coming = sum(repository.require_data(found.held.values()).values())
+        before = sum(one.stat().st_size for one in os.scandir(found.held["A"]))
+        with repository.data(found.later, "A") as path:
+            assert sum(one.stat().st_size for one in os.scandir(path)) == before + coming
+
+
 def test_sets_manifests_and_data(subject):
     with subject.open() as repository:
         assert repository.set_names() == []

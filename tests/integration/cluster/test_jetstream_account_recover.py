@@ -11,6 +11,7 @@ from typing import Any
 
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local import held
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.repository import DirectoryRepository
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.manifest import load_manifest
 
 from integration import expect
@@ -73,7 +74,7 @@ class Killed:
         self.run("backup")
         manifest = load_manifest(str(self.backup))
         assert manifest is not None
-        record = held.Record(str(path), account, "")
+        record = held.Record(DirectoryRepository(str(path)), account, "")
         record.write(record.new(manifest, str(path), phase, None))
         self.record = Path(record.file(self.name))
         expect.api(server, f"STREAM.DELETE.{self.name}")

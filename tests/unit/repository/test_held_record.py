@@ -13,6 +13,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._repository.erro
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local import held
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.held import Entry, Record
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.prune import facts_of
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.repository import DirectoryRepository
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.retention import Keep
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.set_file import SetFile
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.sets import BackupSet
@@ -41,37 +42,37 @@ def entry(**more: object) -> Entry:
 
 
 def test_a_note_is_read_as_it_was_written_until_it_is_closed(tmp_path: Path) -> None:
-    record = Record(str(tmp_path), "APP", "C1")
+    record = Record(DirectoryRepository(str(tmp_path)), "APP", "C1")
     assert record.entries() == {}
     record.write(entry())
-    assert Record(str(tmp_path), "APP", "C1").entries() == {"ONE": entry()}
-    assert Record(str(tmp_path), "APP", "C1", ("OTHER",)).entries() == {}
+    assert Record(DirectoryRepository(str(tmp_path)), "APP", "C1").entries() == {"ONE": entry()}
+    assert Record(DirectoryRepository(str(tmp_path)), "APP", "C1", ("OTHER",)).entries() == {}
     record.close("ONE")
     record.close("ONE")
     assert record.entries() == {}
 
 
 def test_a_note_of_elsewhere_is_named(tmp_path: Path) -> None:
-    assert Record(str(tmp_path), "APP", "C1").elsewhere(entry()) == ""
-    assert Record(str(tmp_path), "", "C1").elsewhere(entry()) == ""
-    assert "account APP" in Record(str(tmp_path), "TEST", "C1").elsewhere(entry())
-    assert "cluster C1" in Record(str(tmp_path), "APP", "C2").elsewhere(entry())
+    assert Record(DirectoryRepository(str(tmp_path)), "APP", "C1").elsewhere(entry()) == ""
+    assert Record(DirectoryRepository(str(tmp_path)), "", "C1").elsewhere(entry()) == ""
+    assert "account APP" in Record(DirectoryRepository(str(tmp_path)), "TEST", "C1").elsewhere(entry())
+    assert "cluster C1" in Record(DirectoryRepository(str(tmp_path)), "APP", "C2").elsewhere(entry())
 
 
 @pytest.mark.parametrize(
     "change", [('"set": "20261122T101500Z"', '"set": "../../etc"'), ('"ONE"', '"../ONE"'), ("{", "")]
 )
 def test_a_note_that_cannot_be_believed_stops_the_run(tmp_path: Path, change: tuple[str, str]) -> None:
-    record = Record(str(tmp_path), "APP", "C1")
+    record = Record(DirectoryRepository(str(tmp_path)), "APP", "C1")
     record.write(entry())
     file = Path(record.file("ONE"))
     file.write_text(file.read_text().replace(*change))
     with pytest.raises(InvalidBackupError, match="records which streams are held"):
-        record.entries()
+        Record(record.repository, "APP", "C1").entries()
 
 
 def test_a_backup_that_is_gone_is_named(tmp_path: Path) -> None:
-    _place, manifest, wrong = Record(str(tmp_path), "APP", "C1").backup(entry())
+    _place, manifest, wrong = Record(DirectoryRepository(str(tmp_path)), "APP", "C1").backup(entry())
     assert manifest is None
     assert f"{tmp_path}/{SET}/ONE is missing" in wrong
 
@@ -82,7 +83,7 @@ def test_a_set_that_a_held_stream_needs_stays(tmp_path: Path) -> None:
     now = datetime.datetime(2026, 12, 1, tzinfo=datetime.timezone.utc)
     keep = Keep(last=1)
     assert [one.name for one in plan_prune(facts_of(sets), keep, now).removed] == [SET]
-    Record(str(tmp_path), "APP", "C1").write(entry())
+    Record(DirectoryRepository(str(tmp_path)), "APP", "C1").write(entry())
     plan = plan_prune(facts_of(sets), keep, now)
     assert plan.removed == []
     assert "on hold" in {one.name: why for one, why in plan.kept}[SET]

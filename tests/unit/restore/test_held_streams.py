@@ -13,6 +13,7 @@ from typing import Any
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors import RequestTimeoutError
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local import held as held_record
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.repository import DirectoryRepository
 from ansible_collections.natsops.jetstream.plugins.module_utils._restore.recover import recovery
 
 from unit.repository.makers import manifest
@@ -29,7 +30,7 @@ def test_a_stream_on_a_later_page_is_not_taken_for_deleted(tmp_path: Path, monke
         return {"total": len(names), "offset": offset, "limit": 1024, "streams": names[offset : offset + 1024]}
 
     js: Any = SimpleNamespace(call=call)
-    record = held_record.Record(str(tmp_path), "APP", "C")
+    record = held_record.Record(DirectoryRepository(str(tmp_path)), "APP", "C")
     record.write(record.new(old, str(tmp_path), held_record.CHANGED, None))
     held = recovery.HeldStreams(record, None, check=False)
     monkeypatch.setattr(recovery, "_PATIENCE", 0.0)

@@ -6,8 +6,6 @@
 
 from __future__ import annotations
 
-import contextlib
-import dataclasses
 import os
 import typing as t
 
@@ -19,53 +17,65 @@ from ..._base.threads import in_thread
 from ..._base.times import format_ns, parse_ns
 from ..._nats.errors import OptionsError
 from ..._nats.kv import stream_of
+from ..._nats.model import Json
 from ..._repository.checks.backup import Backup, inspect
 from ..._repository.errors import PathError, RestoreError
 from ..._repository.local.chain import without_later_damage
 from ..._repository.local.directory import looks_like_backup, normal_path
-from ..._repository.local.sets import held_backup, holds_sets, parse_moment, sets_of
+from ..._repository.local.sets import held_backup, holds_sets
 from ..._repository.local.wrong_path import account_path
+from ..._repository.repository import Repository, store_errors
 from ..._restore.account import AccountRestoreOptions, find_members
+from ..._restore.downloads import Downloads
 from ..._restore.keys.plan import KeyOptions
-from ..account_restore import chosen_set
-from ..module import Context, Outcome
+from .restore_source import AccountSource, StreamSource, account_source, stream_address
 
 Stop = t.Callable[[], bool]
 Read = t.Callable[[Backup, Stop], None]
 
 
-async def read_backup(context: Context, options: KeyOptions, read: Read) -> Outcome:
-    """Let `read` read the backup in a thread. Returns its `path` and `set`, and warnings. Raises NatsError."""
+class Found(t.NamedTuple):
+    """A backup that was read. `values`: its `path` and `set`. `later`: the first set after the moment, if any."""
 
-    async def in_account(context: Context, wanted: AccountRestoreOptions, directory: str) -> Outcome:
-        params = context.params
-        # Without sets there is nothing to choose, but the backup can have increments.
-        path, chosen, moment = chosen_set(directory, params if holds_sets(directory) else {**params, "before": None})
-        if moment is not None:
-            wanted = dataclasses.replace(
-                wanted, held=moment.held, only_held=moment.chosen is None, carried=moment.carried
-            )
-        place, notes = _member(path, wanted, options.bucket)
-        async with contextlib.AsyncExitStack() as stack:
-            if wanted.arrivals is not None:
-                await stack.enter_async_context(wanted.arrivals.fetched(place, 1))
-            await _read(place, options, read, by_set=moment is not None)
-        named = {"set": os.path.basename(os.path.dirname(place))} if chosen else {}
-        return Outcome(False, {"path": place, **named}, warnings=notes)
+    values: Json
+    warnings: tuple[Note, ...] = ()
+    later: str = ""
 
-    wanted = AccountRestoreOptions(streams=(stream_of(options.bucket),))
-    if is_address(context.params["path"]):
-        from .place_restore import restore_from  # noqa: PLC0415  only places need it, and it loads slowly
 
-        return await restore_from(context, wanted, in_account)
-    path = normal_path(context.params["path"])
-    own = _stream_backup(path)
-    if not own:
-        return await in_account(context, wanted, account_path(path))
-    if context.params["set"]:
-        raise OptionsError(f"path {path} is the backup of one stream, and has no sets. Leave set out.")
-    await _read(own, options, read, by_set=False)
-    return Outcome(False, {"path": own})
+def bucket_source(params: t.Mapping[str, t.Any]) -> AccountSource | StreamSource:
+    """Parse the options path, set and before. Raises OptionsError and PathError."""
+    if is_address(params["path"]):
+        own = stream_address(params["path"])
+        # The prefix of a repository can look like the name of a set.
+        own = own if own and own.stream.startswith(stream_of("")) else None
+    else:
+        path = normal_path(params["path"])
+        own = StreamSource(found) if (found := _stream_backup(path)) else None
+        if not (own or holds_sets(account_path(path))):
+            # There is nothing to choose, but the backup can have increments.
+            params = {**params, "before": None}
+    if own and params["set"]:
+        raise OptionsError(f"path {params['path']} is the backup of one stream, and has no sets. Leave set out.")
+    return own or account_source(params)
+
+
+async def read_backup(
+    repository: Repository, source: AccountSource | StreamSource, options: KeyOptions, read: Read
+) -> Found:
+    """Let `read` read the backup in a thread. Raises NatsError."""
+    with store_errors():
+        if isinstance(source, StreamSource):
+            async with source.fetched(repository) as path:
+                await _read(path, options, read, by_set=False)
+            return Found({"path": path})
+        one, downloads = AccountRestoreOptions(streams=(stream_of(options.bucket),)), Downloads(repository)
+        path, chosen, wanted, moment = await in_thread(lambda _stop: source.open(repository, one))
+        place, notes = await in_thread(lambda _stop: _member(path, wanted, downloads, options.bucket))
+    async with downloads.fetched(place):
+        await _read(place, options, read, by_set=moment is not None)
+    named = {"set": os.path.basename(os.path.dirname(place))} if chosen else {}
+    later = moment.later.name if moment and moment.later is not moment.chosen else ""
+    return Found({"path": place, **named}, notes, later)
 
 
 def _stream_backup(path: str) -> str:
@@ -76,10 +86,12 @@ def _stream_backup(path: str) -> str:
     return held if looks_like_backup(held) else ""
 
 
-def _member(path: str, wanted: AccountRestoreOptions, bucket: str) -> tuple[str, tuple[Note, ...]]:
+def _member(
+    path: str, wanted: AccountRestoreOptions, downloads: Downloads, bucket: str
+) -> tuple[str, tuple[Note, ...]]:
     """The directory of the bucket's backup in that of an account, and a warning if it is older than its set."""
     try:
-        found = find_members(path, wanted)
+        found = find_members(path, wanted, downloads)
     except OptionsError as exc:
         raise OptionsError(
             f"There is no backup of the bucket {bucket} (the stream {stream_of(bucket)}) in {path}. Correct bucket,"
@@ -140,19 +152,3 @@ def _require_moment(backup: Backup, moment_ns: int) -> None:
             " Choose a later moment, or an older backup.",
             error="set_not_found",
         )
-
-
-async def later_set(context: Context) -> str:
-    """The name of the first set that was finished after the moment `before`; empty if there is none."""
-    params = context.params
-
-    def finished(_stop: Stop) -> list[tuple[str, str]]:
-        if not is_address(params["path"]):
-            return [(one.name, one.finished_at) for one in sets_of(account_path(normal_path(params["path"])))]
-        from ..._repository.remote.sets import set_heads  # noqa: PLC0415  only places need them, and they load slowly
-        from .places import account_at  # noqa: PLC0415
-
-        return [(one.name, one.finished_at) for one in set_heads(*account_at(params["path"], params))]
-
-    moment = parse_moment(params["before"])
-    return next((name for name, time in await in_thread(finished) if time and parse_moment(time) > moment), "")

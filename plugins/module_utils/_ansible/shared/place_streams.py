@@ -15,10 +15,10 @@ from ..._base.times import parse_ns
 from ..._cluster.findings.losses import Accepted, Earlier
 from ..._cluster.picture.inventory import KnownBackup
 from ..._repository.errors import BackupError
-from ..._repository.local.merge_log import MergeRecord, Merges
+from ..._repository.local.merge_log import MergeRecord, Merges, read_if_possible
 from ..._repository.manifest import Manifest
-from ..._repository.remote import merge_logs
 from ..._repository.remote.layout import read_set
+from ..._repository.remote.records import PublicRecords
 from ..._repository.remote.sets import Documents, Source, documents
 from ..._snapshot.states import Key, State
 from ..._store.place import StoreError
@@ -66,7 +66,7 @@ class RemoteSets:
 
     def merges(self, directory: str, stream: str) -> list[MergeRecord]:
         """The merge log of a stream. `directory`: that of its account."""
-        return merge_logs.load_if_possible(self._store, directory, stream)
+        return read_if_possible(PublicRecords(self._store, directory), stream)
 
     def vanished(self, accounts: t.Mapping[str, str]) -> Vanished:
         """The streams that the newest sets list as vanished. `accounts` maps ids to names."""

@@ -52,10 +52,29 @@ def as_of(sets: t.Sequence[BackupSet], path: str, before: str) -> AsOf:
         chosen = choose(sets, path, before=before)
     except PathError as exc:
         missing = exc
-    unread: dict[str, BackupSet] = {}
-    found = held_backups(chosen, later, moment, lambda one, names: _manifests(one, names, unread), ends_at)
-    if missing and not found:
-        raise missing
+    found = backups_at(chosen, later, before)
+    if found is None:
+        raise t.cast("PathError", missing)
+    return found
+
+
+def backups_at(
+    chosen: BackupSet | None,
+    later: t.Iterable[BackupSet],
+    before: str,
+    fetch: t.Callable[[BackupSet, t.AbstractSet[str]], None] = lambda _set, _streams: None,
+) -> AsOf | None:
+    """The same, given the sets around the moment; `None` if nothing reaches back to it. `fetch` provides manifests."""
+    moment, unread, seen = parse_moment(before), dict[str, BackupSet](), []
+
+    def manifests(one: BackupSet, names: t.AbstractSet[str]) -> dict[str, Manifest]:
+        seen.append(one)
+        fetch(one, names)
+        return _manifests(one, names, unread)
+
+    found = held_backups(chosen, later, moment, manifests, ends_at)
+    if not (chosen or found):
+        return None
     for place in {one.path for one in found.values()}:
         hold(place)
     members = {name: one.streams[name] for name, one in found.items()}
@@ -68,7 +87,7 @@ def as_of(sets: t.Sequence[BackupSet], path: str, before: str) -> AsOf:
     return AsOf(
         in_ns(before),
         chosen,
-        later[0] if later else t.cast("BackupSet", chosen),
+        seen[0] if seen else t.cast("BackupSet", chosen),
         {name: os.path.join(one.path, name) for name, one in found.items()},
         carried,
     )

@@ -2,22 +2,21 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Records which streams are held, with one file for each, until they are restored.
+"""Records which streams are held, with one record for each, until they are restored.
 
-The files are in `.natsops-held` in the directory of the account's backups. Each is written before its stream is
+They are the records `.natsops-held` of the account's repository. Each is written before its stream is
 changed. So if a run is killed, `recovery` still finds the stream and the backup to restore it from.
 """
 
 from __future__ import annotations
 
-import contextlib
 import dataclasses
+import functools
 import json
 import os
 import typing as t
 
 from ..._base import files
-from ..._base.files import MANIFEST_FILE, make_directories, read_bytes
 from ..._base.paths import child
 from ..._base.shapes import stamped
 from ..._base.times import now
@@ -25,9 +24,11 @@ from ..._nats.model import Json
 from .. import formats
 from ..errors import InvalidBackupError
 from ..manifest import Manifest, load_manifest
+from ..records import DirectoryRecords, Records
+from ..repository import Repository, store_errors
 from ..selection import selected
 from . import safety
-from .directory import check_directory_path, os_errors
+from .directory import check_directory_path
 from .sets import is_set_name
 from .wrong_path import has_sets
 
@@ -68,9 +69,8 @@ def base_of(path: str) -> str:
 class Record:
     """The records of one account in `cluster`. `streams`: globs of the streams that the user asked for."""
 
-    def __init__(self, path: str, account: str, cluster: str, streams: tuple[str, ...] = ("*",)) -> None:
-        self.base = base_of(path)
-        self._place = os.path.join(self.base, _PLACE)
+    def __init__(self, repository: Repository, account: str, cluster: str, streams: tuple[str, ...] = ("*",)) -> None:
+        self.repository, self.base = repository, repository.path
         self._account = account
         self._cluster = cluster
         self._streams = streams
@@ -80,8 +80,8 @@ class Record:
         return selected(stream, self._streams, ())
 
     def file(self, stream: str) -> str:
-        """The file of a stream."""
-        return os.path.join(self._place, f"{safety.path_part(stream, 'stream')}.json")
+        """The file or object with the record of a stream."""
+        return self.repository.records.location(_PLACE, _name(stream))
 
     def new(self, manifest: Manifest, path: str, phase: str, placement: Json | None) -> Entry:
         """A record for the stream of this manifest, whose backup is in the set `path`."""
@@ -102,57 +102,34 @@ class Record:
 
     def require_writable(self) -> None:
         """Raise PathError if no record can be written."""
-        check_directory_path(self._place)
+        check_directory_path(os.path.join(self.base, _PLACE))
 
     def write(self, entry: Entry) -> None:
-        """Write a record and sync it to the disk. Raises PathError."""
-        with os_errors(self._place):
-            make_directories(self._place)
-            content = json.dumps(stamped(dataclasses.asdict(entry)), indent=1).encode() + b"\n"
-            files.replace_file(self.file(entry.stream), content)
-            files.sync(self.base)
+        """Write a record durably, and keep retention from deleting its set. Raises BackupError."""
+        content = json.dumps(stamped(dataclasses.asdict(entry)), indent=1).encode() + b"\n"
+        earlier = self._entries.get(entry.stream)
+        with store_errors():
+            if earlier is None or earlier.set != entry.set:
+                self.repository.retention.hold(entry.set, [entry.stream])
+            self.repository.records.write(_PLACE, _name(entry.stream), content)
+            self._entries[entry.stream] = entry
+            if earlier and earlier.set != entry.set:
+                self.repository.retention.release(earlier.set, [entry.stream])
 
     def close(self, stream: str) -> None:
-        """Remove the record of a stream that is restored. Raises PathError."""
-        with os_errors(self._place), contextlib.suppress(FileNotFoundError):
-            os.unlink(self.file(stream))
-            files.sync(self._place)
-        with contextlib.suppress(OSError):  # it has other records
-            os.rmdir(self._place)
+        """Remove the record of a stream that is restored. Raises BackupError."""
+        with store_errors():
+            if entry := self._entries.pop(stream, None):
+                self.repository.retention.release(entry.set, [stream])
+            self.repository.records.delete(_PLACE, _name(stream))
 
     def entries(self) -> dict[str, Entry]:
         """The records by stream. Raises InvalidBackupError if one cannot be read, because its stream may be deleted."""
-        return {entry.stream: entry for entry in self.read_all() if self.wanted(entry.stream)}
+        return {name: entry for name, entry in dict(self._entries).items() if self.wanted(name)}
 
-    def read_all(self) -> list[Entry]:
-        """All records. Raises InvalidBackupError."""
-        try:
-            names = sorted(os.listdir(self._place))
-        except FileNotFoundError:
-            return []
-        except OSError as exc:
-            raise self._unreadable(self._place, exc) from exc
-        return [self._read(os.path.join(self._place, name)) for name in names if not name.startswith(".")]
-
-    def _read(self, path: str) -> Entry:
-        try:
-            entry = Entry(**formats.read_note(read_bytes(path, MANIFEST_FILE), formats.HELD, path))
-            child(self.base, entry.stream)
-        except (OSError, ValueError, TypeError) as exc:
-            raise self._unreadable(path, exc) from exc
-        return entry
-
-    @staticmethod
-    def _unreadable(path: str, exc: Exception) -> InvalidBackupError:
-        if isinstance(exc, (PermissionError, files.UnreadableError)):
-            return InvalidBackupError(
-                f"{path} records which streams are held, and {files.unreadable(exc)}", error="held_unreadable"
-            )
-        return InvalidBackupError(
-            f"{path} records which streams are held, and cannot be read: {exc}. Repair the file. Or check that every"
-            " stream of the backup exists and has its subjects, then remove the file.",
-            error="held_unreadable",
-        )
+    @functools.cached_property
+    def _entries(self) -> dict[str, Entry]:
+        return {entry.stream: entry for entry in _read_all(self.repository.records)}
 
     def elsewhere(self, entry: Entry) -> str:
         """Why a record belongs to another account or cluster; empty if it does not. Unknown names count as the same."""
@@ -185,7 +162,30 @@ class Record:
 
 def needed_sets(base: str) -> set[str]:
     """The sets that held streams still have to be restored from. Raises InvalidBackupError."""
-    return {entry.set for entry in Record(base, "", "").read_all()}
+    return {entry.set for entry in _read_all(DirectoryRecords(base))}
+
+
+def _name(stream: str) -> str:
+    return f"{safety.path_part(stream, 'stream')}.json"
+
+
+def _read_all(records: Records) -> list[Entry]:
+    found, path = [], records.location(_PLACE, "").rstrip("/")
+    try:
+        for name, content in records.read_all(_PLACE).items():
+            path = records.location(_PLACE, name)
+            found.append(Entry(**formats.read_note(content, formats.HELD, path)))
+            child(_PLACE, found[-1].stream)
+    except (OSError, ValueError, TypeError) as exc:
+        why = (
+            files.unreadable(exc)
+            if isinstance(exc, (PermissionError, files.UnreadableError))
+            else f"cannot be read: {exc}. Repair the file. Or check that every stream of the backup exists and has its"
+            " subjects, then remove the file."
+        )
+        path = getattr(exc, "filename", None) or path
+        raise InvalidBackupError(f"{path} records which streams are held, and {why}", error="held_unreadable") from exc
+    return found
 
 
 def with_phase(entry: Entry, phase: str, **more: t.Any) -> Entry:

@@ -16,6 +16,7 @@ import dataclasses
 import hashlib
 import json
 import os
+import re
 import typing as t
 
 from ..._base import shapes as s
@@ -23,9 +24,11 @@ from ..._base.files import MANIFEST_FILE, UnreadableError, make_directories, rea
 from ..._nats.model import StreamInfo
 from ..._snapshot.ranges import Ranges
 from ..._snapshot.states import time_ns
+from ..._store.place import StoreError
 from .. import formats
 from ..errors import BackupError, InvalidBackupError
 from ..manifest import Manifest
+from ..records import DirectoryRecords, Records
 from .directory import DATA_V1, DATA_V2, MERGES
 from .sets import LATEST, is_set_name
 
@@ -33,6 +36,7 @@ if t.TYPE_CHECKING:
     from ..._nats.api import JetStream
 
 DIRECTORY = "merges"
+_NAME = re.compile(r"[0-9a-f]{32}\.json")
 _KEPT = 100
 _RANGES = ("returned", "redelivered")
 _RECORD = s.record(
@@ -143,19 +147,44 @@ def parse(content: bytes, path: str) -> list[MergeRecord]:
         ) from None
 
 
-def add(path: str, records: t.Iterable[MergeRecord]) -> bool:
-    """Write the records that a log lacks; returns whether there were any. Raises BackupError and OSError."""
-    before = load(path)
+def read(logs: Records, stream: str) -> list[MergeRecord]:
+    """The log of a stream in the public records of a repository. Raises BackupError, StoreError, UnreadableError."""
+    return parse(logs.read(DIRECTORY, file_name(stream)) or b"", logs.location(DIRECTORY, file_name(stream)))
+
+
+def read_if_possible(logs: Records, stream: str) -> list[MergeRecord]:
+    """As `load_if_possible`."""
+    try:
+        return read(logs, stream)
+    except (BackupError, StoreError, UnreadableError):
+        return []
+
+
+def copy_all(logs: Records, account: str) -> None:
+    """Make `log_path` work for the opened sets of a repository, whose `path` is `account`."""
+    local = DirectoryRecords(account)
+    if logs.location(DIRECTORY, "") != local.location(DIRECTORY, ""):
+        for name, content in logs.read_all(DIRECTORY).items():
+            if _NAME.fullmatch(name) and content != local.read(DIRECTORY, name):
+                local.write(DIRECTORY, name, content)
+
+
+def extended(before: Merges, records: t.Iterable[MergeRecord]) -> bytes:
+    """The content of a log with further records; empty if it has them all."""
     after = sorted({*before, *records}, key=lambda one: one.at)[-_KEPT:]
-    if after == before:
-        return False
     merges = [
         {**vars(one), **{name: base64.b64encode(getattr(one, name).dump()).decode() for name in _RANGES}}
         for one in after
     ]
-    make_directories(os.path.dirname(path))
-    replace_file(path, json.dumps(s.stamped({"merges": merges}), indent=1).encode() + b"\n")
-    return True
+    return b"" if after == before else json.dumps(s.stamped({"merges": merges}), indent=1).encode() + b"\n"
+
+
+def add(path: str, records: t.Iterable[MergeRecord]) -> bool:
+    """Write the records that a log lacks; returns whether there were any. Raises BackupError and OSError."""
+    if content := extended(load(path), records):
+        make_directories(os.path.dirname(path))
+        replace_file(path, content)
+    return bool(content)
 
 
 def lineage(records: t.Iterable[MergeRecord], target: str, created: str) -> list[MergeRecord]:

@@ -19,6 +19,7 @@ from ..errors import FollowedError, LockedError
 from ..records import DirectoryRecords
 from ..repository import Repository, Stop, never
 from ..writer import SetWriter
+from .as_of import AsOf, as_of
 from .directory import Staging, os_errors
 from .lock_file import LockFile
 from .prune import DirectoryRetention
@@ -40,6 +41,12 @@ class DirectoryRepository(Repository):
 
     def open_set(self, name: str, streams: t.Container[str] | None = None) -> BackupSet:  # noqa: ARG002
         return choose(listed_sets(self.path), self.path, name)
+
+    def open_moment(self, before: str) -> AsOf:
+        return as_of(listed_sets(self.path), self.path, before)
+
+    def require_data(self, backups: t.Iterable[str]) -> dict[str, int]:  # noqa: ARG002
+        return {}
 
     def data(self, opened: BackupSet, stream: str, stop: Stop = never) -> t.ContextManager[str]:  # noqa: ARG002
         return contextlib.nullcontext(directory_of(opened.path, stream))

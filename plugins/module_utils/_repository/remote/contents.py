@@ -88,10 +88,15 @@ def needed(store: Store, account: str, wanted: str, before: str, identities: lis
     for name, one in held.items():
         parts.setdefault(one.name, set()).add(name)
     if not parts:
-        there = ", ".join(one.name for one in heads[:10]) or "none"
-        raise PathError(
-            f"No backup of {account} in {store.place} reaches back to {before}. Choose a later moment. The oldest sets"
-            f" are: {there}.",
-            error="set_not_found",
-        )
+        raise too_early(store, account, before, heads)
     return [(sources[name], streams) for name, streams in sorted(parts.items())]
+
+
+def too_early(store: Store, account: str, before: str, heads: t.Sequence[layout.SetHead]) -> PathError:
+    """The error for a point in time that no backup reaches back to."""
+    there = ", ".join(one.name for one in heads[:10]) or "none"
+    return PathError(
+        f"No backup of {account} in {store.place} reaches back to {before}. Choose a later moment. The oldest sets"
+        f" are: {there}.",
+        error="set_not_found",
+    )

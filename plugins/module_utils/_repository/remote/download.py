@@ -6,7 +6,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import contextlib
 import dataclasses
 import os
@@ -17,30 +16,25 @@ from ..._base.files import bytes_in, make_directories, make_directory, write_chu
 from ..._base.lookup import entries, is_dir, names_in
 from ..._base.notes import Note
 from ..._base.progress import meter
-from ..._base.threads import in_thread
 from ..._store.place import StoreError
 from ..._store.store import Store
 from ..checks.backup import inspect
-from ..errors import BackupError, LockedError, PathError
-from ..local.directory import MANIFEST, Staging, interrupted_below, os_errors
+from ..errors import LockedError, PathError
+from ..local.directory import Staging, interrupted_below, os_errors
 from ..local.new_set import clear_unfinished, link_stream, point_latest, publish_set, remove_set
 from ..local.set_file import SetFile, parse, set_path
 from ..local.sets import BackupSet, is_set_name, listed_sets, newest, refuse_newer_set, refuse_unreadable
 from ..local.stream_directory import directory_of
 from ..manifest import FileDigest
+from ..repository import SPARE
 from ..selection import Selector
 from . import layout
 from .contents import needed
 from .marks import using
-from .outline import SPARE, write_outline
 from .parallel import Counted, side_by_side
 from .sets import Source
 
 _ARRIVING = ".arriving"
-# Beside those that are restored, one stream is checked and one arrives.
-_NEXT = 2
-# More may wait, up to so many bytes. Small streams would otherwise spend their time on round trips.
-_AHEAD = 8 << 20
 
 
 @dataclasses.dataclass(frozen=True)
@@ -94,7 +88,7 @@ def fetch_set(
     `streams`: globs. If only some streams of a set were fetched, the set is not complete. With `before`, each stream
     comes from the set that shows this moment.
     """
-    parts, selector = parts_of(store, account, wanted, before, streams, exclude, identities)
+    parts, selector = _parts_of(store, account, wanted, before, streams, exclude, identities)
     found = tuple(sorted(name for _source, index in parts for name in index.streams))
     sets = tuple(source.about.name for source, _index in parts)
     done = [_fetch(source, index, path, parallel, check=check) for source, index in parts]
@@ -104,7 +98,7 @@ def fetch_set(
     return Fetched(sets[0], os.path.join(path, sets[0]), found, size, missing, changed, sets, warnings)
 
 
-def parts_of(
+def _parts_of(
     store: Store,
     account: str,
     wanted: str,
@@ -130,7 +124,7 @@ def parts_of(
     return parts, selector
 
 
-def only_streams(about: SetFile, here: t.Container[str]) -> SetFile:
+def _only_streams(about: SetFile, here: t.Container[str]) -> SetFile:
     """The file of a set that has only these backups here. If some are missing, it is not complete."""
     members = {one: member for one, member in about.streams.items() if one in here or not member.digest}
     return dataclasses.replace(about, streams=members, complete=False) if len(members) < len(about.streams) else about
@@ -254,7 +248,7 @@ def _is_half(entry: str) -> bool:
 
 def _publish(path: str, stage: str, name: str, about: SetFile) -> None:
     """Make a set of the streams that are here."""
-    about = only_streams(about, set(os.listdir(stage)))
+    about = _only_streams(about, set(os.listdir(stage)))
     if is_dir(os.path.join(path, name)):
         remove_set(path, name)
     publish_set(path, stage, name, about)
@@ -287,108 +281,3 @@ def _fetch_streams(source: Source, stage: str, streams: t.Mapping[str, t.Sequenc
     waiting = sorted(set(streams) - set(os.listdir(stage)))
     meter.plan([sum(file.size for file in streams[name]) for name in waiting])
     side_by_side(fetch, waiting, parallel)
-
-
-# ------------------------------------------------------------
-# Brings the data of streams from a place while they are restored. Each goes again as soon as its stream is done.
-
-
-@dataclasses.dataclass(frozen=True)
-class _Stream:
-    """`files`: what the outline lacks of its backup."""
-
-    source: Source
-    files: tuple[FileDigest, ...]
-
-    @property
-    def size(self) -> int:
-        return sum(file.size for file in self.files)
-
-
-class Prefetcher:
-    """The outlines of some sets in the directory `path`. Its methods take the directory of a stream in one of them.
-
-    Making it raises StoreError and PathError.
-    """
-
-    def __init__(self, path: str, parts: t.Sequence[tuple[Source, layout.Index]]) -> None:
-        self._path = path
-        self._streams: dict[str, _Stream] = {}
-        #: The streams in flight, each with the bytes that are still to come.
-        self._coming: dict[str, int] = {}
-        self._turn: asyncio.Condition | None = None
-        sizes = layout.stored_data(parts[0][0].store, parts[0][0].account)
-        for source, index in parts:
-            source.sizes = sizes
-            about = parse(index.set_file.encode(), set_path(os.path.join(path, source.about.name)))
-            small = {
-                name: [one for one in files if one.name.endswith(".json")] for name, files in index.streams.items()
-            }
-            final = write_outline(source, path, only_streams(about, index.streams), small)
-            for name, files in index.streams.items():
-                place = directory_of(final, name)
-                here = os.listdir(place)
-                self._streams[place] = _Stream(source, tuple(one for one in files if one.name not in here))
-
-    def size(self, place: str) -> int:
-        """The bytes that have to be fetched."""
-        return self._streams[place].size
-
-    def is_listed(self, place: str) -> bool:
-        """Whether only data is missing here, and the place lists it."""
-        stream = self._streams[place]
-        sizes, recipients = stream.source.sizes or {}, stream.source.about.recipients
-        return all(
-            not file.name.endswith(".json") and sizes.get(layout.data_name(file.sha256, recipients), -1) >= file.size
-            for file in stream.files
-        )
-
-    @contextlib.asynccontextmanager
-    async def fetched(self, place: str, at_once: int) -> t.AsyncIterator[None]:
-        """Have all files of a stream here during a block. `at_once`: how many streams are restored side by side.
-
-        Raises BackupError.
-        """
-        stream = self._streams[place]
-        turn = self._turn = self._turn or asyncio.Condition()
-        async with turn:
-            await turn.wait_for(lambda: not self._coming or self._fits(stream.size, at_once))
-            self._coming[place] = stream.size
-        try:
-            if lacking := lacking_room(self._path, stream.size, spare=SPARE):
-                raise PathError(f"{lacking} Set temp_path to a directory with more room.", error="no_space")
-            await in_thread(lambda stop: self._fetch(place, stream, stop))
-            yield
-        finally:
-            for file in stream.files:
-                with contextlib.suppress(OSError):
-                    os.unlink(os.path.join(place, file.name))
-            async with turn:
-                del self._coming[place]
-                turn.notify_all()
-
-    def _fits(self, size: int, at_once: int) -> bool:
-        few = len(self._coming) < at_once + _NEXT or size + sum(map(self.size, self._coming)) <= _AHEAD
-        return few and not lacking_room(self._path, size + sum(self._coming.values()), spare=SPARE)
-
-    def _fetch(self, place: str, stream: _Stream, stop: t.Callable[[], bool]) -> None:
-        """Nothing is synced: after a crash, the next run fetches again.
-
-        The check before the restore holds each file against the manifest. So only that is hashed here.
-        """
-
-        def chunks(file: FileDigest) -> t.Iterator[bytes]:
-            for chunk in stream.source.chunks(file, hashed=file.name == MANIFEST):
-                if stop():
-                    return
-                yield chunk
-                self._coming[place] -= len(chunk)
-
-        try:
-            for file in stream.files:
-                with os_errors(place):
-                    write_chunks(os.path.join(place, file.name), chunks(file), sync=False)
-                if stop():
-                    return
-        except StoreError as exc:
-            raise BackupError(f"stream {os.path.basename(place)}: {exc.message}", error=exc.error) from None

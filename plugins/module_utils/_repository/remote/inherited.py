@@ -23,16 +23,17 @@ from ..._store.place import StoreError
 from ..._store.store import Store
 from ..checks.compare import advised, went_back
 from ..errors import BackupError, InvalidBackupError
-from ..local.merge_log import in_effect
+from ..local.merge_log import in_effect, read_if_possible
 from ..local.set_file import Vanished
 from ..local.sets import BackupSet
 from ..local.stream_directory import directory_of
 from ..manifest import Manifest, load_manifest
 from ..selection import Shard, selected
-from . import layout, merge_logs
+from . import layout
 from .last_copy import last_copy, remember
 from .listing import StoredData
 from .ownership import readable_set
+from .records import PublicRecords
 from .sets import Source, documents
 
 #: The errors of a set that this run cannot open, while the store itself works.
@@ -158,7 +159,7 @@ class Heir:
 def _merged(store: Store, account: str, before: Manifest, after: Manifest) -> bool:
     """Whether the merge log shows that the later backup follows a complete merge of the earlier one."""
     info = StreamInfo(after.config, after.state, after.created)
-    log = merge_logs.load_if_possible(store, account, before.stream)
+    log = read_if_possible(PublicRecords(store, account), before.stream)
     return any(one.completes(before) and one in in_effect(log, one.target, info) for one in log)
 
 

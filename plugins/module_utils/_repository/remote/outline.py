@@ -22,16 +22,15 @@ from ..._store.place import StoreError
 from ..._store.store import Store
 from ..errors import BackupError, PathError
 from ..local.directory import MANIFEST, Staging, interrupted_below, os_errors
-from ..local.set_file import SetFile, content_of, parse, set_path
+from ..local.set_file import content_of, parse, set_path
 from ..local.sets import BackupSet
 from ..local.stream_directory import directory_of
 from ..manifest import FileDigest
+from ..repository import SPARE, store_errors
 from . import layout
 from .inherited import CLOSED
 from .sets import Source
 
-# A file system gets slow and a restore needs some room, so the last part of a disk stays free.
-SPARE = 0.02
 _NAME = "natsops-place-"
 # Requests at once. Each waits for the network most of the time.
 _PARALLEL = 16
@@ -54,29 +53,53 @@ def scratch_account(parent: str, account: str) -> t.Iterator[str]:
         yield staging.make(account)
 
 
-def write_outline(source: Source, path: str, about: SetFile, files: t.Mapping[str, t.Sequence[FileDigest]]) -> str:
-    """Write a set with these `files` of its streams into the account's directory `path`. Returns its directory.
+def write_small_files(source: Source, files: t.Mapping[str, t.Sequence[FileDigest]]) -> None:
+    """Write the `files` that each directory lacks. Raises StoreError, PathError.
 
-    A file that the place has lost is left out: that concerns only its stream. Raises StoreError, PathError.
+    A file that the store has lost is left out: that concerns only its stream.
     """
-    final = os.path.join(path, source.about.name)
 
-    def write(name: str) -> None:
-        place = directory_of(final, name)
-        make_directories(place)
-        here = os.listdir(place)
-        for file in (one for one in files[name] if one.name not in here):
-            try:
-                write_new(os.path.join(place, file.name), source.read(file))
-            except StoreError as exc:
-                if exc.error not in CLOSED:
-                    raise
+    def write(directory: str) -> None:
+        with os_errors(directory):
+            for path, file in _lacking(directory, files[directory]).items():
+                try:
+                    write_new(path, source.read(file))
+                except StoreError as exc:
+                    if exc.error not in CLOSED:
+                        raise
 
-    with os_errors(final), ThreadPoolExecutor(_PARALLEL) as pool:
-        make_directories(final)
+    with ThreadPoolExecutor(_PARALLEL) as pool:
         list(pool.map(write, files))
-        replace_file(set_path(final), content_of(about))
-    return final
+
+
+def download(source: Source, directory: str, files: t.Iterable[FileDigest], stop: t.Callable[[], bool]) -> list[str]:
+    """Write all the `files` that a directory lacks, or none; returns their paths. Raises StoreError, PathError.
+
+    Nothing is synced: after a crash, the next run downloads again. The caller compares them with the manifest.
+    """
+    with os_errors(directory), contextlib.ExitStack() as undo:
+        wanted = _lacking(directory, files)
+        if lacking := lacking_room(directory, sum(one.size for one in wanted.values()), spare=SPARE):
+            raise PathError(f"{lacking} Set temp_path to a directory with more room.", error="no_space")
+        for path, file in wanted.items():
+            undo.callback(remove_path, path)
+            chunks = source.chunks(file, hashed=file.name == MANIFEST)
+            write_chunks(path, itertools.takewhile(lambda _chunk: not stop(), chunks), sync=False)
+            if stop():
+                return []
+        undo.pop_all()
+    return list(wanted)
+
+
+def _lacking(directory: str, files: t.Iterable[FileDigest]) -> dict[str, FileDigest]:
+    make_directories(directory)
+    here = set(os.listdir(directory))
+    return {os.path.join(directory, one.name): one for one in files if one.name not in here}
+
+
+def small_files(files: t.Iterable[FileDigest]) -> list[FileDigest]:
+    """The files of a backup that describe it."""
+    return [one for one in files if one.name.endswith(".json")]
 
 
 class Outlines:
@@ -85,18 +108,48 @@ class Outlines:
     def __init__(self, store: Store, path: str) -> None:
         self.store, self.path, self.account = store, path, os.path.basename(path)
         self._opened: dict[str, tuple[Source, layout.Index]] = {}
+        #: What `require_data` has returned.
+        self._required: dict[str, int] = {}
 
     def open(self, source: Source, streams: t.Container[str] | None = None) -> BackupSet:
         """Write the file of a set, and the manifests of all or these `streams`. Raises StoreError, BackupError."""
         name, index = source.about.name, source.index()
         about = parse(index.set_file.encode(), f"{self.store.place}/{self.account}/{name}.json")
-        manifests = {
-            stream: [one for one in files if one.name == MANIFEST]
-            for stream, files in index.streams.items()
-            if streams is None or stream in streams
-        }
+        opened = BackupSet(name, os.path.join(self.path, name), about)
         self._opened[name] = source, index
-        return BackupSet(name, write_outline(source, self.path, about, manifests), about)
+        with os_errors(opened.path):
+            make_directories(opened.path)
+            replace_file(set_path(opened.path), content_of(about))
+        self.add_manifests(opened, index.streams if streams is None else streams)
+        return opened
+
+    def add_manifests(self, opened: BackupSet, streams: t.Container[str]) -> None:
+        """Write the manifests of further streams."""
+        source, index = self._opened[opened.name]
+        manifests = {
+            directory_of(opened.path, stream): [one for one in files if one.name == MANIFEST]
+            for stream, files in index.streams.items()
+            if stream in streams
+        }
+        write_small_files(source, manifests)
+
+    def require_data(self, backups: t.Iterable[str]) -> dict[str, int]:
+        """See `Repository.require_data`."""
+        wanted = set(backups)
+        new = wanted - self._required.keys()
+        sizes = layout.stored_data(self.store, self.account) if new else {}
+        for name in sorted({os.path.basename(os.path.dirname(path)) for path in new} & self._opened.keys()):
+            source, index = self._opened[name]
+            source.sizes = sizes
+            every = {directory_of(os.path.join(self.path, name), one): own for one, own in index.streams.items()}
+            files = {path: own for path, own in every.items() if path in new}
+            for path, own in files.items():
+                with store_errors(f"No stream was touched, because {os.path.basename(path)} cannot be restored. "):
+                    source.require(own)
+            write_small_files(source, {path: small_files(own) for path, own in files.items()})
+            for path, own in files.items():
+                self._required[path] = sum(one.size for one in _lacking(path, own).values())
+        return {path: size for path, size in self._required.items() if path in wanted}
 
     def index(self, name: str) -> layout.Index:
         """The index of an opened set."""
@@ -104,20 +157,11 @@ class Outlines:
 
     @contextlib.contextmanager
     def data(self, opened: BackupSet, stream: str, stop: t.Callable[[], bool]) -> t.Iterator[str]:
-        """See `Repository.data`. Nothing is synced: after a crash, the next run downloads again."""
+        """See `Repository.data`."""
         source, index = self._opened[opened.name]
         directory = directory_of(opened.path, stream)
-        with os_errors(directory):
-            make_directories(directory)
-            here = os.listdir(directory)
-        files = {os.path.join(directory, one.name): one for one in index.streams[stream] if one.name not in here}
-        if lacking := lacking_room(self.path, sum(one.size for one in files.values()), spare=SPARE):
-            raise PathError(f"{lacking} Set temp_path to a directory with more room.", error="no_space")
+        files = download(source, directory, index.streams[stream], stop)
         try:
-            for path, file in files.items():
-                chunks = source.chunks(file, hashed=file.name == MANIFEST)
-                with os_errors(directory):
-                    write_chunks(path, itertools.takewhile(lambda _chunk: not stop(), chunks), sync=False)
             yield directory
         finally:
             for path in files:

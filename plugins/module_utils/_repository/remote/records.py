@@ -26,6 +26,9 @@ class PublicRecords(Records):
     def __init__(self, store: Store, prefix: str) -> None:
         self._store, self._prefix = store, prefix
 
+    def location(self, folder: str, name: str) -> str:
+        return f"{self._store.place}/{self._prefix}/{folder}/{name}"
+
     def read(self, folder: str, name: str) -> bytes | None:
         try:
             return self._store.read(f"{self._prefix}/{folder}/{name}") or None
@@ -61,8 +64,10 @@ class PrivateRecords(Records):
         identities: t.Callable[[], list[t.Any]],
     ) -> None:
         self._objects = PublicRecords(store, f"{prefix}/records")
-        self._address = f"{store.place}/{prefix}/records"
         self._recipients, self._identities = recipients, identities
+
+    def location(self, folder: str, name: str) -> str:
+        return self._objects.location(_hash(folder), _hash(name))
 
     def read(self, folder: str, name: str) -> bytes | None:
         stored = self._objects.read(_hash(folder), _hash(name))
@@ -79,7 +84,7 @@ class PrivateRecords(Records):
         self._objects.delete(_hash(folder), _hash(name))
 
     def _open(self, folder: str, key: str, stored: bytes) -> tuple[str, bytes]:
-        where = f"{self._address}/{_hash(folder)}/{key}"
+        where = self._objects.location(_hash(folder), key)
         if stored.startswith(_AGE):
             if not (identities := self._identities()):
                 raise StoreError(f"The record {where} is encrypted. Set identity_file.", error="wrong_key")

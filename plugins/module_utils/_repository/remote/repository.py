@@ -14,16 +14,18 @@ import typing as t
 from ..._store.place import Login
 from ..._store.store import Store
 from ..._store.versions import Locks
-from ..local.sets import LATEST, BackupSet
+from ..local.as_of import AsOf, backups_at
+from ..local.sets import LATEST, BackupSet, parse_moment
 from ..repository import Repository, Stop, never
 from ..writer import SetWriter
 from . import layout
+from .contents import too_early
 from .inherited import Heir
 from .marks import Turns, using, writing
 from .outline import Outlines
 from .prune import StoreRetention
 from .records import PrivateRecords, PublicRecords
-from .sets import Source, choose
+from .sets import Source, choose, set_heads
 from .upload import CopyOptions
 from .writer import StoreWriter
 
@@ -69,6 +71,19 @@ class StoreRepository(Repository):
         about = choose(self._store, self._account, name)
         source = Source(self._store, self._account, about, self._keys() if about.recipients else [])
         return self._outlines.open(source, streams)
+
+    def open_moment(self, before: str) -> AsOf:
+        moment, heads = parse_moment(before), set_heads(self._store, self._account)
+        earlier = [one.name for one in heads if parse_moment(one.finished_at) <= moment]
+        chosen = self.open_set(earlier[-1], ()) if earlier else None
+        later = (self.open_set(one.name, ()) for one in heads if parse_moment(one.finished_at) > moment)
+        found = backups_at(chosen, later, before, self._outlines.add_manifests)
+        if found is None:
+            raise too_early(self._store, self._account, before, heads)
+        return found
+
+    def require_data(self, backups: t.Iterable[str]) -> dict[str, int]:
+        return self._outlines.require_data(backups)
 
     def data(self, opened: BackupSet, stream: str, stop: Stop = never) -> t.ContextManager[str]:
         return self._outlines.data(opened, stream, stop)

@@ -93,6 +93,11 @@ class Source:
                 error="backup_invalid",
             )
 
+    def require(self, files: t.Iterable[FileDigest]) -> None:
+        """Raise StoreError if `chunks` is certain to fail for one of these files. Reads no message data."""
+        for file in files:
+            self._size(layout.data_key(self.account, file.sha256, self.about.recipients))
+
     def _size(self, key: str) -> int:
         if self.sizes is None:
             return self.store.size(key)

@@ -19,12 +19,13 @@ from ..._nats.model import StreamInfo
 from ..._store.age import recipients_of
 from ..._store.place import StoreError
 from ..errors import BackupError, InvalidBackupError
+from ..local import merge_log
 from ..local.set_file import SetFile, content_of
 from ..local.sets import BackupSet, parse_moment
 from ..local.stream_directory import directory_of
 from ..manifest import FileDigest, Manifest, load_manifest
 from ..writer import Claim, Inherited, SetWriter, Stop
-from . import layout, merge_logs
+from . import layout
 from .evidence import keep_sets
 from .inherited import CLOSED, Heir
 from .listing import StoredData
@@ -32,6 +33,7 @@ from .marks import Mark, Turns, using, writing
 from .outline import Outlines
 from .ownership import moment_after, require_unused
 from .previous import StoredBackups
+from .records import PublicRecords
 from .sending import Reader, index_of, lock_set, send, store_data, stream_contents
 from .sets import Source
 from .upload import CopyOptions, require_other_account
@@ -92,7 +94,7 @@ class StoreWriter(SetWriter):
         self._holdings = StoredData(store, account, at_once=True)
         if (last := self._open_newest()) and last.about:
             self._sets[last.name] = last
-            merge_logs.download(store, account, path)
+            merge_log.copy_all(PublicRecords(store, account), path)
             protected = {name for one in last.about.vanished.values() for name in one.sets}
             for name in protected.intersection(self._sets) - {last.name}:
                 # If it cannot be opened, nobody learns that its streams are back. So it stays.

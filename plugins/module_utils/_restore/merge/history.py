@@ -25,6 +25,7 @@ from ..._repository.errors import RestoreError
 from ..._repository.local.merge_log import Merges
 from ..._snapshot.ranges import Ranges
 from ..._snapshot.states import CLOCKS_NS, time_ns
+from ..job import RestoreJob
 from ..recover.recreated import same_birth
 from .log import is_protected
 from .stored import Stop, Stored
@@ -68,7 +69,7 @@ class History:
 
 
 async def find_history(
-    js: JetStream, stored: Stored, info: StreamInfo, held: Ranges, merges: Merges
+    js: JetStream, job: RestoreJob, stored: Stored, info: StreamInfo, held: Ranges, merges: Merges
 ) -> tuple[Stored, History]:
     """`held`: the sequences of the live stream `info`. `merges`: its earlier ones.
 
@@ -77,14 +78,14 @@ async def find_history(
     try:
         return stored, await _compare(js, stored, info, held, merges)
     except RestoreError:
-        found = await _among_incarnations(js, stored, info, held, merges)
+        found = await _among_incarnations(js, job, stored, info, held, merges)
         if found is None:
             raise
         return found
 
 
 async def _among_incarnations(
-    js: JetStream, stored: Stored, info: StreamInfo, held: Ranges, merges: Merges
+    js: JetStream, job: RestoreJob, stored: Stored, info: StreamInfo, held: Ranges, merges: Merges
 ) -> tuple[Stored, History] | None:
     """After several losses, an earlier incarnation of the stream can have come back first, and has the low sequences.
 
@@ -103,7 +104,7 @@ async def _among_incarnations(
     shift = last.sequence - (twin.sequence if twin else 0)
     # A namesake elsewhere has older messages too. But this stream was restored after the backup was taken.
     restored = max(time_ns(info.created), merged_at(info.config), *(one.at for one in merges)) > newest
-    follows = time < time_ns(backup.state.first_ts) and (restored or is_protected(backup))
+    follows = time < time_ns(backup.state.first_ts) and (restored or await is_protected(job))
     if shift <= 0 or not (twin or follows):
         return None
     end = backup.up_to + shift

@@ -25,12 +25,13 @@ from ..._repository.checks.backup import Backup
 from ..._repository.local import merge_log, safety
 from ..._repository.local.merge_log import MergeRecord, Merges
 from ..._repository.local.set_file import Vanished
-from ..._repository.local.sets import listed_sets, newest
+from ..._repository.local.sets import LATEST
 from ..._repository.local.vanished import unconfirmed
+from ..._repository.repository import Repository
 from ..._snapshot.states import time_ns
 from ..._store.place import StoreError
 from ..job import RestoreJob
-from .resume import set_of
+from .resume import other_set, repository_of, set_of
 
 
 def id_of(backup: Backup) -> str:
@@ -59,16 +60,16 @@ def earlier_merges(js: JetStream, job: RestoreJob, info: StreamInfo) -> Merges:
     return merge_log.in_effect((*_on_this_host(job), *rollbacks, *stored), own, info)
 
 
-def is_protected(backup: Backup) -> bool:
-    """Whether the repository keeps this backup, because a later one found its messages missing."""
-    account, name = os.path.split(set_of(backup))
-    gone = _losses(account).get(backup.stream) if name else None
-    return gone is not None and name in gone.sets
+async def is_protected(job: RestoreJob) -> bool:
+    """Whether the repository keeps the job's backup, because a later one found its messages missing."""
+    repository = repository_of(job)
+    gone = (await in_thread(lambda _stop: _losses(repository))).get(job.backup.stream) if repository else None
+    return gone is not None and os.path.basename(set_of(job.backup)) in gone.sets
 
 
 @functools.lru_cache(1)
-def _losses(account: str) -> dict[str, Vanished]:
-    return unconfirmed(newest(listed_sets(account)))
+def _losses(repository: Repository) -> dict[str, Vanished]:
+    return unconfirmed(other_set(repository, LATEST))
 
 
 def kept_creation(js: JetStream, job: RestoreJob, info: StreamInfo) -> bool:
@@ -91,7 +92,7 @@ async def note_restore(job: RestoreJob) -> None:
     if not (backup.manifest and job.options.selection.everything and job.options.places_sources):
         return
     with contextlib.suppress(OSError, NatsError, StoreError):
-        protected = removes_messages(backup.config) and job.name == backup.stream and is_protected(backup)
+        protected = removes_messages(backup.config) and job.name == backup.stream and await is_protected(job)
         if not (protected or (backup.format == "V2" and job.name in job.target.sourced)):
             return
         info = await js.stream_info(job.name)
@@ -104,8 +105,11 @@ async def note_restore(job: RestoreJob) -> None:
 
 
 def _store(job: RestoreJob, records: Merges) -> None:
-    if merge_log.add(merge_log.log_path(job.backup.path), records) and job.options.upload_log:
-        job.options.upload_log(job.backup.stream)
+    repository, stream = repository_of(job), job.backup.stream
+    if repository is None:
+        merge_log.add(merge_log.log_path(job.backup.path), records)
+    elif records and (content := merge_log.extended(merge_log.read(repository.public_records, stream), records)):
+        repository.public_records.write(merge_log.DIRECTORY, merge_log.file_name(stream), content)
 
 
 async def publish(job: RestoreJob) -> list[Note]:

@@ -194,7 +194,7 @@ async def plan_merge(js: JetStream, job: RestoreJob, stored: Stored, info: Strea
     config = wanted_config(dataclasses.replace(job.backup, config=_own(info.config)), job.options)
     check_shape(config)
     merges = earlier_merges(js, job, info)
-    stored, history = await find_history(js, stored, *await held_now(js, info), merges)
+    stored, history = await find_history(js, job, stored, *await held_now(js, info), merges)
     # Once more: a message that went away meanwhile has shown nothing, and is missing now.
     info, held = await held_now(js, await js.stream_info(info.name))
     records = tuple(ConsumerRecord.of(one, in_archive=True) for one in listed)

@@ -9,6 +9,8 @@ The live messages are then only in the safety backup. Every restore of the strea
 
 from __future__ import annotations
 
+import contextlib
+import functools
 import os
 
 from ..._base.lookup import is_dir
@@ -18,12 +20,15 @@ from ..._nats.model import StreamInfo
 from ..._nats.unfinished import MERGING_SET
 from ..._repository.checks.backup import Backup, inspect
 from ..._repository.checks.compare import DIFFERED
-from ..._repository.errors import RestoreError
+from ..._repository.errors import BackupError, RestoreError
 from ..._repository.local import safety
 from ..._repository.local.merge_log import place_of
+from ..._repository.local.repository import DirectoryRepository
 from ..._repository.local.safety import SafetyDirectory
-from ..._repository.local.sets import is_set_name
+from ..._repository.local.sets import BackupSet, is_set_name
+from ..._repository.repository import Repository, store_errors
 from ..._snapshot.states import time_ns
+from ..downloads import Downloads
 from ..job import RestoreJob
 from ..live.marker import RestoreLock, marker_of
 from ..model import Target
@@ -31,21 +36,29 @@ from ..preflight.relax import probe_name
 
 #: Metadata of a reservation during a merge: `<host>:<path>` of the safety backup.
 MERGING = "natsops.merging"
+_directory = functools.lru_cache(1)(DirectoryRepository)
 
 
-async def interrupted_backup(job: RestoreJob) -> Backup | None:
+async def interrupted_backup(job: RestoreJob, files: contextlib.AsyncExitStack) -> Backup | None:
     """The backup of a merge that was killed behind its fence, if the job's backup was taken since.
 
     A scheduled backup then became `latest`. It has only what the fenced stream has, so the rerun means the earlier one.
+    Its data stays as long as `files`.
     """
     live = job.listed
     if live is None or job.options.on_conflict != "merge" or job.backup.state.last_seq != live.last_seq:
         return None
     name, _space, since = str((live.config.get("metadata") or {}).get(MERGING_SET) or "").partition(" ")
-    own, manifest = set_of(job.backup), job.backup.manifest
-    if not (own and manifest and is_set_name(name) and 0 < time_ns(since) < time_ns(manifest.started_at)):
+    repository, manifest = repository_of(job), job.backup.manifest
+    if not (repository and manifest and is_set_name(name) and 0 < time_ns(since) < time_ns(manifest.started_at)):
         return None
-    path = os.path.join(os.path.dirname(own), name, job.backup.stream)
+    opened = await in_thread(lambda _stop: other_set(repository, name))
+    if opened is None or opened.name != name:
+        return None
+    path, downloads = os.path.join(opened.path, job.backup.stream), Downloads(repository)
+    with store_errors():
+        await in_thread(lambda _stop: downloads.require([path]))
+    await files.enter_async_context(downloads.fetched(path))
     found = await in_thread(lambda stop: inspect(path, job.options.verify, stop)) if is_dir(path) else None
     return found if found is not None and found.valid else None
 
@@ -54,6 +67,25 @@ def set_of(backup: Backup) -> str:
     """The directory of the backup set that has this backup; empty without one."""
     path = os.path.dirname(os.path.realpath(backup.path))
     return path if is_set_name(os.path.basename(path)) else ""
+
+
+def repository_of(job: RestoreJob) -> Repository | None:
+    """The repository with the set of the job's backup; `None` without a set. A `path` can point into a directory."""
+    account, given = os.path.dirname(set_of(job.backup)), job.options.repository
+    if given and os.path.realpath(given.path) == account:
+        return given
+    return _directory(account) if account else None
+
+
+def other_set(repository: Repository, name: str) -> BackupSet | None:
+    """A set that the user did not ask for; `None` if it is missing, damaged or for other keys. Raises BackupError."""
+    try:
+        with store_errors():
+            return repository.open_set(name, ())
+    except BackupError as exc:
+        if exc.error in ("store_unreachable", "store_failed"):
+            raise
+        return None
 
 
 async def unfinished_merges(

@@ -12,6 +12,7 @@ import dataclasses
 import typing as t
 
 from ..._base.progress import meter
+from ..._base.threads import to_its_end
 from ..._base.waiting import retried, until
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, NatsError, RequestTimeoutError
@@ -131,7 +132,7 @@ class _Holding:
         if why and gone:
             return Held(name, "failed", f"an earlier run deleted it, but {why}", changed=False)
         if why:
-            return self._left(manifest, f"{_LEFT}: {why}")
+            return await self._left(manifest, f"{_LEFT}: {why}")
         if chosen is None and not gone and await self._is_held(manifest):
             return Held(name, "held", "it is already held", changed=False)
         return await self._carry_out(manifest, chosen, state, gone)
@@ -147,12 +148,12 @@ class _Holding:
             if not self._check and await state_of(self._js, name) in (ANSWERS, GONE):
                 return None  # during the trial, its server came back or another run held it
             if refused:
-                return self._left(manifest, refused)
+                return await self._left(manifest, refused)
         self._record.require_writable()
         reason = "" if not again or gone else _ELSEWHERE if chosen is not None else _RECREATED
         if self._check:
             return Held(name, "would_hold", reason, deleted=again, placement=chosen)
-        self._note(manifest, held.DELETED if again else held.CHANGED, chosen)
+        await self._note(manifest, held.DELETED if again else held.CHANGED, chosen)
         try:
             if again:
                 await self._recreate(name, config, gone=gone)
@@ -163,20 +164,20 @@ class _Holding:
             return Held(name, "failed", exc.message, deleted=again, placement=chosen, changed=again)
         return Held(name, "held", reason, deleted=again, placement=chosen)
 
-    def _left(self, manifest: Manifest, reason: str) -> Held:
+    async def _left(self, manifest: Manifest, reason: str) -> Held:
         if not self._check:
             with contextlib.suppress(BackupError):  # the stream was not changed, so the record is not essential
-                self._note(manifest, held.LEFT, None)
+                await self._note(manifest, held.LEFT, None)
         return Held(manifest.stream, "failed", reason, changed=False)
 
-    def _note(self, manifest: Manifest, phase: str, placement: Json | None) -> None:
+    async def _note(self, manifest: Manifest, phase: str, placement: Json | None) -> None:
         """Write the record before the stream is changed. If an earlier run deleted the stream, keep its backup."""
         earlier = self.entries.get(manifest.stream)
         if earlier is not None and earlier.phase == held.DELETED:
             entry = held.with_phase(earlier, earlier.phase, placement=placement)
         else:
             entry = self._record.new(manifest, self._path, phase, placement)
-        self._record.write(entry)
+        await to_its_end(lambda _stop: self._record.write(entry))
 
     async def _is_held(self, manifest: Manifest) -> bool:
         """Whether the stream is already held. The meta group answers that, also if the stream's leader is dead."""
@@ -227,7 +228,8 @@ class _Holding:
         refused = await self._refused(manifest, config)
         if refused:
             raise BackupError(refused)
-        self._record.write(held.with_phase(self._record.entries()[manifest.stream], held.DELETED))
+        entry = held.with_phase(self._record.entries()[manifest.stream], held.DELETED)
+        await to_its_end(lambda _stop: self._record.write(entry))
         await self._recreate(manifest.stream, config, gone=False)
 
     async def _recreate(self, name: str, config: Json, *, gone: bool) -> None:

@@ -13,15 +13,15 @@ import typing as t
 
 from ..._base.lookup import is_dir, names_in
 from ..._base.notes import Note
-from ..._repository.errors import InvalidBackupError
+from ..._repository.errors import InvalidBackupError, PathError
 from ..._repository.local import set_file as setfile
 from ..._repository.local.damage import skipped_sets
 from ..._repository.local.directory import looks_like_backup
-from ..._repository.local.sets import listed_sets
-from ..._repository.local.sets import newest as newest_set
+from ..._repository.local.held import Record
+from ..._repository.local.sets import LATEST, listed_sets
 from ..._repository.local.vanished import unconfirmed
-from ..._repository.local.wrong_path import ABOVE, REPOSITORY, SETS, STREAM, STREAMS, kind, wrong_path_error
 from ..._repository.manifest import Manifest, load_manifest
+from ..._repository.repository import Repository
 from ..._repository.selection import Selector, selected
 
 
@@ -48,17 +48,32 @@ class Newest:
         return found
 
 
-def newest(path: str, streams: t.Sequence[str]) -> Newest:
-    """The newest set if `path` has sets, else `path`. Raises PathError."""
-    if not is_dir(path) or kind(path) in (STREAM, REPOSITORY, ABOVE):
-        raise wrong_path_error(path, (STREAMS, SETS), "the backup of an account")
-    sets = listed_sets(path)
-    whole = newest_set(sets)
-    directory, lost = whole.path if whole else path, unconfirmed(whole)
-    selector = Selector({*names_in(directory), *lost}, streams)
-    older = {name: os.path.join(path, one.set) for name, one in lost.items() if name in selector}
-    skipped = skipped_sets(sets, whole) if whole else ()
+def newest(repository: Repository, directory: str, streams: t.Sequence[str]) -> Newest:
+    """The newest set, unless the user has named a `directory` of stream backups. Raises BackupError, StoreError."""
+    try:
+        whole = None if directory else repository.open_set(LATEST, ())
+    except PathError as exc:
+        if exc.error == "set_not_found":
+            exc.error = "path_not_found"  # runbooks go on without an account that has no backups
+        raise
+    directory, lost = whole.path if whole else directory, unconfirmed(whole)
+    listed = [name for name, one in whole.streams.items() if one.digest] if whole else []
+    selector = Selector({*names_in(directory), *listed, *lost}, streams)
+    older = {name: os.path.join(repository.path, one.set) for name, one in lost.items() if name in selector}
+    skipped = skipped_sets(listed_sets(repository.path), whole) if whole else ()
     return Newest(directory, selector, older, (*skipped, *selector.warnings("backup")))
+
+
+def require_backups(backup: Newest, record: Record) -> None:
+    """Open every backup that a run may need, before it touches a stream. Raises BackupError and StoreError."""
+    paths = [os.path.join(backup.path, name) for name in backup.selector.names if name in backup.selector]
+    paths += [os.path.join(directory, name) for name, directory in backup.older.items()]
+    paths += [os.path.join(record.base, entry.set, name) for name, entry in record.entries().items()]
+    for directory in {os.path.dirname(path) for path in paths}:
+        if not is_dir(directory):
+            with contextlib.suppress(PathError):  # a set that is gone concerns only its streams
+                record.repository.open_set(os.path.basename(directory), ())
+    record.repository.require_data(paths)
 
 
 def manifests(path: str, streams: tuple[str, ...] = ("*",)) -> tuple[dict[str, Manifest], list[Note]]:

@@ -15,6 +15,8 @@ import typing as t
 
 from ..._backup.continuity import merged_since
 from ..._base.notes import Note
+from ..._base.paths import is_address
+from ..._base.threads import to_its_end
 from ..._base.waiting import until
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, NatsError, RequestTimeoutError
@@ -28,6 +30,7 @@ from ..._repository.local.held import CHANGED, DELETED, LEFT, RESTORED, Entry, R
 from ..._repository.manifest import ConsumerRecord, Manifest
 from ..._snapshot.states import time_ns
 from ..account import AccountRestore, AccountRestoreOptions
+from ..downloads import Downloads
 from ..live.consumers import behind_floor, created_in_place, is_movable, note_on_policy, own_config, starts_there
 from ..live.marker import marker_of
 from ..live.position import position
@@ -95,13 +98,14 @@ class Recovery:
         *,
         older: t.Mapping[str, tuple[str, Manifest]],
         check: bool,
+        temp_path: str = "",
     ) -> None:
-        self._older = older
+        self._older, self._temp_path = older, temp_path
         self._session = session
         self._path = path
         self._known = dict(known)
         self._check = check
-        self._record = record
+        self._record, self._downloads = record, Downloads(record.repository)
         self._recorded = HeldStreams(record, placement, check=check)
         #: Streams that a merge has rewritten since their backups.
         self._merged: set[str] = set()
@@ -129,7 +133,7 @@ class Recovery:
         bad = {one.stream for one in results if one.status in ("failed", "unreachable", "absent")}
         for name in self._recorded.entries:
             if name not in bad and (name in live or self._verdicts[name].act != "none"):
-                self._recorded.close(name)
+                self.warnings += await self._recorded.close(name)
         moved = []
         for name, manifest in self._known.items():
             # A merge has placed the consumers itself, and the backup's positions can mean other messages now.
@@ -225,8 +229,14 @@ class Recovery:
         options = AccountRestoreOptions(
             streams=(glob.escape(member.name),),
             stale=member.name in self._verdicts,
+            downloads=self._downloads,
             stream=RestoreOptions(
-                on_conflict="replace_empty", config=config, origins=False, placement=verdict.placement
+                on_conflict="replace_empty",
+                config=config,
+                origins=False,
+                placement=verdict.placement,
+                temp_path=self._temp_path,
+                repository=self._record.repository,
             ),
         )
         if verdict.stuck and self._check:
@@ -238,13 +248,13 @@ class Recovery:
             except NatsError as exc:
                 return self._of(member.name, "failed", live, reason=exc.message, failure=exc)
             directory = self._directory(member.name)
-            noted = self._recorded.note(self._known[member.name], directory)
+            noted = await self._recorded.note(self._known[member.name], directory)
             (result,) = await AccountRestore(self._session, directory, options, check=self._check).run()
         if not result.changed and result.status != "unchanged":
             if noted:
                 await self._recorded.close_if_untouched(self._session.js, self._known[member.name])
             return self._of(member.name, "failed", live, reason=result.reason, failure=result.failure)
-        self._recorded.restored(member.name)
+        await self._recorded.restored(member.name)
         self.warnings = [one for one in self.warnings if one.stream != member.name]
         self.warnings += [one for one in result.warnings if one.origin or one.cause == "declaration_fails"]
         reason = _STUCK if verdict.stuck else ""
@@ -375,7 +385,11 @@ class HeldStreams:
         return Decision("whole", manifest, path)
 
     def _give_up(self, entry: Entry) -> str:
-        return f"If you do not need the stream any more: rm '{self._record.file(entry.stream)}'"
+        file = self._record.file(entry.stream)
+        return f"If you do not need the stream any more: {'delete the object' if is_address(file) else 'rm'} '{file}'"
+
+    async def _write(self, entry: Entry) -> None:
+        await to_its_end(lambda _stop: self._record.write(entry))
 
     async def make_room(self, js: JetStream, name: str, verdict: Decision) -> None:
         """Delete a stream whose servers are dead for good. Raises RequestTimeoutError if it still exists afterwards.
@@ -383,7 +397,7 @@ class HeldStreams:
         An empty held stream takes its place if possible, so that no application creates it and publishes.
         """
         self.entries[name] = with_phase(self.entries[name], DELETED, placement=verdict.placement)
-        self._record.write(self.entries[name])
+        await self._write(self.entries[name])
         if verdict.manifest is not None and verdict.manifest.config.get("subjects"):
             held = recreated.held_config(verdict.manifest.config)
             await replace_unanswered(js, {**held, "placement": verdict.placement})
@@ -399,14 +413,14 @@ class HeldStreams:
                 f"stream {name} still exists {_PATIENCE:g} s after its deletion was requested. Run again."
             )
 
-    def note(self, manifest: Manifest, path: str) -> bool:
+    async def note(self, manifest: Manifest, path: str) -> bool:
         """Write a record for a stream that was not held, since its restore deletes it first. Returns whether it did."""
         entry = self.entries.get(manifest.stream)
         if self._check or (entry is not None and entry.phase != LEFT):
             return False
         entry = self._record.new(manifest, path, CHANGED, None)
         try:
-            self._record.write(entry)
+            await self._write(entry)
         except BackupError:
             return False  # Backups that can only be read must restore too.
         self.entries[manifest.stream] = entry
@@ -417,17 +431,23 @@ class HeldStreams:
         with contextlib.suppress(NatsError):
             info = await js.find_stream(manifest.stream)
             if info is not None and recreated.same_birth(manifest.created, info.created) and not marker_of(info):
-                self.close(manifest.stream)
+                await self.close(manifest.stream)
 
-    def restored(self, name: str) -> None:
-        """Note that a stream has its data again."""
+    async def restored(self, name: str) -> None:
+        """Note that a stream has its data again. If that fails, the next run sees it in the stream."""
         if name in self.entries and not self._check:
-            self._record.write(with_phase(self.entries[name], RESTORED))
+            with contextlib.suppress(BackupError):
+                await self._write(with_phase(self.entries[name], RESTORED))
 
-    def close(self, name: str) -> None:
-        """Remove the record of a stream that is complete and has its subjects."""
-        if name in self.entries and not self._check:
-            self._record.close(name)
+    async def close(self, name: str) -> list[Note]:
+        """Remove the record of a stream that is complete and has its subjects. Returns a warning if that fails."""
+        try:
+            if name in self.entries and not self._check:
+                await to_its_end(lambda _stop: self._record.close(name))
+        except BackupError as exc:
+            text = f"stream {name} is recovered, but still recorded as held: {exc.message} Run again with write access."
+            return [Note("repository_not_written", text, cause="held_record", stream=name)]
+        return []
 
 
 def _lasting(config: Json) -> bool:
