@@ -21,6 +21,15 @@ options:
     type: list
     elements: str
     default: []
+  metadata_recipients:
+    description:
+      - Further public keys that open manifests, indexes and records, but no message data. Needs O(recipients).
+      - A job with only such a secret key takes incremental backups and protects lost streams. It cannot restore.
+      - Releases without this option refuse the sets that are written with it.
+    type: list
+    elements: str
+    default: []
+    version_added: 1.1.0
   show_names:
     description:
       - Write the names of the streams beside each new set without encryption. Then M(natsops.jetstream.jetstream_backup_info)

@@ -36,6 +36,14 @@ options:
     type: list
     elements: str
     required: true
+  metadata_recipients:
+    description:
+      - The public keys that open only manifests, indexes and records, all of them.
+      - If only this list changes, no message data is transferred, and the secret key of an old entry is enough.
+    type: list
+    elements: str
+    default: []
+    version_added: 1.1.0
   parallel:
     description: How many files to encrypt at once.
     type: int

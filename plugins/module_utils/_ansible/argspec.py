@@ -130,6 +130,7 @@ OPENS: Spec = {**STORE, **IDENTITY}
 #: Options of the modules that write sets into an object store; documented in the fragment `copies`.
 COPIES: Spec = {
     "recipients": {"type": "list", "elements": "str", "default": [], "no_log": False},
+    "metadata_recipients": {"type": "list", "elements": "str", "default": [], "no_log": False},
     "show_names": {"type": "bool", "default": False},
     "lock_days": {"type": "float"},
     "lock_mode": {"type": "str", "choices": ["governance", "compliance"], "default": "governance"},

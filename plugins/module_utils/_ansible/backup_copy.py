@@ -27,13 +27,12 @@ from .._repository.remote.last_copy import newest_copy
 from .._repository.remote.ownership import require_mounted
 from .._repository.remote.shards import copy_part
 from .._repository.selection import Shard, shard_of
-from .._store.age import one_key_each
 from .._store.opening import open_store
 from .._store.place import Place, StoreError, parse_place
 from .argspec import COPIES, CRITICAL, PROGRESS, SHARD, ArgumentSpec, critical
 from .backup_prune import sets_directory
 from .module import Context, Outcome
-from .shared.places import keys, locks_of, login_of, parallel_of
+from .shared.places import keys, locks_of, login_of, parallel_of, public_keys
 from .shared.sentences import copy_sentence
 from .shared.sets import account_directories
 
@@ -108,7 +107,7 @@ def _copy(context: Context) -> Outcome:
     failure: Exception | None = None
     waits: dict[str, t.Sequence[str]] = {}
     options: Json = {
-        "recipients": one_key_each(params["recipients"]),
+        **public_keys(params),
         "show_names": params["show_names"],
         "parallel": parallel,
         "check": context.check_mode,

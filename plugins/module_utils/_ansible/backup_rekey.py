@@ -11,17 +11,17 @@ import asyncio
 from .._nats.model import Json
 from .._repository.remote.prune import remove_for_others
 from .._repository.remote.rekey import rekey
-from .._store.age import one_key_each
 from .._store.place import StoreError
 from .argspec import OPENS, PROGRESS, ArgumentSpec
 from .module import Context, Outcome
-from .shared.places import account_at, keys, parallel_of
+from .shared.places import account_at, keys, parallel_of, public_keys
 from .shared.sentences import rekey_sentence
 
 BACKUP_REKEY = ArgumentSpec(
     {
         "path": {"type": "str", "required": True},
         "recipients": {"type": "list", "elements": "str", "required": True, "no_log": False},
+        "metadata_recipients": {"type": "list", "elements": "str", "default": [], "no_log": False},
         "parallel": {"type": "int", "default": 4},
         **OPENS,
         **PROGRESS,
@@ -40,13 +40,15 @@ def _rekey(context: Context) -> Outcome:
         raise StoreError("recipients is empty. Give at least one public key, better two.", error="invalid_options")
     path = params["path"].rstrip("/")
     store, account = account_at(path, params)
-    recipients = one_key_each(params["recipients"])
-    done = rekey(store, account, recipients, keys(params), parallel=parallel_of(params), check=context.check_mode)
+    recipients = public_keys(params)
+    done = rekey(
+        store, account, **recipients, identities=keys(params), parallel=parallel_of(params), check=context.check_mode
+    )
     removed, postponed = 0, False
     if not context.check_mode:
         # A brief store, because a removal must not take long.
         brief, _account = account_at(path, params, brief=True)
-        removed, postponed = remove_for_others(brief, account, recipients)
+        removed, postponed = remove_for_others(brief, account, **recipients)
     values: Json = {"path": path, "sets": list(done.sets), "objects": done.objects, "bytes": done.size}
     values["old_data_left"] = postponed
     sentence = rekey_sentence(values, context.took, check=context.check_mode)

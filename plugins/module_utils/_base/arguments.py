@@ -198,7 +198,7 @@ def _list(name: str, value: t.Any, label: str) -> t.Any:
         return value
     # Some empty lists mean "all" or "not encrypted". So an entry that may be an unset variable is not just dropped.
     kept = [one for one in given if one is not None]
-    if len(kept) < len(given) and name != "exclude" and (name == "recipients" or not kept):
+    if len(kept) < len(given) and name != "exclude" and (name.endswith("recipients") or not kept):
         raise InputError(f"{label} has an empty entry, such as a lone - or an unset variable. Fill it in or remove it.")
     if not kept and isinstance(value, str) and value.strip() != "[]":
         raise InputError(f"{label} has nothing but separators. Fill it in or leave it out.")

@@ -320,13 +320,13 @@ def unstamped(document: Mapping[str, Any]) -> dict[str, Any]:
     return {name: value for name, value in document.items() if (name, value) != ("version", VERSION)}
 
 
-def too_new(document: Any, location: str, key: str = "version") -> str:
+def too_new(document: Any, location: str, key: str = "version", newest: int = VERSION) -> str:
     """The sentence that refuses a document of a newer version; empty for any other. `key`: where the version is."""
     value = document.get(key) if isinstance(document, Mapping) else None
     found = re.fullmatch(r"(?:natsops\.\w+/)?([0-9]{1,20})", str(value)) if isinstance(value, (int, str)) else None
-    if found is None or int(found[1]) <= VERSION:
+    if found is None or int(found[1]) <= newest:
         return ""
     return (
-        f"{location} has version {found[1]} of its format, and this version of the collection reads only {VERSION}."
+        f"{location} has version {found[1]} of its format, and this version of the collection reads only {newest}."
         " It was not changed. Upgrade the collection."
     )

@@ -50,6 +50,8 @@ def _or_nothing(each: s.Shape) -> s.Shape:
     return shape
 
 
+#: Each stream takes more memory in a stored set than in a set file. What can be copied must also come back.
+MOST_STORED = 4 * MOST_COST
 SHA256 = s.matching("[0-9a-f]{64}", "a SHA-256 in hexadecimal")
 _PAIR = s.record({"consumer_seq": s.count, "stream_seq": s.count})
 _FILE_FIELDS = {"name": s.one_of(*sorted(STREAM_FILES)), "size": s.count, "sha256": SHA256}
@@ -167,9 +169,9 @@ def document(content: bytes, most: int = MOST_COST) -> Json:
     return t.cast("Json", body)
 
 
-def require_known(body: t.Any, place: str, key: str = "version") -> None:
+def require_known(body: t.Any, place: str, key: str = "version", newest: int = s.VERSION) -> None:
     """Raise NewerVersionError for a document of a newer version."""
-    if sentence := too_new(body, place, key):
+    if sentence := too_new(body, place, key, newest):
         raise NewerVersionError(sentence)
 
 

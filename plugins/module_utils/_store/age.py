@@ -266,6 +266,15 @@ def decrypted(chunks: t.Iterable[bytes], identities: t.Sequence[t.Any]) -> t.Ite
         raise StoreError(f"The encrypted content is damaged: {exc}.", error="backup_invalid") from None
 
 
+def can_open(recipients: t.Sequence[str], identities: t.Sequence[t.Any]) -> bool:
+    """Whether the keys open what is encrypted for `recipients`. It tries a probe, so no damage can mislead it."""
+    # One at a time: this host may lack the plugin for another person's key.
+    for recipient in recipients if identities else ():
+        with contextlib.suppress(StoreError):
+            return any(list(decrypted(list(encrypted([b"probe"], recipients_of([recipient]))), identities)))
+    return not recipients
+
+
 # ------------------------------------------------------------
 # Runs programs that handle keys: commands that print one, and `age` for what the library pyrage cannot do.
 #

@@ -11,6 +11,7 @@ import dataclasses
 import datetime
 import typing as t
 
+from .._base.directories import temporary_directory
 from .place import Place, StoreError
 
 MIB = 1 << 20
@@ -39,6 +40,8 @@ class Store(abc.ABC):
 
     def __init__(self, place: Place) -> None:
         self.place = place
+        #: The directory for content that does not fit into memory on its way to the store or back.
+        self.temp_path = temporary_directory()
 
     @abc.abstractmethod
     def put(self, key: str, chunks: t.Iterable[bytes], size: int) -> None:

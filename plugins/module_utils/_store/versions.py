@@ -12,6 +12,7 @@ from __future__ import annotations
 import contextlib
 import datetime
 import email.utils
+import time
 import typing as t
 from concurrent.futures import ThreadPoolExecutor
 
@@ -36,6 +37,7 @@ class Locks:
         self._days = days
         self.now = datetime.datetime.now(datetime.timezone.utc).replace(microsecond=0)
         self._required = False
+        self._at = time.monotonic()
 
     @property
     def until(self) -> datetime.datetime:
@@ -50,7 +52,12 @@ class Locks:
         # A policy that limits the days counts them by the clock of the store.
         with contextlib.suppress(KeyError, TypeError, ValueError):
             self.now = email.utils.parsedate_to_datetime(answer["ResponseMetadata"]["HTTPHeaders"]["date"])
-        self._required = True
+        self._required, self._at = True, time.monotonic()
+
+    def advance(self) -> None:
+        """Let later locks count from the present, in a run that goes on for long."""
+        passed = int(time.monotonic() - self._at)
+        self.now, self._at = self.now + datetime.timedelta(seconds=passed), self._at + passed
 
     def hold(self, keys: t.Iterable[str], write: t.Callable[[list[str]], None]) -> None:
         """Lock objects, or prolong their locks.

@@ -45,7 +45,17 @@ _ABOUT_A_SERVER = ("evacuate", "node_loss", "salvage")
 # The roles of these begin with this. They connect to two sites.
 _SITES = "site_"
 # Options of jetstream_backup_copy that each place can have.
-_OF_COPIES = ("recipients", "show_names", "store", "lock_days", "lock_mode", "take_over", "resend", "keep")
+_OF_COPIES = (
+    "recipients",
+    "metadata_recipients",
+    "show_names",
+    "store",
+    "lock_days",
+    "lock_mode",
+    "take_over",
+    "resend",
+    "keep",
+)
 # Options that are logins, or commands of the user, which may have a password in them. `records` is long.
 _PRIVATE = frozenset({*CONNECTION, "system", "origin", "store", "identity_command", "argv", "kubeconfig", "records"})
 

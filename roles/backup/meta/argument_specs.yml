@@ -97,7 +97,8 @@ argument_specs:
       backup_copies:
         description:
           - Other places that get a copy of every new set. Each has C(dest), such as V(s3://bucket/prefix). It can have
-            C(recipients), C(store), C(lock_days), C(lock_mode), C(take_over) and C(resend), as in
+            C(recipients), C(metadata_recipients),
+            C(store), C(lock_days), C(lock_mode), C(take_over) and C(resend), as in
             M(natsops.jetstream.jetstream_backup_copy).
           - C(keep) says which copies stay there, with the fields of O(backup_keep). Without it, all stay.
           - With C(show_names), tools show the names of the streams there without a key.

@@ -22,6 +22,7 @@
     identity_file: "{{ __backup_there.identity_file | default(omit, true) }}"
     identity_command: "{{ __backup_there.identity_command | default(omit, true) }}"
     recipients: "{{ __backup_there.recipients | default(omit) }}"
+    metadata_recipients: "{{ __backup_there.metadata_recipients | default(omit) }}"
     show_names: "{{ __backup_there.show_names | default(omit) }}"
     lock_days: "{{ __backup_there.lock_days | default(omit) }}"
     lock_mode: "{{ __backup_there.lock_mode | default(omit) }}"

@@ -5,6 +5,7 @@
     accounts: "{{ __common_plan.facts.accounts }}"
     dest: "{{ __backup_place }}"
     recipients: "{{ __backup_copy.recipients | default([]) }}"
+    metadata_recipients: "{{ __backup_copy.metadata_recipients | default([]) }}"
     show_names: "{{ __backup_copy.show_names | default(omit) }}"
     store: "{{ __backup_copy.store | default(backup_store, true) }}"
     shard_hosts: "{{ backup_shard_hosts }}"

@@ -187,6 +187,11 @@ controller_credential_types:
           type: string
           multiline: true
           help_text: Keys of age or SSH, one per line; empty means that the copies are not encrypted
+        - id: metadata_recipients
+          label: Public keys for the metadata
+          type: string
+          multiline: true
+          help_text: One per line; their secret keys can back up, but open no messages
         - id: endpoint
           label: Address of the S3 server
           type: string
@@ -223,9 +228,11 @@ controller_credential_types:
         # A repository that is a place gets the recipients too.
         template.copies: !unsafe |
           {% set keys = (recipients | default('')).splitlines() | map('trim') | select | list -%}
+          {% set more = (metadata_recipients | default('')).splitlines() | map('trim') | select | list -%}
           {% set all = (places | default('')).split() + ([repository] if '://' in repository else []) -%}
           [{% for place in all | unique(case_sensitive=true) -%}
-          {"dest": {{ place | tojson }}, "recipients": {{ keys | tojson }}}{{ '' if loop.last else ', ' }}
+          {"dest": {{ place | tojson }},{% if more %} "metadata_recipients": {{ more | tojson }},{% endif %}
+          "recipients": {{ keys | tojson }}}{{ '' if loop.last else ', ' }}
           {%- endfor %}]
       env:
         AWS_SHARED_CREDENTIALS_FILE: !unsafe "{{ tower.filename.login }}"

@@ -34,6 +34,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._repository.remo
     sets,
     upload,
 )
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.remote.index import index_bytes, parse_index
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.remote.prune import (
     remove_for_others,
 )
@@ -176,9 +177,9 @@ def test_what_fits_at_home_fits_at_a_place() -> None:
     members = {name: Member("current", digest, current_at=moment) for name in names}
     home = set_file.content_of(set_file.SetFile("APP", moment, True, members, moment))
     files = tuple(FileDigest(name, 1000, digest) for name in ("backup.json", "manifest.json", "stream.arc.s2"))
-    index = layout.index_bytes(layout.Index(home.decode(), dict.fromkeys(names, files)))
+    index = index_bytes(layout.Index(home.decode(), dict.fromkeys(names, files)))
     place = layout.set_bytes(layout.StoredSet(FIRST, moment, True, (), files[0], files * 100))
-    assert max(cost(index), cost(place)) / layout._MOST < cost(home) / MOST_COST
+    assert max(cost(index), cost(place)) / layout.formats.MOST_STORED < cost(home) / MOST_COST
 
 
 def test_an_index_that_means_harm(account: Path, store: Store) -> None:
@@ -186,9 +187,9 @@ def test_an_index_that_means_harm(account: Path, store: Store) -> None:
     copy(account, store)
     about = layout.read_set(store, "APP", FIRST)
     index = sets.Source(store, "APP", about, []).index()
-    content = layout.index_bytes(dataclasses.replace(index, streams={"ORDERS": ()}))
+    content = index_bytes(dataclasses.replace(index, streams={"ORDERS": ()}))
     with pytest.raises(StoreError, match="ORDERS has no manifest"):
-        layout.parse_index(content, "here")
+        parse_index(content, "here")
     endless = dataclasses.replace(about.index, size=1 << 40)
     with pytest.raises(StoreError, match="more than such a file"):
         sets.Source(store, "APP", dataclasses.replace(about, index=endless), []).index()

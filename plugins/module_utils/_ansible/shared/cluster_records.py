@@ -49,7 +49,7 @@ class ClusterRecords:
         if newest is None:
             # The address may be wrong, and nothing says whether to encrypt.
             raise StoreError(f"There are no backups in {self._store.place} yet.", error="set_not_found")
-        return newest.recipients
+        return newest.all_recipients
 
     def state(self) -> LastPicture | None:
         """The saved cluster state, if there is one. Raises LastPictureError if it is unusable."""

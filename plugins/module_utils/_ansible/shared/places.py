@@ -14,7 +14,7 @@ from ..._repository.errors import PathError
 from ..._repository.local.sets import parse_moment
 from ..._repository.remote.layout import SetHead
 from ..._repository.remote.sets import set_heads
-from ..._store.age import identities_of
+from ..._store.age import identities_of, one_key_each, recipients_of
 from ..._store.opening import open_store
 from ..._store.place import Login, Place, StoreError
 from ..._store.store import Store
@@ -45,7 +45,9 @@ def account_at(address: str, params: t.Mapping[str, t.Any], *, brief: bool = Fal
 def store_at(address: str, params: t.Mapping[str, t.Any], *, brief: bool = False) -> Store:
     """The store at an address. With the option `as_of`, as it was at that moment."""
     store = open_store(address, login_of(params), brief=brief)
-    return Past(store.place, login_of(params), parse_moment(params["as_of"])) if params.get("as_of") else store
+    store = Past(store.place, login_of(params), parse_moment(params["as_of"])) if params.get("as_of") else store
+    store.temp_path = params.get("temp_path") or store.temp_path
+    return store
 
 
 def accounts_at(address: str, params: t.Mapping[str, t.Any]) -> tuple[Store, list[tuple[str, list[SetHead]]]]:
@@ -69,6 +71,23 @@ def accounts_at(address: str, params: t.Mapping[str, t.Any]) -> tuple[Store, lis
 def keys(params: t.Mapping[str, t.Any]) -> list[t.Any]:
     """The secret keys that the options name; none if there are none. Raises StoreError."""
     return identities_of(params["identity_file"], params["identity_command"])
+
+
+def public_keys(params: t.Mapping[str, t.Any]) -> dict[str, t.Any]:
+    """The options `recipients` and `metadata_recipients`, with one key in each entry. Raises StoreError."""
+    recipients, given = one_key_each(params["recipients"]), params.get("metadata_recipients") or ()
+    if given and not recipients:
+        raise StoreError(
+            "metadata_recipients needs recipients: without them, nothing is encrypted. Set both, or neither.",
+            error="invalid_options",
+        )
+    recipients_of(recipients)
+    try:
+        further = one_key_each(given)
+        recipients_of([*recipients, *further])
+    except StoreError as exc:
+        raise StoreError(exc.message.replace("recipients", "metadata_recipients", 1), error=exc.error) from None
+    return {"recipients": recipients, "metadata_recipients": further}
 
 
 def parallel_of(params: t.Mapping[str, t.Any]) -> int:

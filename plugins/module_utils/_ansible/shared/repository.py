@@ -35,7 +35,7 @@ def open_repository(address: str, params: Params, *, brief: bool = False) -> t.I
         with store_repository(address, params, brief=brief) as repository:
             yield repository
     else:
-        if odd := [name for name in ("recipients", "lock_days") if params.get(name)]:
+        if odd := [name for name in ("recipients", "metadata_recipients", "lock_days") if params.get(name)]:
             raise OptionsError(f"{odd[0]} is for a place, and path is a directory. Give it to jetstream_backup_copy.")
         yield DirectoryRepository(normal_path(address))
 

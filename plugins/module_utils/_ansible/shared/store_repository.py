@@ -13,8 +13,7 @@ from ..._repository.local.sets import parse_moment
 from ..._repository.remote.outline import scratch_account
 from ..._repository.remote.repository import StoreRepository
 from ..._repository.remote.upload import CopyOptions
-from ..._store.age import one_key_each
-from .places import account_at, keys, locks_of, login_of
+from .places import account_at, keys, locks_of, login_of, public_keys
 
 
 @contextlib.contextmanager
@@ -28,7 +27,7 @@ def store_repository(
         if params["take_over"]:
             parse_moment(params["take_over"])  # A wrong one is refused now, and not on the day when it matters.
         options = CopyOptions(
-            recipients=one_key_each(params["recipients"]),
+            **public_keys(params),
             parallel=params["parallel"],
             show_names=params["show_names"],
             locks=locks_of(store.place, params),

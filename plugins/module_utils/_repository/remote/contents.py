@@ -67,7 +67,7 @@ def needed(store: Store, account: str, wanted: str, before: str, identities: lis
     """
     if not before:
         return [(Source(store, account, choose(store, account, wanted), identities), None)]
-    moment, heads = parse_moment(before), set_heads(store, account)
+    moment, heads = parse_moment(before), set_heads(store, account, parse_moment(before))
     sources: dict[str, Source] = {}
 
     def opened(name: str) -> BackupSet:

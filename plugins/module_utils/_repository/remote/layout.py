@@ -7,10 +7,13 @@
 `<account>/sets/<set>.json` says that a set is there. It is written last. It names streams only by option.
 `<account>/data/<sha256>` is a file of a backup, under the digest of its content, so that an unchanged stream is stored
 once. With recipients, it is `<sha256>.<recipients>.age`. So data for other recipients is another object.
+
+A set has format 2 only if it needs it: for metadata recipients, for packs (`packs.py`), or in a journal (`journal.py`).
 """
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import functools
 import hashlib
@@ -18,26 +21,32 @@ import json
 import re
 import sys
 import typing as t
+from concurrent.futures import ThreadPoolExecutor
 
 from ..._base import shapes as s
-from ..._base.shapes import MOST_COST
 from ..._nats.model import Json
+from ..._snapshot.ranges import Ranges
 from ..._store.place import StoreError
 from ..._store.store import REPLACEMENT, Store, Stored
 from .. import formats
-from ..local.directory import MANIFEST
 from ..local.sets import is_set_name
 from ..manifest import FileDigest
+from . import packs
+from .coding import suffix
+from .index import RANGES
+from .index import Index as Index  # noqa: PLC0414  part of the layout
+from .journal import FORMAT, ID, MARKER, Entry, Journal
+from .journal import set_key as set_key  # noqa: PLC0414
 
-FORMAT = 1
+#: In place of the index of a point, which is in the entries of its journal.
+NO_INDEX = FileDigest("", 0, "0" * 64)
+_PARALLEL = 16
 #: What follows the first fields of a set's object.
 END_OF_HEAD = b', "index": {'
-# Each stream takes more room here than in the file of a set at home. What can be copied must also come back.
-_MOST = 4 * MOST_COST
-_OBJECT = s.record({"sha256": formats.SHA256, "size": s.count}, only=True)
+_OBJECT = s.record({"sha256": formats.SHA256, "size": s.count}, {"metadata": s.flag}, only=True)
 _SET = s.record(
     {
-        "place": s.one_of(FORMAT),
+        "place": s.one_of(1, FORMAT),
         "finished_at": s.moment,
         "complete": s.flag,
         "recipients": s.listed(s.text),
@@ -46,9 +55,12 @@ _SET = s.record(
     },
     {
         "locked": s.flag,
+        "packed": s.flag,
+        "size": s.count,
+        "packs": s.listed(s.record({"folder": s.matching(packs.FOLDER, "a folder of packs"), "numbers": RANGES})),
         "more": s.listed(_OBJECT),
         "checked": s.moment,
-        **dict.fromkeys(("hosts", "names", "tags", "needs"), s.listed(s.text)),
+        **dict.fromkeys(("hosts", "names", "tags", "needs", "metadata_recipients"), s.listed(s.text)),
     },
 )
 _HEAD = s.record(
@@ -59,8 +71,17 @@ _OWN = re.compile(
     r"data/[0-9a-f]{64}(\.[0-9a-f]{8}\.age)?|sets/\d{8}T\d{6}Z\.json|at-work/(uses|removes|writes|follows)-[0-9a-f]+"
     r"|evidence/sets/\d{8}T\d{6}Z\.(pin|unpinned|verified|(held|passed|damage)-[0-9a-f]+)"
     r"|parts/[^/]+\.json|(parts/[^/]+/)?evidence\.json|merges/[0-9a-f]{32}\.json|records(/[0-9a-f]{32}){2}"
+    rf"|records/keys|sets/{MARKER.pattern}"
+    rf"|journal/{ID}/sets/[0-9a-f]{{8}}/\d+/\d+|{packs.FOLDER}/{packs.NAME.pattern}"
 )
-_INDEX = s.record({"set_file": s.text, "streams": s.mapped(s.listed(formats.FILE))}, only=True)
+
+
+class Point(t.NamedTuple):
+    """Where a set is in a journal: its index is in the entries from `checkpoint` to `number`."""
+
+    journal: Journal
+    number: int
+    checkpoint: int
 
 
 @dataclasses.dataclass(frozen=True)
@@ -87,16 +108,67 @@ class StoredSet:
     needs: tuple[str, ...] = ()
     #: When a run without a directory last found that nothing had changed.
     checked: str = ""
+    #: Further keys for the indexes, and for the objects with the digests in `metadata`.
+    metadata_recipients: tuple[str, ...] = ()
+    metadata: frozenset[str] = frozenset()
+    #: Whether some files have no object of their own. Then `size` is that of all files.
+    packed: bool = False
+    size: int = 0
+    #: The numbered packs by their folders. These and `objects` of a point include those of the points before it.
+    packs: t.Mapping[str, Ranges] = dataclasses.field(default_factory=dict, hash=False)
+    point: Point | None = None
+
+    @property
+    def first(self) -> str:
+        """Retention keeps the sets from this name up to its own together."""
+        return self.point.journal.first if self.point else self.name
+
+    @property
+    def is_growing(self) -> bool:
+        """Whether its journal can get further points."""
+        return bool(self.point and not self.point.journal.last)
+
+    @property
+    def all_recipients(self) -> tuple[str, ...]:
+        """Who can read its metadata."""
+        return (*self.recipients, *self.metadata_recipients)
+
+    @property
+    def key_digest(self) -> str:
+        """Equal for sets that are encrypted alike."""
+        return key_digest(self.recipients, self.metadata_recipients)
+
+    def is_metadata(self, file: FileDigest) -> bool:
+        """Whether a file or an object has no message data."""
+        return is_document(file) or file.sha256 in self.metadata or file == self.index or file in self.more
+
+    def recipients_for(self, file: FileDigest) -> tuple[str, ...]:
+        """Who can read a file or an object."""
+        return self.all_recipients if self.metadata_recipients and self.is_metadata(file) else self.recipients
+
+    def name_of(self, file: FileDigest) -> str:
+        """The last part of the name of an object."""
+        return data_name(file.sha256, self.recipients_for(file))
+
+    def key(self, account: str) -> str:
+        """The object that says that the set is there."""
+        return self.point.journal.key(self.point.number) if self.point else set_key(account, self.name)
+
+    @property
+    def stored(self) -> tuple[FileDigest, ...]:
+        """All its objects below `data`."""
+        return self.objects if self.index == NO_INDEX else tuple(dict.fromkeys((*self.objects, self.index)))
 
     @property
     def files(self) -> set[str]:
         """The digests of its backups' files. Every run writes new indexes, because they have times in them."""
-        return {file.sha256 for file in self.objects} - {one.sha256 for one in (self.index, *self.more)}
+        own = {*(file.sha256 for file in self.objects), *map(folder_digest, self.packs)}
+        return own - {one.sha256 for one in (self.index, *self.more)}
 
     @property
     def data(self) -> set[str]:
         """The last parts of the names of the objects with its data."""
-        return {data_name(one.sha256, self.recipients) for one in (self.index, *self.objects)}
+        return set(map(self.name_of, self.stored))
 
 
 @dataclasses.dataclass(frozen=True)
@@ -112,12 +184,14 @@ class SetHead:
     checked: str = ""
 
 
-@dataclasses.dataclass(frozen=True)
-class Index:
-    """What is in a set: the text of its set file, and the files of each stream."""
+def folder_digest(folder: str) -> str:
+    """Stands for a folder of numbered packs among the digests of objects."""
+    return hashlib.sha256(folder.encode()).hexdigest()
 
-    set_file: str
-    streams: t.Mapping[str, tuple[FileDigest, ...]]
+
+def is_document(file: FileDigest) -> bool:
+    """Whether a file of a backup only describes it."""
+    return file.name.endswith(".json")
 
 
 def is_own(key: str) -> bool:
@@ -125,21 +199,14 @@ def is_own(key: str) -> bool:
     return bool(_OWN.fullmatch(key.partition("/")[2].removesuffix(REPLACEMENT)))
 
 
-def set_key(account: str, name: str) -> str:
-    """The object that says that a set is there."""
-    return f"{account}/sets/{name}.json"
-
-
-@functools.lru_cache(maxsize=8)
-def _digest(recipients: tuple[str, ...]) -> str:
-    # An SSH key ends with a comment.
-    keys = sorted({" ".join(one.split()[:2]) for one in recipients})
-    return hashlib.sha256("\n".join(keys).encode()).hexdigest()[:8]
+def key_digest(recipients: t.Sequence[str], metadata_recipients: t.Sequence[str]) -> str:
+    """A digest of both lists of public keys."""
+    return hashlib.sha256((suffix(recipients) + suffix((*recipients, *metadata_recipients))).encode()).hexdigest()[:8]
 
 
 def data_name(sha256: str, recipients: t.Sequence[str]) -> str:
     """The last part of `data_key`, as `stored_data` lists it. The order of the recipients does not matter."""
-    return f"{sha256}.{_digest(tuple(recipients))}.age" if recipients else sha256
+    return sha256 + suffix(recipients)
 
 
 def same_recipients(one: t.Sequence[str], other: t.Sequence[str]) -> bool:
@@ -154,24 +221,37 @@ def data_key(account: str, sha256: str, recipients: t.Sequence[str]) -> str:
 
 def set_bytes(one: StoredSet) -> bytes:
     """The content of a set's object."""
+    return json.dumps(set_json(one)).encode()
+
+
+def set_json(one: StoredSet) -> Json:
+    """The fields of a set's object."""
+    is_new = one.packed or one.metadata_recipients
     body: Json = {
-        "place": FORMAT,
+        "place": FORMAT if is_new else 1,
         "finished_at": one.finished_at,
         "complete": one.complete,
         "recipients": list(one.recipients),
-        "size": sum(each.size for each in one.objects),
+        "size": one.size if one.packed else sum(each.size for each in one.objects),
         **({"names": list(one.names)} if one.names else {}),
         **({"checked": one.checked} if one.checked else {}),
         "index": _object(one.index),
-        "objects": [_object(each) for each in one.objects],
+        "objects": [
+            _object(each) | ({"metadata": True} if is_new and each.sha256 in one.metadata else {})
+            for each in one.objects
+        ],
     }
     if one.locked:
         body["locked"] = True
+    if one.packed:
+        body["packed"] = True
+    if one.packs:
+        body["packs"] = [{"folder": folder, "numbers": numbers.pairs} for folder, numbers in one.packs.items()]
     if one.more:
         body["more"] = [_object(each) for each in one.more]
-    lists = {"hosts": one.hosts, "tags": one.tags, "needs": one.needs}
+    lists = {"hosts": one.hosts, "tags": one.tags, "needs": one.needs, "metadata_recipients": one.metadata_recipients}
     body.update((name, list(listed)) for name, listed in lists.items() if listed)
-    return json.dumps(body).encode()
+    return body
 
 
 def parse_head(content: bytes, name: str, where: str) -> SetHead:
@@ -179,7 +259,7 @@ def parse_head(content: bytes, name: str, where: str) -> SetHead:
     beginning, more, _objects = content.partition(END_OF_HEAD)
     try:
         body = formats.document(beginning + b"}" if more else content)
-        formats.require_known(body, f"{where}: the set {name}", "place")
+        formats.require_known(body, f"{where}: the set {name}", "place", FORMAT)
         s.check(body, _HEAD)
     except ValueError as exc:
         raise StoreError(f"{where}: the set {name} cannot be read: {exc}.", error="backup_invalid") from None
@@ -192,25 +272,6 @@ def _object(file: FileDigest) -> Json:
     return {"sha256": file.sha256, "size": file.size}
 
 
-def index_bytes(index: Index) -> bytes:
-    """The content of a set's index."""
-    streams = {name: [{"name": file.name, **_object(file)} for file in files] for name, files in index.streams.items()}
-    return json.dumps({"set_file": index.set_file, "streams": streams}, sort_keys=True).encode()
-
-
-def parse_index(content: bytes, where: str) -> Index:
-    """The index in an object. Raises StoreError."""
-    try:
-        body = formats.read(content, _INDEX, _MOST)
-        for name, files in body["streams"].items():
-            if not any(file["name"] == MANIFEST for file in files):
-                raise ValueError(f"the stream {name} has no manifest")
-    except ValueError as exc:
-        raise StoreError(f"{where}: the index of the set is damaged: {exc}.", error="backup_invalid") from None
-    streams = {name: tuple(FileDigest(**file) for file in files) for name, files in body["streams"].items()}
-    return Index(body["set_file"], streams)
-
-
 def write_set(store: Store, account: str, about: StoredSet) -> None:
     """Write the object of a set. It replaces an earlier one. Raises StoreError."""
     content = set_bytes(about)
@@ -218,9 +279,44 @@ def write_set(store: Store, account: str, about: StoredSet) -> None:
 
 
 def read_set(store: Store, account: str, name: str) -> StoredSet:
-    """A set by its name. Raises StoreError."""
+    """A set by its name, also a point that is not listed. Raises StoreError."""
     key = set_key(account, name)
-    return parse_set(store.read(key), name, f"{store.place}: {key}")
+    try:
+        return parse_set(store.read(key), name, f"{store.place}: {key}")
+    except StoreError as exc:
+        if exc.error not in ("store_object_missing", "backup_invalid"):
+            raise
+        listed = Catalog(store, account)
+        journal = listed.journal(max((first for first in listed.heads if first <= name), default=""))
+        if journal is None or (entry := journal.point(name)) is None:
+            raise
+    return point_of(journal, entry)
+
+
+def point_of(journal: Journal, entry: Entry) -> StoredSet:
+    """The set of an entry. Raises StoreError."""
+    own = entry.public
+    base = {} if own["base"] == entry.number else journal.entry(own["base"]).public
+    where = f"{journal.store.place}: {journal.key(entry.number)}"
+    with _readable(where):
+        body = {**base, **own, "packs": [*(base.get("packs") or ()), *(own.get("packs") or ())]}
+        found = _set_of(body, own["name"], where)
+    return dataclasses.replace(found, point=Point(journal, entry.number, own["checkpoint"]))
+
+
+def head_of(journal: Journal, entry: Entry) -> SetHead:
+    """The head of a point. Raises StoreError."""
+    base = next(journal.intact([entry.public["base"]]), entry) if entry.public.get("named") else entry
+    fields = {name: value for name, value in {**base.public, **entry.public}.items() if name != "index"}
+    return parse_head(json.dumps(fields).encode(), entry.public["name"], str(journal.store.place))
+
+
+@contextlib.contextmanager
+def _readable(where: str) -> t.Iterator[None]:
+    try:
+        yield
+    except (ValueError, TypeError) as exc:
+        raise StoreError(f"{where} cannot be read: {exc}.", error="backup_invalid") from None
 
 
 @functools.lru_cache(maxsize=1 << 16)
@@ -231,12 +327,13 @@ def _file(size: int, sha256: str) -> FileDigest:
 
 def parse_set(content: bytes, name: str, where: str) -> StoredSet:
     """The set in an object. Raises StoreError, NewerVersionError."""
-    try:
-        body = formats.document(content, _MOST)
-        formats.require_known(body, where, "place")
-        s.check(body, _SET)
-    except ValueError as exc:
-        raise StoreError(f"{where} cannot be read: {exc}.", error="backup_invalid") from None
+    with _readable(where):
+        return _set_of(formats.document(content, formats.MOST_STORED), name, where)
+
+
+def _set_of(body: Json, name: str, where: str) -> StoredSet:
+    formats.require_known(body, where, "place", FORMAT)
+    s.check(body, _SET)
     about = (body["finished_at"], body["complete"], tuple(body["recipients"]))
     names = tuple(body.get("names") or ())
     index, objects, more = (
@@ -245,13 +342,64 @@ def parse_set(content: bytes, name: str, where: str) -> StoredSet:
     )
     hosts, tags, needs = (tuple(map(sys.intern, body.get(field) or ())) for field in ("hosts", "tags", "needs"))
     locked, checked = bool(body.get("locked")), body.get("checked") or ""
-    return StoredSet(name, *about, index[0], objects, locked, more, hosts, names, tags, needs, checked)
+    return dataclasses.replace(
+        StoredSet(name, *about, index[0], objects, locked, more, hosts, names, tags, needs, checked),
+        metadata_recipients=tuple(body.get("metadata_recipients") or ()),
+        metadata=frozenset(sys.intern(one["sha256"]) for one in body["objects"] if one.get("metadata")),
+        packed=bool(body.get("packed")),
+        size=body.get("size") or 0,
+        packs={one["folder"]: Ranges(one["numbers"]) for one in body.get("packs") or ()},
+    )
+
+
+class Catalog:
+    """One listing of the sets of an account. Raises StoreError."""
+
+    def __init__(self, store: Store, account: str) -> None:
+        self._store, self._account = store, account
+        listed = {one.key.rpartition("/")[2].removesuffix(".json"): one for one in store.list(f"{account}/sets")}
+        #: The objects of sets, and the heads of journals.
+        self.objects = {name: one for name, one in sorted(listed.items()) if is_set_name(name)}
+        #: The journals that may have objects, even deleted ones.
+        self.markers = {found[1]: listed[found[0]] for found in map(MARKER.fullmatch, listed) if found}
+        self.heads = sorted({one.partition("-")[0] for one in self.markers}.intersection(self.objects))
+
+    def journal(self, first: str) -> Journal | None:
+        """The journal that begins with this set."""
+        return Journal.load(self._store, self._account, first) if first in self.heads else None
+
+    def newest_journal(self) -> Journal | None:
+        """The journal that a continuous backup may be writing."""
+        found = self.journal(max(self.heads, default=""))
+        return found if found and not found.last else None
+
+    @functools.cached_property
+    def journals(self) -> dict[str, Journal]:
+        """All journals, by their first points."""
+        with ThreadPoolExecutor(_PARALLEL) as pool:
+            return {one.first: one for one in pool.map(self.journal, self.heads) if one}
+
+    def names(self) -> list[str]:
+        """See `set_names`."""
+        points = (name for one in self.journals.values() for name in one.listed())
+        return sorted({*(self.objects.keys() - self.journals.keys()), *points})
 
 
 def set_names(store: Store, account: str) -> list[str]:
-    """The sets of an account in a store, the oldest first. One listing, nothing is downloaded."""
-    names = (one.key.rpartition("/")[2].removesuffix(".json") for one in store.list(f"{account}/sets"))
-    return sorted(filter(is_set_name, names))
+    """The sets of an account in a store, the oldest first. Of a journal, only the last point."""
+    return Catalog(store, account).names()
+
+
+def stop_journal(store: Store, account: str) -> int:
+    """Send a continuous backup to wait for the lock that the caller holds. Returns the number of the next entry."""
+    journal = Catalog(store, account).newest_journal()
+    return journal.fence() if journal else 0
+
+
+def close_journal(store: Store, account: str) -> None:
+    """Then end its journal, before a set appears that is not part of it."""
+    if journal := Catalog(store, account).newest_journal():
+        journal.close()
 
 
 def stored_objects(store: Store, account: str) -> dict[str, Stored]:

@@ -14,10 +14,12 @@ import dataclasses
 import hashlib
 import typing as t
 
+from ..._snapshot.ranges import Ranges
 from ..._store.place import StoreError
 from ..._store.store import Store
 from ..manifest import FileDigest
 from . import layout
+from .packs import numbered
 from .sets import Source
 
 
@@ -33,6 +35,7 @@ class StoredData:
         self._at_once = at_once
         self._good: dict[str, bool] = {}
         self._new: set[str] = set()
+        self._packs: dict[tuple[str, tuple[str, ...]], Ranges] = {}
         self._objects = layout.stored_objects(self.store, self.account)
         if at_once and self._objects:
             self._good = {key.rpartition("/")[2]: False for key in store.archived(f"{account}/data")}
@@ -55,24 +58,40 @@ class StoredData:
             self._good.update((key.rpartition("/")[2], False) for key in self.store.archived_among(keys))
         tags = dict(zip(about.objects, about.tags))
         # Without a short cut: later questions about single files need the answers.
-        good = [self._judge(about, file, tags.get(file, "")) for file in (*about.objects, about.index)]
-        return all(good)
+        good = [self._judge(about, file, tags.get(file, "")) for file in about.stored]
+        return all(good) and self._has_journal(about)
+
+    def _has_journal(self, about: layout.StoredSet) -> bool:
+        point = about.point
+        if point and not point.journal.segment(point.number).keys() >= set(range(point.checkpoint, point.number)):
+            return False
+        return all(self.has_packs(about, folder, numbers) for folder, numbers in about.packs.items())
+
+    def has_packs(self, about: layout.StoredSet, folder: str, numbers: Ranges) -> bool:
+        """Whether these numbered packs of a set are there."""
+        if (folder, about.recipients) not in self._packs:
+            prefix = f"{self.account}/{folder}"
+            archived = set(self.store.archived(prefix) if self._at_once else ())
+            listed = numbered(self.store, prefix, about.recipients).items()
+            self._packs[folder, about.recipients] = Ranges.of(sorted(n for n, one in listed if one.key not in archived))
+        return not numbers.without(self._packs[folder, about.recipients])
 
     def is_listed(self, about: layout.StoredSet) -> bool:
-        """The same, by names and sizes only. The tags of an old set are outdated once a later one repairs an object."""
-        return all(self._fits(file, about.recipients) for file in (*about.objects, about.index))
+        """The same, by names and sizes only. The tags of an old set are outdated once a later one repairs an object.
+
+        Numbered packs are not looked for: those of all old journals would take too long to list.
+        """
+        return all(self._fits(file, about) for file in about.stored)
 
     def _judge(self, about: layout.StoredSet, file: FileDigest, tag: str) -> bool:
-        name = layout.data_name(file.sha256, about.recipients)
+        name = about.name_of(file)
         if name not in self._good:
-            self._good[name] = self._fits(file, about.recipients) and (
-                tag in ("", self._tag(name)) or self._reads(about, file)
-            )
+            self._good[name] = self._fits(file, about) and (tag in ("", self._tag(name)) or self._reads(about, file))
         return self._good[name]
 
-    def _fits(self, file: FileDigest, recipients: t.Sequence[str]) -> bool:
-        found = self._objects.get(layout.data_name(file.sha256, recipients))
-        return found is not None and (found.size > file.size if recipients else found.size == file.size)
+    def _fits(self, file: FileDigest, about: layout.StoredSet) -> bool:
+        found = self._objects.get(about.name_of(file))
+        return found is not None and (found.size > file.size if about.recipients else found.size == file.size)
 
     def _tag(self, name: str) -> str:
         return hashlib.sha256(self._objects[name].tag.encode()).hexdigest()[:8]
@@ -87,23 +106,23 @@ class StoredData:
                 raise
             return False
 
-    def has(self, file: FileDigest, recipients: t.Sequence[str], *, resumes: bool = False) -> bool:
+    def has(self, file: FileDigest, about: layout.StoredSet, *, resumes: bool = False) -> bool:
         """Whether a new set can share an object. `resumes`: also one that no set has, because a killed run sent it."""
-        name = layout.data_name(file.sha256, recipients)
-        return self._good.get(name, resumes and self._fits(file, recipients))
+        name = about.name_of(file)
+        return self._good.get(name, resumes and self._fits(file, about))
 
     def version(self, sha256: str, recipients: t.Sequence[str]) -> str:
         """Changes whenever the object of a file is written, also with the same content. Empty if it is missing."""
         found = self._objects.get(layout.data_name(sha256, recipients))
         return f"{found.tag} {found.modified.timestamp()}" if found else ""
 
-    def is_new(self, file: FileDigest, recipients: t.Sequence[str]) -> bool:
+    def is_new(self, file: FileDigest, about: layout.StoredSet) -> bool:
         """Whether an earlier set of this run has the object."""
-        return layout.data_name(file.sha256, recipients) in self._new
+        return about.name_of(file) in self._new
 
-    def expect(self, files: t.Iterable[FileDigest], recipients: t.Sequence[str]) -> None:
+    def expect(self, files: t.Iterable[FileDigest], about: layout.StoredSet) -> None:
         """Count these files as good. In check mode they are not sent, and later sets would share them."""
-        names = [layout.data_name(file.sha256, recipients) for file in files]
+        names = list(map(about.name_of, files))
         self._new.update(names)
         self._good.update(dict.fromkeys(names, True))
 
@@ -111,9 +130,9 @@ class StoredData:
         """A set that is to appear, with the tags of its objects. Raises StoreError if the place lacks one."""
         self._objects = layout.stored_objects(self.store, self.account)
         for file in about.objects:
-            if not self._fits(file, about.recipients):
-                key = layout.data_key(self.account, file.sha256, about.recipients)
+            if not self._fits(file, about):
+                key = layout.data_key(self.account, file.sha256, about.recipients_for(file))
                 raise StoreError(f"{self.store.place} does not list {key} as it was sent. Run again.")
-        self.expect(about.objects, about.recipients)
-        tags = tuple(self._tag(layout.data_name(file.sha256, about.recipients)) for file in about.objects)
+        self.expect(about.objects, about)
+        tags = tuple(self._tag(about.name_of(file)) for file in about.objects)
         return dataclasses.replace(about, tags=tags)

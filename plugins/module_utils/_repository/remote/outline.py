@@ -151,6 +151,12 @@ class Outlines:
                 self._required[path] = sum(one.size for one in _lacking(path, own).values())
         return {path: size for path, size in self._required.items() if path in wanted}
 
+    def clear(self) -> None:
+        """Forget all sets."""
+        self._opened.clear()
+        for name in os.listdir(self.path):
+            remove_path(os.path.join(self.path, name))
+
     def index(self, name: str) -> layout.Index:
         """The index of an opened set."""
         return self._opened[name][1]

@@ -6,29 +6,37 @@
 
 from __future__ import annotations
 
+import itertools
 import os
 import typing as t
 
-from ..._base.lookup import names_in
+from ..._base.directories import remove_path
+from ..._base.files import DATA, read_pieces
+from ..._base.lookup import exists, names_in
 from ..._snapshot.report import ERROR, Problem
+from ..._store.store import MIB
 from ..checks.backup import Backup
 from ..checks.records import last_check, last_drill, with_known_damage
-from ..local.directory import CHECKED, DRILLED, TAILS
+from ..local.directory import CHECKED, DRILLED, MANIFEST, TAILS
 from ..manifest import FileDigest, Manifest, in_chain, tails_of
 from ..writer import Increment, PreviousBackups
+from .batch import Batch
 
 
 class StoredBackups(PreviousBackups):
-    """The backups of the newest set."""
+    """The backups of the newest set. Increments of up to `batched` bytes go into `batch`."""
 
     can_merge = False
     # An upload costs more than a local write, so the limit is lower than in a directory.
     small_stream = 64 << 10
 
-    def __init__(self) -> None:
+    def __init__(self, batch: Batch, batched: int) -> None:
+        self._batch, self._batched = batch, batched
         self.manifests: dict[str, Manifest] = {}
         #: The files of each stream for which the store lists all of them.
         self.files: dict[str, tuple[FileDigest, ...]] = {}
+        #: Streams whose data this run cannot encrypt for the new recipients. They begin with a full backup.
+        self.for_old_keys: set[str] = set()
 
     def glance(
         self,
@@ -47,7 +55,7 @@ class StoredBackups(PreviousBackups):
 
     def inspect(self, path: str, stream: str, level: str = "none", **_how: t.Any) -> Backup | None:  # noqa: ARG002
         """Only the listing and the records of checks show damage, at any level."""
-        if stream not in self.manifests:
+        if stream not in self.manifests or stream in self.for_old_keys:
             return None
         backup = self.described(path, self.manifests[stream])
         return with_known_damage(backup, last_check(backup))
@@ -64,8 +72,30 @@ class StoredBackups(PreviousBackups):
         manifest = self.manifests.get(os.path.basename(path))
         return bool(manifest and manifest.chain)
 
+    def extend(
+        self, backup: Backup, increment: Increment, stage: str, describe: t.Callable[[tuple[FileDigest, ...]], Manifest]
+    ) -> Manifest:
+        """A batched increment leaves no `stage`."""
+        from ..._snapshot.increments.writer import BEGIN  # noqa: PLC0415  it loads slowly
+
+        if increment.size > self._batched:
+            return super().extend(backup, increment, stage, describe)
+        before = t.cast("Manifest", backup.manifest)
+        files = list(map(in_chain, before.files))
+        chunks = read_pieces(increment.path, DATA, MIB) if increment.path else iter([increment.content])
+        if before.chain and self._batch.can_grow(files[-1]):
+            rest = itertools.chain([next(chunks)[len(BEGIN) :]], chunks)
+            files[-1] = self._batch.add(files[-1].name, rest, after=files[-1])
+        else:
+            files.append(self._batch.add(TAILS[len(tails_of(before))], chunks))
+        manifest = describe(tuple(files))
+        self._batch.take(manifest, self._batch.add_inline(MANIFEST, manifest.dump()))
+        if exists(stage):
+            remove_path(stage)
+        return manifest
+
     def append(self, backup: Backup, increment: Increment, stage: str) -> tuple[FileDigest, ...]:
-        """Each increment is a file of its own, and only that file is staged."""
+        """A large increment is a file of its own, and only that file is staged."""
         from ..local.append import write_tail  # noqa: PLC0415  it loads slowly
 
         manifest = t.cast("Manifest", backup.manifest)

@@ -16,13 +16,14 @@ from concurrent.futures import ThreadPoolExecutor
 
 from ..._base.times import SECOND, format_time, now
 from ..._store.place import MissingObjectError, StoreError
-from ..._store.store import Store
+from ..._store.store import Store, Stored
 from ..._store.versions import Locks
 from ..local.set_file import SetFile
 from ..local.sets import BackupSet
 from ..prune import Facts, Freed, Pin, Retention
 from ..records import Records
 from . import layout
+from .coding import suffix
 from .evidence import (
     FOLDER,
     HELD,
@@ -37,6 +38,7 @@ from .evidence import (
 )
 from .listing import StoredData
 from .marks import USES, Mark, removing, using
+from .points import unused
 from .records import PublicRecords, record_key
 from .results import Results, is_result
 from .sets import choose
@@ -94,38 +96,49 @@ class StoreRetention(Retention):
             results = self._results = Results(labels, lambda: holdings)
             self._lost = _damaged(holdings, sets)
             known = all_evidence(store, account, list(sets), sets[max(sets)].needs if sets else ())
-            verified = {known.verified, *labels.sets(VERIFIED)}
+            verified = set(map(self._holder, (known.verified, *labels.sets(VERIFIED))))
+            pins = sorted(labels.pins(known).items(), key=lambda item: item[1].end)
             yield Facts(
                 [BackupSet(one.name, "", SetFile("", one.finished_at, one.complete, {})) for one in sets.values()],
-                pins=labels.pins(known),
-                held=labels.sets(HELD),
+                pins={self._holder(name): pin for name, pin in pins},
+                held=set(map(self._holder, labels.sets(HELD))),
                 damaged={name: () for name, about in sets.items() if name in self._lost or results.damage(about)},
                 verified=lambda one: one.name in verified,
                 drilled=lambda one: one.name == known.drilled or results.drilled(sets[one.name]),
-                needed=lambda _asked: dict.fromkeys(known.needed, "a stream may have to be restored from it"),
+                needed=lambda _asked: dict.fromkeys(
+                    map(self._holder, known.needed), "a stream may have to be restored from it"
+                ),
                 locked=self._locked,
             )
+
+    def _holder(self, name: str) -> str:
+        """The listed set that a set stays with: for a point, the last one of its journal."""
+        later = (one.name for one in self._sets.values() if one.first <= name and (name <= one.name or one.is_growing))
+        return name if name in self._sets else next(later, name)
 
     def _locked(self, one: BackupSet) -> str:
         if not self._sets[one.name].locked:
             return ""
-        until = self._locks().locked_until(layout.set_key(self._account, one.name)).timestamp()
+        until = self._locks().locked_until(self._sets[one.name].key(self._account)).timestamp()
         return f"locked until {format_time(int(until) * SECOND)}" if until > time.time() else ""
 
     def remove(self, sets: t.Sequence[BackupSet]) -> Freed:
         store, account, kept = self._store, self._account, self._sets
         if sets:
-            store.delete([layout.set_key(account, one.name) for one in sets])
+            store.delete([layout.set_key(account, kept[one.name].first) for one in sets])
         unneeded = {each for one in sets for each in kept.pop(one.name).data}
         if self._alone is None:
             return Freed(postponed=True)
         self._remove_labels()
-        return Freed(*_remove_data(store, account, self._alone, _needed(self._holdings, kept, self._lost), unneeded))
+        needed, rest = _needed(self._holdings, kept, self._lost), unused(store, account, kept.values())
+        return Freed(*_remove_data(store, account, self._alone, needed, unneeded, rest))
 
     def _remove_labels(self) -> None:
         """Remove the labels of sets that are gone, and outdated results."""
         listed = self._labels.listed
-        gone = [name for name in listed if not is_result(name) and name.partition(".")[0] not in self._sets]
+        gone = [
+            name for name in listed if not is_result(name) and self._holder(name.partition(".")[0]) not in self._sets
+        ]
         keys = [record_key(self._account, REASONS, name.partition(".")[0]) for name in gone if name.endswith(PIN)]
         keys += (listed[name].key for name in (*gone, *self._results.outdated(self._sets.values())))
         for start in range(0, len(keys), _AT_ONCE):
@@ -186,26 +199,38 @@ def _needed(holdings: StoredData, sets: t.Mapping[str, layout.StoredSet], damage
     for about in reversed(list(sets.values())):
         needed |= about.data
         if about.name in damaged and not holdings.is_whole(about):
-            lost |= {file.sha256 for file in about.objects if not holdings.has(file, about.recipients)}
+            lost |= {file.sha256 for file in about.objects if not holdings.has(file, about)}
     return needed | {name for name in holdings.sizes if name.partition(".")[0] in lost}
 
 
-def remove_for_others(store: Store, account: str, recipients: t.Sequence[str]) -> tuple[int, bool]:
+def remove_for_others(
+    store: Store, account: str, recipients: t.Sequence[str], metadata_recipients: t.Sequence[str] = ()
+) -> tuple[int, bool]:
     """Remove the data for other recipients that no set needs. Returns the same as `_remove_data`."""
-    own = layout.data_name("", recipients)
-    others = [name for name in layout.stored_data(store, account) if not name.endswith(own)]
-    if not others:
+    sets = read_sets(store, account)
+    own, needed = suffix(recipients), {name for one in sets.values() for name in one.data}
+    # With both lists, a suffix does not tell: a key can have moved from one to the other.
+    others = {
+        name for name in layout.stored_data(store, account) if metadata_recipients or not name.endswith(own)
+    } - needed
+    if not others and not any(unused(store, account, sets.values(), rekeyed=True)):
         return 0, False
     with removing(store, account) as mark:
         if USES in mark.renew():
             return 0, True
         sets = read_sets(store, account)
         holdings = StoredData(store, account)
-        return _remove_data(store, account, mark, _needed(holdings, sets, _damaged(holdings, sets)), others)
+        needed = _needed(holdings, sets, _damaged(holdings, sets))
+        return _remove_data(store, account, mark, needed, others, unused(store, account, sets.values(), rekeyed=True))
 
 
 def _remove_data(
-    store: Store, account: str, mark: Mark, needed: t.Collection[str], unneeded: t.Collection[str]
+    store: Store,
+    account: str,
+    mark: Mark,
+    needed: t.Collection[str],
+    unneeded: t.Collection[str],
+    of_journals: t.Iterable[Stored],
 ) -> tuple[int, bool]:
     """Remove data that no set needs: that of removed sets at once, and what killed runs left after some days.
 
@@ -219,10 +244,10 @@ def _remove_data(
         name = one.key.rpartition("/")[2]
         if layout.is_own(one.key) and name not in needed and (name in unneeded or latest - one.modified > _RESUMED):
             old.append(one)
-    for start in range(0, len(old), _AT_ONCE):
+    rest = itertools.chain(old, of_journals)
+    while part := list(itertools.islice(rest, _AT_ONCE)):
         if USES in mark.renew():
             return size, True
-        part = old[start : start + _AT_ONCE]
         store.delete([one.key for one in part])
         size += sum(one.size for one in part)
     return size, False

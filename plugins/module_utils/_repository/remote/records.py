@@ -6,15 +6,19 @@
 
 from __future__ import annotations
 
+import contextlib
 import hashlib
 import json
 import typing as t
 from concurrent.futures import ThreadPoolExecutor
 
-from ..._store.age import decrypted, encrypted, recipients_of
+from ..._base.paths import CLUSTER_RECORDS
+from ..._store.age import decrypted
 from ..._store.place import MissingObjectError, StoreError
 from ..._store.store import Store
 from ..records import Records
+from .coding import sealed, suffix
+from .layout import is_own
 
 _AGE = b"age-encryption.org/"
 _PARALLEL = 16
@@ -77,8 +81,8 @@ class PrivateRecords(Records):
         return dict(sorted(self._open(folder, *one) for one in self._objects.read_all(_hash(folder)).items()))
 
     def write(self, folder: str, name: str, content: bytes) -> None:
-        chunks, keys = [json.dumps(name).encode(), b"\n", content], recipients_of(self._recipients())
-        self._objects.write(_hash(folder), _hash(name), b"".join(encrypted(chunks, keys) if keys else chunks))
+        chunks = sealed([json.dumps(name).encode(), b"\n", content], self._recipients())
+        self._objects.write(_hash(folder), _hash(name), b"".join(chunks))
 
     def delete(self, folder: str, name: str) -> None:
         self._objects.delete(_hash(folder), _hash(name))
@@ -103,6 +107,41 @@ class PrivateRecords(Records):
                 error="backup_invalid",
             )
         return name, content
+
+
+def rekey_records(store: Store, account: str, recipients: t.Sequence[str], identities: list[t.Any]) -> None:
+    """Encrypt for `recipients` those private records of an account and of its cluster that `identities` open."""
+    _rekey(store, account, recipients, identities)
+    try:
+        _rekey(store, CLUSTER_RECORDS, recipients, identities)
+    except StoreError as exc:
+        if exc.error != "store_denied":  # a user can be confined to one account
+            raise
+
+
+def _rekey(store: Store, prefix: str, recipients: t.Sequence[str], identities: list[t.Any]) -> None:
+    def listed() -> dict[str, str]:
+        found = store.list(f"{prefix}/records")
+        return {one.key: one.tag for one in found if one.size and is_own(one.key) and not one.key.endswith("/keys")}
+
+    def state() -> bytes:
+        return _hash(json.dumps([suffix(recipients), listed()], sort_keys=True)).encode()
+
+    # An age file does not name its recipients. So an object notes for which records the work is done.
+    notes, keys, skipped = PublicRecords(store, prefix), listed(), False
+    if not keys or notes.read("records", "keys") == state():
+        return
+    for key in keys:
+        content = store.read(key)
+        with contextlib.suppress(StoreError):
+            if identities and content.startswith(_AGE):
+                content = b"".join(decrypted([content], identities))
+        if content.startswith(_AGE):
+            skipped = True
+        elif content:
+            store.put(key, sealed([content], recipients), len(content))
+    if not skipped:
+        notes.write("records", "keys", state())
 
 
 def record_key(prefix: str, folder: str, name: str) -> str:

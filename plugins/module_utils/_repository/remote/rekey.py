@@ -15,14 +15,21 @@ import dataclasses
 import functools
 import typing as t
 
+from ..._snapshot.ranges import Ranges
 from ..._store.age import recipients_of
 from ..._store.place import StoreError
 from ..._store.store import Store
+from ..repository import never
 from . import layout
+from .coding import sealed
 from .inherited import CLOSED
+from .journal import Entry, Journal
 from .listing import StoredData
-from .marks import using
+from .marks import Mark, using, writing
+from .packs import Packed, numbered, put_numbered
+from .parallel import side_by_side
 from .prune import read_sets, require_sets
+from .records import rekey_records
 from .sending import store_data
 from .sets import Source
 
@@ -41,63 +48,124 @@ class Rekeyed:
 
 
 def rekey(
-    store: Store, account: str, recipients: t.Sequence[str], identities: list[t.Any], *, parallel: int, check: bool
+    store: Store,
+    account: str,
+    recipients: t.Sequence[str],
+    identities: list[t.Any],
+    *,
+    parallel: int,
+    check: bool,
+    metadata_recipients: t.Sequence[str] = (),
 ) -> Rekeyed:
-    """Encrypt all sets for `recipients`, the newest first. The old data stays. Raises StoreError.
+    """Encrypt the records and all sets for `recipients`, the newest first. The old data stays. Raises StoreError.
 
     If `identities` cannot open one of the sets, nothing is changed. A damaged set does not stop the others.
     """
     require_sets(store, account)
     recipients_of(recipients)  # An invalid one ends the run before anything is sent.
-    old, holdings, failures = _look(store, account, recipients)
-    for one in {layout.data_name("", one.recipients): one for one in reversed(old)}.values():
-        _require_key(Source(store, account, one, identities, holdings.sizes))
-    done, objects, size = [], 0, 0
+    keys = layout.key_digest(recipients, metadata_recipients)
+    old, holdings, failures = _look(store, account, keys)
+    for one in {one.key_digest: one for one in reversed(old)}.values():
+        _require_key(Source(store, account, one, identities, holdings.sizes), recipients)
+    if not check:
+        rekey_records(store, account, (*recipients, *metadata_recipients), identities)
+        if any(one.is_growing for one in old):
+            with writing(store, account, never):
+                layout.stop_journal(store, account)
+                layout.close_journal(store, account)
+    done: list[str] = []
+    sent: dict[str, int] = {}
     with using(store, account) if old and not check else contextlib.nullcontext() as mark:
         if mark is not None:  # a run that has just ended can have removed some
-            old, holdings, failures = _look(store, account, recipients)
+            old, holdings, failures = _look(store, account, keys)
         for one in old:
-            files = tuple(dict.fromkeys((*one.objects, one.index)))
-            # An object with the new name that no set has seen can be anything.
-            missing = [file for file in files if not holdings.has(file, recipients)]
-            if mark is None:
-                holdings.expect(missing, recipients)
-            else:
-                source = Source(store, account, one, identities, holdings.sizes)
-                readers = {file.sha256: functools.partial(source.chunks, file) for file in missing}
-                new = dataclasses.replace(one, recipients=tuple(recipients), objects=files)
-                try:
-                    new = store_data(holdings, new, readers, missing, parallel, None)
-                except StoreError as exc:
-                    if exc.error not in CLOSED:
-                        raise
-                    failures.append(
-                        StoreError(f"The set {one.name} keeps its old keys. {exc.message}", error=exc.error)
-                    )
-                    continue
-                mark.renew()
-                layout.write_set(store, account, new)
-            done.append(one.name)
-            objects, size = objects + len(missing), size + sum(file.size for file in missing)
-    return Rekeyed(tuple(reversed(done)), objects, size, failures[0] if failures else None)
+            source = Source(store, account, one, identities, holdings.sizes)
+            new = dataclasses.replace(
+                one, recipients=tuple(recipients), metadata_recipients=tuple(metadata_recipients), objects=one.stored
+            )
+            try:
+                sent.update(_rekey_set(source, new, holdings, mark, parallel))
+                done.append(one.name)
+            except StoreError as exc:
+                if exc.error not in CLOSED:
+                    raise
+                failures.append(StoreError(f"The set {one.name} keeps its old keys. {exc.message}", error=exc.error))
+    return Rekeyed(tuple(reversed(done)), len(sent), sum(sent.values()), failures[0] if failures else None)
 
 
-def _require_key(source: Source) -> None:
+def _rekey_set(
+    source: Source, new: layout.StoredSet, holdings: StoredData, mark: Mark | None, parallel: int
+) -> dict[str, int]:
+    """Returns the sizes of what is sent. Without `mark`, nothing is."""
+    store, account = source.store, source.account
+    if mark and new.is_growing:
+        raise StoreError("A continuous backup still writes for them. Change its recipients first.", error="wrong_key")
+    if new.metadata_recipients or new.point:
+        documents = {one.sha256 for own in source.index().streams.values() for one in own if layout.is_document(one)}
+        new = dataclasses.replace(new, metadata=new.metadata | documents)
+    # An object with the new name that no set has seen can be anything.
+    missing = [
+        one for one in new.objects if not holdings.has(one, new) and new.name_of(one) != source.about.name_of(one)
+    ]
+    packs: dict[str, int] = {}
+    for folder, numbers in new.packs.items():
+        there = Ranges.of(sorted(numbered(store, f"{account}/{folder}", new.recipients)))
+        if lacking := numbers.without(there):
+            packs.update(source.packs(Packed(folder, numbers=lacking)))
+
+    def copy_pack(key: str, _counted: object) -> None:
+        folder, _slash, name = key.rpartition("/")
+        content = source.opened(store.chunks(key, packs[key]), key)
+        put_numbered(store, folder, int(name.partition("-")[0]), content, new.recipients)
+
+    if mark is None:
+        holdings.expect(missing, new)
+    else:
+        readers = {file.sha256: functools.partial(source.chunks, file) for file in missing}
+        new = store_data(holdings, new, readers, missing, parallel, None)
+        side_by_side(copy_pack, packs, parallel)
+        if new.point:
+            _copy_entries(source, new, new.point.journal, parallel)
+        mark.renew()
+        if new.point:
+            new.point.journal.updated(keys=new.key_digest)
+        else:
+            layout.write_set(store, account, new)
+    return {**packs, **{file.sha256: file.size for file in missing}}
+
+
+def _copy_entries(source: Source, new: layout.StoredSet, old: Journal, parallel: int) -> None:
+    journal = dataclasses.replace(old, keys=new.key_digest)
+    tags = {file.sha256: tag for file, tag in zip(new.objects, new.tags)}
+
+    def copy(number: int, _counted: object) -> None:
+        for entry in old.intact([number]):
+            public = {**entry.public, "recipients": new.recipients, "metadata_recipients": new.metadata_recipients}
+            if "objects" in public:
+                public["tags"] = [tags.get(one.sha256, "") for one in layout.point_of(old, entry).objects]
+            index = b"".join(sealed(source.opened([entry.content], old.key(number)), new.all_recipients))
+            content = Entry(number, public, index).dump()
+            source.store.put(journal.key(number), [content], len(content))
+
+    side_by_side(copy, range(old.end + 1), parallel)
+
+
+def _require_key(source: Source, recipients: t.Sequence[str]) -> None:
     try:
         source.index()
     except StoreError as exc:
         if exc.error != "backup_invalid":  # that is reported with its set
             raise
+    if not layout.same_recipients(source.about.recipients, recipients):
+        source.require_data_key()
 
 
-def _look(
-    store: Store, account: str, recipients: t.Sequence[str]
-) -> tuple[list[layout.StoredSet], StoredData, list[StoreError]]:
+def _look(store: Store, account: str, keys: str) -> tuple[list[layout.StoredSet], StoredData, list[StoreError]]:
     """The sets for other recipients, the newest first, and an error if the newest of all is done but damaged."""
     sets = list(read_sets(store, account).values())[::-1]
     holdings, old, failures = StoredData(store, account), [], []
     for one in sets:
-        if not layout.same_recipients(one.recipients, recipients):
+        if one.key_digest != keys:
             old.append(one)
         elif not holdings.is_whole(one) and one is sets[0]:
             text = f"{store.place}: the set {one.name} has lost data there. Make a backup and copy it, then run again."

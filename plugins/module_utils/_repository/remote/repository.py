@@ -21,6 +21,7 @@ from ..writer import SetWriter
 from . import layout
 from .contents import too_early
 from .inherited import Heir
+from .journal_writer import JournalWriter
 from .marks import Turns, using, writing
 from .outline import Outlines
 from .prune import StoreRetention
@@ -51,18 +52,23 @@ class StoreRepository(Repository):
         self._options = options or CopyOptions(recipients=(), parallel=1)
         self._turns: Turns | None = None
         self.address, self.path = f"{store.place}/{self._account}", path
-        self.records = PrivateRecords(store, self._account, lambda: self._recipients, self._keys)
+        self.records = PrivateRecords(
+            store,
+            self._account,
+            lambda: (*self._encryption.recipients, *self._encryption.metadata_recipients),
+            self._keys,
+        )
         self.public_records = PublicRecords(store, self._account)
         self.retention = StoreRetention(
             store, self._account, self.records, lambda: Locks(store.place, login or Login())
         )
 
     @functools.cached_property
-    def _recipients(self) -> t.Sequence[str]:
+    def _encryption(self) -> CopyOptions | layout.StoredSet:
         """Runs without the option, such as restores, encrypt for the recipients of the newest set."""
         if self._options.recipients or not self.set_names():
-            return self._options.recipients
-        return choose(self._store, self._account, LATEST).recipients
+            return self._options
+        return choose(self._store, self._account, LATEST)
 
     def set_names(self) -> list[str]:
         return layout.set_names(self._store, self._account)
@@ -73,7 +79,7 @@ class StoreRepository(Repository):
         return self._outlines.open(source, streams)
 
     def open_moment(self, before: str) -> AsOf:
-        moment, heads = parse_moment(before), set_heads(self._store, self._account)
+        moment, heads = parse_moment(before), set_heads(self._store, self._account, parse_moment(before))
         earlier = [one.name for one in heads if parse_moment(one.finished_at) <= moment]
         chosen = self.open_set(earlier[-1], ()) if earlier else None
         later = (self.open_set(one.name, ()) for one in heads if parse_moment(one.finished_at) > moment)
@@ -91,12 +97,17 @@ class StoreRepository(Repository):
     def reading(self) -> t.ContextManager[object]:
         return using(self._store, self._account, required=False)
 
-    def lock(self, stop: Stop = never) -> t.ContextManager[object]:
-        return writing(self._store, self._account, stop)
+    @contextlib.contextmanager
+    def lock(self, stop: Stop = never) -> t.Iterator[None]:
+        with writing(self._store, self._account, stop):
+            layout.stop_journal(self._store, self._account)
+            yield
 
     def writer(self, *, check: bool, given_up: t.Sequence[str] = (), continuous: bool = False) -> SetWriter:
         options, heir = dataclasses.replace(self._options, check=check), Heir(self._keys, given_up)
-        return StoreWriter(self._outlines, options, heir, self._turns if continuous else None)
+        if continuous:
+            return JournalWriter(self._outlines, options, heir, self._turns or Turns(self._store, self._account, 0))
+        return StoreWriter(self._outlines, options, heir)
 
     def following(self, patience: float, stop: Stop = never) -> t.ContextManager[object]:  # noqa: ARG002
         self._turns = Turns(self._store, self._account, patience)

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
+import functools
 import hashlib
 import os
 import typing as t
@@ -24,7 +25,10 @@ from ..local.sets import BackupSet
 from ..manifest import FileDigest, load_manifest
 from ..selection import Shard
 from . import layout
+from .index import index_bytes, parse_index
+from .journal import marker_key
 from .listing import StoredData
+from .packs import numbered
 from .parallel import Counted, side_by_side
 
 Reader = t.Callable[[], t.Iterator[bytes]]
@@ -94,7 +98,7 @@ def contents_of(one: BackupSet, shard: Shard | None = None) -> tuple[Content, li
 
 def index_of(set_file: bytes, streams: t.Mapping[str, tuple[FileDigest, ...]]) -> Content:
     """The index of a set."""
-    raw = layout.index_bytes(layout.Index(set_file.decode("utf-8"), streams))
+    raw = index_bytes(layout.Index(set_file.decode("utf-8"), streams))
     return Content(FileDigest("", len(raw), hashlib.sha256(raw).hexdigest()), content=raw)
 
 
@@ -119,23 +123,23 @@ def send(
     store: Store,
     account: str,
     files: t.Sequence[tuple[FileDigest, Reader]],
-    recipients: t.Sequence[str],
+    about: layout.StoredSet,
     parallel: int,
     *,
     shown: bool = True,
 ) -> None:
     """Send files, each with what reads it, several at a time. The first failure ends the others, and is raised.
 
-    `shown`: the live progress counts each file.
+    They are encrypted like the set `about`. `shown`: the live progress counts each file.
     """
-    keys = recipients_of(recipients)
+    keys_of = functools.lru_cache(recipients_of)
 
     def send_one(one: tuple[FileDigest, Reader], counted: Counted) -> None:
         file, read = one
         name = f"{account}/{file.sha256[:12]}"
         with meter.stream(name, file.size) if shown else contextlib.nullcontext():
             chunks = counted(read(), name)
-            key = layout.data_key(account, file.sha256, recipients)
+            key, keys = f"{account}/data/{about.name_of(file)}", keys_of(about.recipients_for(file))
             store.put(key, encrypted(chunks, keys) if keys else chunks, file.size)
 
     meter.plan([file.size for file, _read in files if shown])
@@ -150,21 +154,47 @@ def store_data(
     parallel: int,
     locks: Locks | None,
 ) -> layout.StoredSet:
-    """Send what a set lacks, and lock all its data. Returns the set as it may appear. `readers`: by digest."""
+    """Send what a set lacks, and lock all its data. Returns the set as it may appear.
+
+    `readers`: by digest. An object without one is copied within the store if its lock has another mode.
+    """
+
+    def key(file: FileDigest) -> str:
+        return f"{holdings.account}/data/{about.name_of(file)}"
 
     def write(files: t.Sequence[FileDigest]) -> None:
-        pairs = [(file, readers[file.sha256]) for file in files]
-        send(holdings.store, holdings.account, pairs, about.recipients, parallel)
+        pairs = [(file, readers[file.sha256]) for file in files if file.sha256 in readers]
+        send(holdings.store, holdings.account, pairs, about, parallel)
+        rewrite(holdings.store, [key(file) for file in files if file.sha256 not in readers])
 
     write(missing)
     if locks is not None:
-        by_key = {layout.data_key(holdings.account, file.sha256, about.recipients): file for file in about.objects}
-        locks.hold(by_key, lambda keys: write([by_key[key] for key in keys]))
+        by_key = {key(file): file for file in about.objects}
+        locks.hold(by_key, lambda keys: write([by_key[one] for one in keys]))
     return holdings.seen(about)
+
+
+def rewrite(store: Store, keys: t.Iterable[str]) -> None:
+    """Store objects again as they are, so that the new versions can get another lock. That needs no key."""
+    for key in keys:
+        size = store.size(key)
+        store.put(key, store.chunks(key, size), size)
+
+
+def lock(store: Store, keys: t.Iterable[str], locks: Locks) -> None:
+    """Lock objects, whatever lock they have."""
+    locks.hold(keys, functools.partial(rewrite, store))
 
 
 def lock_set(store: Store, account: str, about: layout.StoredSet, locks: Locks) -> None:
     """Lock the object of a set, after its data: the next run takes a locked set for one whose data is locked."""
+    for folder, numbers in about.packs.items():
+        packs = numbered(store, f"{account}/{folder}", about.recipients)
+        lock(store, [one.key for number, one in packs.items() if number in numbers], locks)
+    if point := about.point:
+        lock(store, [about.key(account), layout.set_key(account, about.first)], locks)
+        lock(store, [marker_key(account, point.journal.id)], locks)
+        return
     marked = dataclasses.replace(about, locked=True)
     if not about.locked:  # a prune asks for the lock only if the set says that it has one
         layout.write_set(store, account, marked)
@@ -172,15 +202,29 @@ def lock_set(store: Store, account: str, about: layout.StoredSet, locks: Locks) 
 
 
 def described(
-    one: BackupSet, index: Content, contents: t.Sequence[Content], recipients: t.Sequence[str], *, locked: bool
+    one: BackupSet,
+    index: Content,
+    contents: t.Sequence[Content],
+    recipients: t.Sequence[str],
+    metadata_recipients: t.Sequence[str] = (),
+    *,
+    locked: bool,
 ) -> layout.StoredSet:
     """What a store shows of a set."""
     objects = tuple(dataclasses.replace(each.digest, name="") for each in contents)
     return layout.StoredSet(
-        one.name, one.finished_at, one.complete, tuple(recipients), index.digest, objects, locked=locked
+        one.name,
+        one.finished_at,
+        one.complete,
+        tuple(recipients),
+        index.digest,
+        objects,
+        locked=locked,
+        metadata_recipients=tuple(metadata_recipients),
+        metadata=frozenset(each.digest.sha256 for each in contents if layout.is_document(each.digest)),
     )
 
 
 def with_names(about: layout.StoredSet, index: Content) -> layout.StoredSet:
     """The set with the names of its streams, which anybody can then read."""
-    return dataclasses.replace(about, names=tuple(sorted(layout.parse_index(index.content, about.name).streams)))
+    return dataclasses.replace(about, names=tuple(sorted(parse_index(index.content, about.name).streams)))

@@ -6,20 +6,27 @@
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
+import datetime
+import functools
 import hashlib
 import typing as t
 from concurrent.futures import ThreadPoolExecutor
 
-from ..._store.age import decrypted
+from ..._store.age import can_open, decrypted
 from ..._store.place import MissingObjectError, StoreError
 from ..._store.store import DOCUMENT, Store, Stored
 from ..errors import PathError
 from ..local.directory import MANIFEST
 from ..local.set_file import SetFile, content_of, parse
-from ..local.sets import LATEST, is_set_name
+from ..local.sets import LATEST, is_set_name, parse_moment
 from ..manifest import FileDigest, Manifest
 from . import layout
+from .coding import damaged, decompressed, lacks
+from .index import parse_index
+from .journal import Journal
+from .packs import Packed, Unpacked, numbered
 
 # Requests at once. Each waits for the network most of the time.
 _PARALLEL = 16
@@ -31,12 +38,14 @@ def choose(store: Store, account: str, wanted: str) -> layout.StoredSet:
     """The set of this name, or the newest one. Raises PathError that names the sets there are."""
     names = layout.set_names(store, account)
     name = names[-1] if names and wanted == LATEST else wanted
-    if name not in names:
-        there = ", ".join(names[-10:]) or "none"
-        raise PathError(
-            f"There is no set {wanted!r} of {account} in {store.place}; there are: {there}.", error="set_not_found"
-        )
-    return layout.read_set(store, account, name)
+    # Most points of a journal are not listed.
+    with contextlib.suppress(MissingObjectError):
+        if is_set_name(name):
+            return layout.read_set(store, account, name)
+    there = ", ".join(names[-10:]) or "none"
+    raise PathError(
+        f"There is no set {wanted!r} of {account} in {store.place}; there are: {there}.", error="set_not_found"
+    )
 
 
 @dataclasses.dataclass
@@ -50,6 +59,7 @@ class Source:
     sizes: t.Mapping[str, int] | None = None
 
     def __post_init__(self) -> None:
+        self._folders: dict[str, dict[int, Stored]] = {}
         if self.about.recipients and not self.identities:
             keys = ", ".join(f"{one[:16]}..." for one in self.about.recipients)
             raise StoreError(
@@ -58,10 +68,45 @@ class Source:
                 error="wrong_key",
             )
 
+    @functools.cached_property
+    def opens_data(self) -> bool:
+        """Whether keys that open the index also open the message data."""
+        return not self.about.metadata_recipients or can_open(self.about.recipients, self.identities)
+
+    def require_data_key(self) -> None:
+        """Raise StoreError unless `opens_data`. It sends no request."""
+        if not self.opens_data:
+            raise StoreError(
+                f"This key cannot open the messages in the set {self.about.name}: a key of metadata_recipients opens"
+                " only manifests and indexes. Set identity_file to the secret key of one of its recipients.",
+                error="wrong_key",
+            )
+
     def index(self) -> layout.Index:
         """The list of the set's streams. Raises StoreError."""
-        where, indexes = f"{self.store.place}: {self.about.name}", (self.about.index, *self.about.more)
-        return _joined([layout.parse_index(self.read(one), where) for one in indexes], where)
+        return self._index
+
+    @functools.cached_property
+    def _index(self) -> layout.Index:
+        where, point = f"{self.store.place}: {self.about.name}", self.about.point
+        if point is None:
+            return _joined([parse_index(self.read(one), where) for one in (self.about.index, *self.about.more)], where)
+
+        def content(number: int) -> bytes:
+            return b"".join(self.opened([point.journal.entry(number).content], point.journal.key(number)))
+
+        with ThreadPoolExecutor(_PARALLEL) as pool:
+            checkpoint, *changes = pool.map(content, range(point.checkpoint, point.number + 1))
+        return parse_index(checkpoint, where, changes)
+
+    def opened(self, chunks: t.Iterable[bytes], key: str) -> t.Iterator[bytes]:
+        """The chunks of an object, decrypted if the set is encrypted."""
+        try:
+            yield from decrypted(chunks, self.identities) if self.about.recipients else chunks
+        except StoreError as exc:
+            if exc.error != "backup_invalid":
+                raise
+            raise damaged(f"{self.store.place}: {key}") from None
 
     def read(self, file: FileDigest) -> bytes:
         """The content of a small file."""
@@ -75,11 +120,16 @@ class Source:
 
     def chunks(self, file: FileDigest, *, hashed: bool = True) -> t.Iterator[bytes]:
         """The content of a file. Raises StoreError at its end unless it has its size, and if `hashed` its digest."""
-        encrypted = bool(self.about.recipients)
-        key = layout.data_key(self.account, file.sha256, self.about.recipients)
-        chunks = self.store.chunks(key, self._size(key))
+        if not self.about.is_metadata(file):
+            self.require_data_key()
+        where = self._location(file)
+        if where is None:
+            name, chunks = self._key(file), self._object(self._key(file), self._size(self._key(file)))
+        else:
+            name = f"{file.name} in the set {self.about.name}"
+            chunks = iter([where]) if isinstance(where, bytes) else self._unpacked(where, file.size)
         digest, size = hashlib.sha256(), 0
-        for chunk in decrypted(chunks, self.identities) if encrypted else chunks:
+        for chunk in chunks:
             if hashed:
                 digest.update(chunk)
             size += len(chunk)
@@ -87,28 +137,69 @@ class Source:
                 break
             yield chunk
         if size != file.size or (hashed and digest.hexdigest() != file.sha256):
-            raise StoreError(
-                f"{self.store.place}: {key} is damaged. Use another set or place. If the bucket keeps versions,"
-                " as_of can bring back the earlier content.",
-                error="backup_invalid",
-            )
+            raise damaged(f"{self.store.place}: {name}")
 
     def require(self, files: t.Iterable[FileDigest]) -> None:
         """Raise StoreError if `chunks` is certain to fail for one of these files. Reads no message data."""
         for file in files:
-            self._size(layout.data_key(self.account, file.sha256, self.about.recipients))
+            if not self.about.is_metadata(file):
+                self.require_data_key()
+            where = self._location(file)
+            if where is None and self._size(self._key(file)) < file.size:
+                raise damaged(f"{self.store.place}: {self._key(file)}")
+            if isinstance(where, Packed):
+                self.packs(where)
+
+    def anchor(self, file: FileDigest) -> str:
+        """What stands for a data file in `StoredSet.files`: its own digest, or that of its packs."""
+        where = self._location(file)
+        if not isinstance(where, Packed):
+            return file.sha256
+        return layout.folder_digest(where.source) if where.numbers else where.source
+
+    def _location(self, file: FileDigest) -> bytes | Packed | None:
+        """Its content if the index has it, or its packs. Objects, such as the index itself, have no names."""
+        if not (self.about.packed and file.name):
+            return None
+        return self._index.inline.get(file.sha256) or self._index.packed.get(file.sha256)
+
+    def packs(self, where: Packed) -> dict[str, int]:
+        """The keys and sizes of packs. Raises StoreError if one is missing."""
+        if not where.numbers:
+            key = layout.data_key(self.account, where.source, self.about.recipients)
+            return {key: self._size(key)}
+        folder = f"{self.account}/{where.source}"
+        if folder not in self._folders:
+            self._folders[folder] = numbered(self.store, folder, self.about.recipients)
+        try:
+            return {one.key: one.size for one in map(self._folders[folder].__getitem__, where.numbers.each())}
+        except KeyError as exc:
+            raise lacks(self.store.place, f"an intact pack {exc} in {folder}") from None
+
+    def _unpacked(self, where: Packed, size: int) -> t.Iterator[bytes]:
+        sizes = self.packs(where)
+        if not where.member:
+            key = next(iter(sizes))
+            return decompressed(self._object(key, sizes[key]), f"{self.store.place}: {key}")
+        unpacked, source = Unpacked.of(self.store), f"{self.account}/{where.source}"
+        unpacked.load(source, sizes, lambda key: self._object(key, sizes[key]))
+        return unpacked.chunks(source, where.member, size)
+
+    def _object(self, key: str, size: int) -> t.Iterator[bytes]:
+        return self.opened(self.store.chunks(key, size), key)
+
+    def _key(self, file: FileDigest) -> str:
+        return f"{self.account}/data/{self.about.name_of(file)}"
 
     def _size(self, key: str) -> int:
-        if self.sizes is None:
-            return self.store.size(key)
-        size = self.sizes.get(key.rpartition("/")[2])
-        if size is None:
-            raise StoreError(
-                f"{self.store.place} lacks {key}, which the set needs. Use another set. If the bucket keeps versions,"
-                " as_of can bring it back.",
-                error="backup_invalid",
-            )
-        return size
+        size = None if self.sizes is None else self.sizes.get(key.rpartition("/")[2])
+        try:
+            # A continuous backup can have added it since the listing.
+            return self.store.size(key) if size is None else size
+        except MissingObjectError:
+            if self.sizes is None:
+                raise
+            raise lacks(self.store.place, key) from None
 
 
 def _joined(indexes: t.Sequence[layout.Index], where: str) -> layout.Index:
@@ -140,12 +231,22 @@ class Documents(t.NamedTuple):
     manifests: dict[str, Manifest]
 
 
-def set_heads(store: Store, account: str) -> list[layout.SetHead]:
+def set_heads(store: Store, account: str, around: datetime.datetime | None = None) -> list[layout.SetHead]:
     """The sets of an account, the oldest first, except those that another run has just removed. Raises StoreError.
 
-    Reads only the beginning of each.
+    Reads only the beginning of each. `around`: also the points of journals that a restore to this time needs.
     """
-    found = {one.key.rpartition("/")[2].removesuffix(".json"): one for one in store.list(f"{account}/sets")}
+    catalog = layout.Catalog(store, account)
+    journals = catalog.journals
+    # The time can be within the first interval of the next journal.
+    earlier = sum(parse_moment(first) <= around for first in journals) if around else 0
+    near = list(journals)[max(earlier - 2, 0) : earlier + 1]
+
+    def points(journal: Journal) -> list[layout.SetHead]:
+        # Damage at the end must not keep a restore from the points before it.
+        last = journal.last_where(lambda _public: True) if around else journal.entry(journal.end)
+        entries = filter(None, [*(journal.around(around) if around and journal.first in near else ()), last])
+        return [layout.head_of(journal, one) for one in entries]
 
     def head(item: tuple[str, Stored]) -> layout.SetHead | None:
         name, one = item
@@ -158,8 +259,9 @@ def set_heads(store: Store, account: str) -> list[layout.SetHead]:
         return layout.parse_head(content, name, str(store.place))
 
     with ThreadPoolExecutor(_PARALLEL) as pool:
-        heads = pool.map(head, sorted(one for one in found.items() if is_set_name(one[0])))
-        return [one for one in heads if one is not None]
+        heads = [*pool.map(head, (one for one in catalog.objects.items() if one[0] not in journals))]
+        heads += [one for some in pool.map(points, journals.values()) for one in some]
+    return sorted({one for one in heads if one is not None}, key=lambda one: one.name)
 
 
 def documents(source: Source, only: t.Container[str] | None = None) -> Documents:

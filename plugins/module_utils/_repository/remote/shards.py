@@ -69,7 +69,9 @@ def copy_part(
     # Hosts with different lists would leave out streams that each of them expects from another one.
     run = json.dumps([run, *sorted(shard.hosts)])
     index, contents = contents_of(one, shard)
-    about = described(one, index, contents, options.recipients, locked=options.locks is not None)
+    about = described(
+        one, index, contents, options.recipients, options.metadata_recipients, locked=options.locks is not None
+    )
     about = with_names(about, index) if options.show_names else about
     with contextlib.nullcontext() if options.check else using(store, account) as mark:
         holdings = StoredData(store, account, at_once=True)
@@ -78,11 +80,7 @@ def copy_part(
         last = last_sets(holdings, there)
         heir.require_streams(store, [before] if before and inherits else [], one)
         resumes = one.name in last_copy(path, place).sending and not (before and before.name == one.name)
-        lacking = [
-            file
-            for file in about.objects
-            if options.resend or not holdings.has(file, about.recipients, resumes=resumes)
-        ]
+        lacking = [file for file in about.objects if options.resend or not holdings.has(file, about, resumes=resumes)]
         copied = [Copied(one.name, len(lacking), sum(file.size for file in lacking))]
         if mark is None:
             return copied, there, []
@@ -173,9 +171,9 @@ def _publish(store: Store, account: str, shard: Shard, run: str, options: CopyOp
             parts[host] = part
     if len(parts) < len(shard.hosts):
         return [host for host in shard.hosts if host not in parts]
-    if len({layout.data_name("", one.recipients) for one in parts.values()}) > 1:
+    if len({one.key_digest for one in parts.values()}) > 1:
         raise StoreError(
-            "The hosts encrypt for different recipients. Give the same recipients on all hosts.",
+            "The hosts encrypt for different recipients. Give all the same recipients and metadata_recipients.",
             error="invalid_options",
         )
     first, *others = (parts[host] for host in shard.hosts)
@@ -187,6 +185,7 @@ def _publish(store: Store, account: str, shard: Shard, run: str, options: CopyOp
         names=tuple(sorted(name for one in parts.values() for name in one.names)),
         complete=all(one.complete for one in parts.values()),
         objects=tuple(tags),
+        metadata=frozenset(digest for one in parts.values() for digest in one.metadata),
         tags=tuple(tags.values()),
         more=tuple(one.index for one in others),
         hosts=tuple(shard.hosts),
@@ -209,11 +208,11 @@ def _publish(store: Store, account: str, shard: Shard, run: str, options: CopyOp
 def _stands_for(last: layout.StoredSet, new: layout.StoredSet, holdings: StoredData, locks: Locks | None) -> bool:
     """Whether the newest set has the same data, in the same objects, so that no new one is needed."""
     same = (last.complete, last.files) == (new.complete, new.files)
-    if not (same and layout.same_recipients(last.recipients, new.recipients) and holdings.is_whole(last)):
+    if not (same and last.key_digest == new.key_digest and holdings.is_whole(last)):
         return False
     tags = dict(zip(new.objects, new.tags))
     if any(tags.get(file, tag) != tag for file, tag in zip(last.objects, last.tags)):
         return False
     # The hosts have locked their parts. A set of an earlier run has other indexes.
-    indexes = [layout.data_key(holdings.account, one.sha256, last.recipients) for one in (last.index, *last.more)]
+    indexes = [layout.data_key(holdings.account, one.sha256, last.all_recipients) for one in (last.index, *last.more)]
     return locks is None or not locks.try_hold(indexes)

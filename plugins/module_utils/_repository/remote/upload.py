@@ -72,6 +72,12 @@ class CopyOptions:
     locks: Locks | None = None
     take_over: str = ""
     resend: bool = False
+    metadata_recipients: t.Sequence[str] = ()
+
+    @property
+    def key_digest(self) -> str:
+        """As in the sets that are written with these options."""
+        return layout.key_digest(self.recipients, self.metadata_recipients)
 
 
 def copy_sets(
@@ -144,13 +150,15 @@ class _Copy:
     def _for_others(self, whole: t.Sequence[BackupSet]) -> list[str]:
         """The newest set, if the present recipients cannot open it. Without recipients, none is decrypted."""
         about, recipients = self._seen.get(whole[-1].name) if whole else None, self._options.recipients
-        return [about.name] if about and recipients and not layout.same_recipients(about.recipients, recipients) else []
+        return [about.name] if about and recipients and about.key_digest != self._options.key_digest else []
 
     def _has_all(self, one: BackupSet) -> bool:
         """Whether a set here may replace the one of its name there. One that is not complete can be a fetched part."""
         about = self._seen[one.name]
         if about is not None and about.finished_at != one.finished_at:
             return False  # another repository gave the same name
+        if about is not None and about.point:
+            return False  # it was fetched, and cannot stand in for the earlier points of its journal
         if one.complete or about is None:
             return one.complete or one.name in self._said.sending
         try:
@@ -164,7 +172,7 @@ class _Copy:
         Returns false if the set has to be copied again for that.
         """
         locks, about = self._options.locks, self._seen[name]
-        if locks is None or about is None or self._options.check:
+        if locks is None or about is None or about.point or self._options.check:
             return True
         if always or locks.locked_until(layout.set_key(self._account, name)) < locks.now:
             if locks.try_hold([f"{self._account}/data/{each}" for each in about.data]):
@@ -191,17 +199,19 @@ class _Copy:
         return copied
 
     def _copy(self, one: BackupSet, holdings: StoredData, mark: Mark | None, needs: tuple[str, ...]) -> Copied:
-        options, recipients = self._options, self._options.recipients
+        options = self._options
         index, contents = contents_of(one)
-        about = described(one, index, contents, recipients, locked=options.locks is not None)
+        about = described(
+            one, index, contents, options.recipients, options.metadata_recipients, locked=options.locks is not None
+        )
         about = dataclasses.replace(with_names(about, index) if options.show_names else about, needs=needs)
         if options.resend:
-            missing = [file for file in about.objects if not holdings.is_new(file, recipients)]
+            missing = [file for file in about.objects if not holdings.is_new(file, about)]
         else:
             resumes = one.name in self._said.sending and one.name > self._said.newest
-            missing = [file for file in about.objects if not holdings.has(file, recipients, resumes=resumes)]
+            missing = [file for file in about.objects if not holdings.has(file, about, resumes=resumes)]
         if mark is None:
-            holdings.expect(missing, recipients)
+            holdings.expect(missing, about)
         else:
             readers = {each.digest.sha256: each.chunks for each in contents}
             about = store_data(holdings, about, readers, missing, options.parallel, options.locks)

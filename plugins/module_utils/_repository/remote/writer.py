@@ -9,6 +9,7 @@ from __future__ import annotations
 import contextlib
 import dataclasses
 import functools
+import hashlib
 import os
 import typing as t
 
@@ -18,23 +19,30 @@ from ..._base.notes import Note
 from ..._nats.model import StreamInfo
 from ..._store.age import recipients_of
 from ..._store.place import StoreError
+from ..._store.versions import Locks
 from ..errors import BackupError, InvalidBackupError
 from ..local import merge_log
+from ..local.directory import TAILS
 from ..local.set_file import SetFile, content_of
 from ..local.sets import BackupSet, parse_moment
 from ..local.stream_directory import directory_of
 from ..manifest import FileDigest, Manifest, load_manifest
 from ..writer import Claim, Inherited, SetWriter, Stop
 from . import layout
+from .batch import Batch
+from .coding import compressed
 from .evidence import keep_sets
+from .index import Files, Index, packed_bytes
 from .inherited import CLOSED, Heir
 from .listing import StoredData
-from .marks import Mark, Turns, using, writing
+from .marks import Mark, using, writing
 from .outline import Outlines
 from .ownership import moment_after, require_unused
+from .packs import Packed, Spool
+from .points import Points
 from .previous import StoredBackups
-from .records import PublicRecords
-from .sending import Reader, index_of, lock_set, send, store_data, stream_contents
+from .records import PublicRecords, rekey_records
+from .sending import Content, Reader, index_of, lock_set, send, store_data, stream_contents
 from .sets import Source
 from .upload import CopyOptions, require_other_account
 
@@ -43,23 +51,43 @@ class StoreWriter(SetWriter):
     """Writers take turns, so every set is compared with the one before it."""
 
     uploads = True
+    #: A larger increment gets an object of its own, so that a restore of other streams does not download it.
+    _BATCHED = 256 << 10
 
-    def __init__(self, outlines: Outlines, copies: CopyOptions, heir: Heir, turns: Turns | None = None) -> None:
-        self._turns = turns
+    def __init__(self, outlines: Outlines, copies: CopyOptions, heir: Heir) -> None:
         self._outlines, self._copies, self._heir = outlines, copies, heir
         self._store, self._account = outlines.store, outlines.account
-        self.previous: StoredBackups = StoredBackups()
+        self._batch = Batch(self._store)
+        #: A set that is encrypted like the new one.
+        self._keys = layout.StoredSet(
+            "",
+            "",
+            False,
+            tuple(copies.recipients),
+            layout.NO_INDEX,
+            (),
+            metadata_recipients=tuple(copies.metadata_recipients),
+        )
         self._marks: list[Mark] = []
+        self._holdings: StoredData
+        self._forget()
+
+    def _forget(self) -> None:
+        self.previous: StoredBackups = StoredBackups(self._batch, self._BATCHED)
         self._sets: dict[str, BackupSet] = {}
         self._notes: list[Note] = []
         #: The newest set that could be opened.
         self._source: Source | None = None
         #: A newer set that could not be opened although it may be intact, and why.
         self._closed: tuple[str, StoreError] | None = None
-        #: The files of each stream in the new set, and the manifests of its new backups.
-        self._files: dict[str, tuple[FileDigest, ...]] = {}
-        self._sent: dict[str, Manifest] = {}
-        self._holdings: StoredData
+        #: The newest usable set and its index, also after this writer has added one.
+        self._last: layout.StoredSet | None = None
+        self._index = Index("", {})
+        self._is_whole = False
+        #: The end of its journal, if that can go on.
+        self._points: Points | None = None
+        #: The objects that a location can name by their digests.
+        self._objects: dict[str, FileDigest] = {}
 
     @contextlib.contextmanager
     def turn(self, stop: Stop) -> t.Iterator[None]:
@@ -77,16 +105,18 @@ class StoreWriter(SetWriter):
         if not layout.set_names(store, account):
             require_unused(store, account)
         with contextlib.ExitStack() as marks:
-            if self._turns:
-                self._marks = [marks.enter_context(self._turns.take())]
-                for name in names_in(self._outlines.path):
-                    remove_path(os.path.join(self._outlines.path, name))
-                self.previous, self._sent, self._notes = StoredBackups(), {}, []
-            elif not copies.check:
-                entered = (writing(store, account, stop), using(store, account))
-                self._marks = [mark for one in entered if (mark := marks.enter_context(one))]
+            self._marks = [mark for one in self._exclusions(stop) if (mark := marks.enter_context(one))]
+            number = 0 if copies.check else layout.stop_journal(store, account)
             self._read_sets()
+            self._batch.reset(self._index)
+            last = self._last
+            if last and last.point and last.is_growing and self._is_reusable(last):
+                self._points = Points(last.point.journal, number, last)
             yield
+
+    def _exclusions(self, stop: Stop) -> list[t.ContextManager[Mark | None]]:
+        store, account = self._store, self._account
+        return [] if self._copies.check else [writing(store, account, stop), using(store, account)]
 
     def _read_sets(self) -> None:
         store, account, path = self._store, self._account, self._outlines.path
@@ -129,16 +159,31 @@ class StoreWriter(SetWriter):
                 self._notes.append(Note("repository_damaged", text, cause="set_unusable"))
         else:
             return None
-        self._source = source
-        self._holdings.is_whole(about)
-        for stream, files in self._outlines.index(name).streams.items():
+        self._source, self._last, self._index = source, about, source.index()
+        self._is_whole = self._holdings.is_whole(about)
+        self._objects = {one.sha256: one for one in about.objects}
+        for stream, files in self._index.streams.items():
             with contextlib.suppress(InvalidBackupError):
                 if manifest := load_manifest(directory_of(found.path, stream)):
                     self.previous.manifests[stream] = manifest
-                    if all(self._holdings.has(file, about.recipients) for file in files):
+                    if not self._can_encrypt(source, files):
+                        self.previous.for_old_keys.add(stream)
+                    elif all(self._has(about, file) for file in files):
                         self.previous.files[stream] = files
-        self._files = dict(self.previous.files)
         return found
+
+    def _can_encrypt(self, source: Source, files: Files) -> bool:
+        """Whether the new set can have these files for its recipients. Numbered packs are too many to encrypt again."""
+        if layout.same_recipients(source.about.recipients, self._copies.recipients):
+            return True
+        return source.opens_data and not any(self._index.packed.get(one.sha256, Packed("")).numbers for one in files)
+
+    def _has(self, about: layout.StoredSet, file: FileDigest) -> bool:
+        where = self._index.packed.get(file.sha256)
+        if where and where.numbers:
+            return self._holdings.has_packs(about, where.source, where.numbers)
+        stored = self._objects.get(where.source) if where else file
+        return file.sha256 in self._index.inline or bool(stored and self._holdings.has(stored, about))
 
     def prepare(self) -> list[Note]:
         return self._notes
@@ -170,37 +215,65 @@ class StoreWriter(SetWriter):
         where = f"the set {name} in {self._store.place}"
         return Claim(where, None if self._closed else manifests, None if taken_over else refusal)
 
+    def _is_reusable(self, last: layout.StoredSet) -> bool:
+        return last.key_digest == self._keys.key_digest and last.name == max(self._sets) and self._is_whole
+
     def needs_new_set(self) -> bool:
-        if self._source is None:
+        if (last := self._last) is None:
             return False
-        about = self._source.about
         return (
-            not layout.same_recipients(about.recipients, self._copies.recipients)
-            or about.name != max(self._sets)
-            or not self._holdings.is_whole(about)
-            or any(one.digest and name not in self._files for name, one in self._sets[about.name].streams.items())
+            not self._is_reusable(last)
+            or bool(last.point and not self._points)
+            or any(
+                one.digest and name not in self.previous.files for name, one in self._sets[last.name].streams.items()
+            )
         )
 
     def add(self, staged: str) -> None:
-        stream, recipients = os.path.basename(staged), self._copies.recipients
         manifest = t.cast("Manifest", load_manifest(staged))
         contents = stream_contents(staged, only=names_in(staged))
+        own = [one for one in contents if not self._packs(one, manifest)]
         # A new snapshot can have the digest of the damaged one, and no listing shows damage on the disks of a store.
-        repairs = self._source and self.previous.damage(directory_of(self._sets[self._source.about.name].path, stream))
-        missing = [one for one in contents if repairs or not self._holdings.has(one.digest, recipients)]
-        files = [(one.digest, one.chunks) for one in missing]
-        send(self._store, self._account, files, recipients, len(contents), shown=False)
-        self._holdings.expect((one.digest for one in missing), recipients)
-        self._files[stream], self._sent[stream] = (*manifest.files, contents[-1].digest), manifest
+        repairs = self._last and self.previous.damage(directory_of(self._sets[self._last.name].path, manifest.stream))
+        self._send(
+            [(one.digest, one.chunks) for one in own if repairs or not self._holdings.has(one.digest, self._keys)]
+        )
+        for one in own:
+            self._batch.discard(one.digest)
+        self._batch.take(manifest, contents[-1].digest)
         remove_path(staged)
+
+    def _packs(self, file: Content, manifest: Manifest) -> bool:
+        """Take a file unless it is stored as it is. A full backup is, so that other tools can restore it."""
+        if file.digest.name in TAILS:
+            self._batch.packed[file.digest.sha256] = Packed(self._send_pack(compressed(file.chunks())))
+        elif manifest.chain and layout.is_document(file.digest):
+            self._batch.add_inline(file.digest.name, b"".join(file.chunks()))
+        else:
+            return False
+        return True
+
+    def _send(self, files: t.Sequence[tuple[FileDigest, Reader]]) -> None:
+        if files:
+            send(self._store, self._account, files, self._keys, len(files), shown=False)
+            self._holdings.expect((file for file, _read in files), self._keys)
+
+    def _send_pack(self, chunks: t.Iterable[bytes]) -> str:
+        """Store a pack under its digest, and return that."""
+        spool, hasher = Spool(self._store), hashlib.sha256()
+        span = spool.write(chunks)
+        for chunk in spool.read(span):
+            hasher.update(chunk)
+        pack = self._objects[hasher.hexdigest()] = FileDigest("", len(span), hasher.hexdigest())
+        self._send([(pack, lambda: spool.read(span))])
+        return pack.sha256
 
     def keep(self, path: str, stage: str, *, checked: bool) -> str:  # noqa: ARG002 - the index names the same objects
         stream = os.path.basename(path)
-        self._sent.pop(stream, None)  # a consistent backup can fail in a later round
-        if stream not in self.previous.files:
-            return f"{self._store.place} has lost data of it"
-        self._files[stream] = self.previous.files[stream]
-        return ""
+        self._batch.backups.pop(stream, None)  # a consistent backup can fail in a later round
+        if stream in self.previous.for_old_keys:
+            return "this run cannot encrypt it for the new recipients"
+        return "" if stream in self.previous.files else f"{self._store.place} has lost data of it"
 
     def commit(self, stage: str, name: str, about: SetFile) -> None:  # noqa: ARG002 - `add` has emptied it
         self._write(name, about, new=True)
@@ -209,66 +282,99 @@ class StoreWriter(SetWriter):
         self._write(newest.name, about, new=False)
 
     def _write(self, name: str, file: SetFile, *, new: bool) -> None:
-        """Write a set: its index, the notes about older sets that it needs, and last its own object."""
-        store, account, copies = self._store, self._account, self._copies
-        streams = {stream: self._files[stream] for stream, member in file.streams.items() if member.digest}
-        index = index_of(content_of(file), streams)
-        files = {one.sha256: dataclasses.replace(one, name="") for own in streams.values() for one in own}
-        about = layout.StoredSet(
-            name,
-            file.finished_at,
-            file.complete,
-            tuple(copies.recipients),
-            index.digest,
-            (*files.values(), index.digest),
-            locked=copies.locks is not None or (not new and self._source is not None and self._source.about.locked),
-            names=tuple(sorted(streams)) if copies.show_names else (),
+        """Write a set: its pack and index, the notes about older sets that it needs, and last its own object."""
+        store, account, locks, streams = self._store, self._account, self._copies.locks, self._streams(file)
+        if self._batch.select(streams):
+            self._batch.stored_in(self._send_pack(self._batch.pack()))
+        index = self._batch.index(streams)
+        about = self._described(name, file, index)
+        if self._points and not new:
+            about = self._points.append(self._prepared(about, file, locks), file, index)
+        else:
+            content = _index_object(file, index)
+            locked = about.locked or bool(not new and self._last and self._last.locked)
+            objects = (*about.objects, content.digest)
+            about = dataclasses.replace(about, index=content.digest, objects=objects, locked=locked)
+            about = self._prepared(about, file, locks, content)
+            layout.close_journal(store, account)
+            if not new:
+                layout.write_set(store, account, about)
+            elif not store.create(layout.set_key(account, name), layout.set_bytes(about)):
+                raise BackupError(
+                    f"{store.place}/{account} got a set {name} from a host that copies there. Give each its own"
+                    " prefix.",
+                    error="store_other_repository",
+                )
+        if locks is not None:
+            lock_set(store, account, about, locks)
+        self._wrote(about, index)
+
+    def _streams(self, file: SetFile) -> dict[str, Files]:
+        """The files of each backup in the new set."""
+        files = {**self.previous.files, **{stream: own for stream, (_manifest, own) in self._batch.backups.items()}}
+        return {stream: files[stream] for stream, member in file.streams.items() if member.digest}
+
+    def _described(self, name: str, file: SetFile, index: Index) -> layout.StoredSet:
+        """What the store shows of the new set, so far without its index."""
+        files = {one.sha256: one for own in index.streams.values() for one in own}
+        own = [one for digest, one in files.items() if digest not in index.inline and digest not in index.packed]
+        packs = dict.fromkeys(self._objects[one.source] for one in index.packed.values() if not one.numbers)
+        return dataclasses.replace(
+            self._keys,
+            name=name,
+            finished_at=file.finished_at,
+            complete=file.complete,
             checked=file.checked,
+            objects=(*(FileDigest("", one.size, one.sha256) for one in own), *packs),
+            metadata=frozenset(one.sha256 for one in own if layout.is_document(one)),
+            packed=len(own) < len(files),
+            size=sum(one.size for one in files.values()),
+            packs=index.numbered_packs(),
+            locked=self._copies.locks is not None,
+            names=tuple(sorted(index.streams)) if self._copies.show_names else (),
+            needs=self._last.needs if self._last else (),
         )
-        # For other recipients, and for a lock of another mode, data at the place is written again.
-        earlier = self._source.about.files if self._source else set()
-        readers: dict[str, Reader] = {
-            digest: functools.partial(self._read, one, None if digest in earlier else about)
-            for digest, one in files.items()
-        }
-        readers[index.digest.sha256] = index.chunks
-        missing = [one for one in about.objects if not self._holdings.has(one, about.recipients)]
-        about = store_data(self._holdings, about, readers, missing, copies.parallel, copies.locks)
-        needs = self._source.about.needs if self._source else ()
-        about = dataclasses.replace(about, needs=keep_sets(store, account, add=self._needed(file), needs=needs).needed)
+
+    def _prepared(
+        self, about: layout.StoredSet, file: SetFile, locks: Locks | None, index: Content | None = None
+    ) -> layout.StoredSet:
+        """Store all that has to be there before the set appears."""
+        store, account, source = self._store, self._account, self._source
+        missing = [one for one in about.objects if not self._holdings.has(one, about)]
+        # For other recipients, stored data is encrypted again.
+        readers: dict[str, Reader] = {one.sha256: functools.partial(source.chunks, one) for one in missing if source}
+        if index:
+            readers[index.digest.sha256] = index.chunks
+        about = store_data(self._holdings, about, readers, missing, self._copies.parallel, locks)
+        if self._last and self._last.key_digest != about.key_digest:
+            rekey_records(store, account, about.all_recipients, self._heir.identities(self._last.recipients))
+        needs = keep_sets(store, account, add=self._needed(file), needs=about.needs).needed
         for mark in self._marks:
             mark.renew()
-        if not new:
-            layout.write_set(store, account, about)
-        elif not store.create(layout.set_key(account, name), layout.set_bytes(about)):
-            raise BackupError(
-                f"{store.place}/{account} got a set {name} from a host that copies there. Give each its own prefix.",
-                error="store_other_repository",
-            )
-        if copies.locks is not None:
-            lock_set(store, account, about, copies.locks)
+        return dataclasses.replace(about, needs=needs)
 
-    def _read(self, file: FileDigest, new: layout.StoredSet | None) -> t.Iterator[bytes]:
-        """A file of the `new` set, or else of the one before."""
-        source = Source(self._store, self._account, new, self._heir.identities(new.recipients)) if new else self._source
-        return t.cast("Source", source).chunks(file)
+    def _wrote(self, about: layout.StoredSet, index: Index) -> None:
+        """Make the new set the previous one."""
+        previous, new = self.previous, self._batch.backups
+        previous.manifests = {name: new[name][0] if name in new else previous.manifests[name] for name in index.streams}
+        previous.files, previous.for_old_keys = dict(index.streams), set()
+        self._last, self._index, self._is_whole, self._closed = about, index, True, None
+        self._batch.committed(index)
 
     def _needed(self, about: SetFile) -> set[str]:
         """The older sets that have messages which the new one lacks, or may lack."""
-        needed, before = _protected(about), self.previous.manifests
+        needed, before, new = _protected(about), self.previous.manifests, self._batch.backups
         if self._closed:
             needed.add(self._closed[0])
-        if self._source and any(
-            one.suspect and not before[name].suspect for name, one in self._sent.items() if name in before
-        ):
-            needed.add(self._source.about.name)
+        doubts = any(one.suspect and name in before and not before[name].suspect for name, (one, _files) in new.items())
+        if self._last and (doubts or self.previous.for_old_keys - new.keys()):
+            needed.add(self._last.name)
         return needed
 
     def release(self, about: SetFile, recovered: t.Container[tuple[str, str]]) -> Inherited:
         store, account, heir = self._store, self._account, self._heir
         others = set(keep_sets(store, account).needed) - _protected(about)
-        manifests = {**self.previous.manifests, **self._sent}
-        newest = {name: manifests[name] for name, member in about.streams.items() if member.digest}
+        newest = self.previous.manifests
         heir.given_up = [*heir.given_up, *(name for name, one in about.vanished.items() if one.given_up)]
         heir.recovered = recovered
         free = [
@@ -277,6 +383,13 @@ class StoreWriter(SetWriter):
         if free:
             keep_sets(store, account, remove=free)
         return Inherited(heir.vanished, heir.notes)
+
+
+def _index_object(file: SetFile, index: Index) -> Content:
+    if not (index.inline or index.packed):
+        return index_of(content_of(file), index.streams)
+    content, _streams = packed_bytes(file, index)
+    return Content(FileDigest("", len(content), hashlib.sha256(content).hexdigest()), content=content)
 
 
 def _protected(about: SetFile) -> set[str]:

@@ -1,0 +1,162 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The index of a set: its set file, the files of each stream, and where those are that have no object of their own.
+
+Format 1 is one JSON document. Format 2 is gzip: a line with the set file, then a line for each stream, followed by its
+inline files. Digests that repeat are close together there, so they are stored about once.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+import io
+import json
+import typing as t
+
+from ..._base import shapes as s
+from ..._nats.model import Json
+from ..._snapshot.ranges import Ranges
+from ..._store.place import StoreError
+from ..._store.store import DOCUMENT
+from .. import formats
+from ..errors import InvalidBackupError, NewerBackupError
+from ..local.directory import MANIFEST
+from ..local.set_file import Member, SetFile, content_of, parse
+from ..manifest import FileDigest
+from .coding import GZIP, compressed, decompressed
+from .packs import FOLDER, Packed
+
+# Stands for the time of the set's last check, so that an idle stream does not change from point to point.
+_CHECKED = "1970-01-01T00:00:00Z"
+_INDEX = s.record({"set_file": s.text, "streams": s.mapped(s.listed(formats.FILE))}, only=True)
+_FIRST = s.record({"set_file": s.text, "removed": s.listed(s.text)})
+RANGES = s.listed(s.listed(s.count))
+_PACKED = s.record(
+    {"source": s.matching(f"[0-9a-f]{{64}}|{FOLDER}", "a pack"), "member": s.text, "numbers": RANGES}, only=True
+)
+_STREAM = s.record(
+    {"of": s.text, "files": s.listed(formats.FILE), "packed": s.mapped(_PACKED), "inline": s.listed(s.text)}
+)
+_encode = json.JSONEncoder(separators=(",", ":"), check_circular=False).encode
+
+Files = tuple[FileDigest, ...]
+
+
+@dataclasses.dataclass(frozen=True)
+class Index:
+    """`set_file`: its text. `inline`, `packed`: by the digests of the files."""
+
+    set_file: str
+    streams: t.Mapping[str, Files]
+    inline: t.Mapping[str, bytes] = dataclasses.field(default_factory=dict)
+    packed: t.Mapping[str, Packed] = dataclasses.field(default_factory=dict)
+
+    def numbered_packs(self) -> dict[str, Ranges]:
+        """The numbered packs that its files need, by their folders."""
+        found: dict[str, list[tuple[int, int]]] = {}
+        for folder, (first, last) in sorted(
+            {(one.source, pair) for one in self.packed.values() for pair in one.numbers}
+        ):
+            pairs = found.setdefault(folder, [])
+            start, end = pairs.pop() if pairs and first <= pairs[-1][1] + 1 else (first, last)
+            pairs.append((start, max(end, last)))
+        return {folder: Ranges(pairs) for folder, pairs in found.items()}
+
+
+def _listed(files: Files) -> list[Json]:
+    return [{"name": file.name, "sha256": file.sha256, "size": file.size} for file in files]
+
+
+def index_bytes(index: Index) -> bytes:
+    """An index in format 1."""
+    streams = {name: _listed(files) for name, files in index.streams.items()}
+    return json.dumps({"set_file": index.set_file, "streams": streams}, sort_keys=True).encode()
+
+
+def _with_time(members: t.Mapping[str, Member], old: str, new: str) -> dict[str, Member]:
+    return {
+        name: dataclasses.replace(one, current_at=new) if one.current_at == old else one
+        for name, one in members.items()
+    }
+
+
+def packed_bytes(about: SetFile, index: Index, since: tuple[SetFile, Index] | None = None) -> tuple[bytes, int]:
+    """An index in format 2, or its changes `since` the point before. Also returns how many streams that lists."""
+    before = since[1] if since else Index("", {})
+    known = _with_time(since[0].streams, since[0].checked, _CHECKED) if since else {}
+    members = _with_time(about.streams, about.checked, _CHECKED)
+    changed = {name: one for name, one in members.items() if known.get(name) != one}
+    text = content_of(dataclasses.replace(about, streams=changed)).decode()
+
+    def parts() -> t.Iterator[bytes]:
+        yield _encode({"set_file": text, "removed": sorted(known.keys() - members.keys())}).encode() + b"\n"
+        for name, files in index.streams.items():
+            if files == before.streams.get(name):
+                continue
+            inline = [one for one in files if one.sha256 in index.inline and one.sha256 not in before.inline]
+            packed = {
+                one.name: {**where._asdict(), "numbers": where.numbers.pairs}
+                for one in files
+                if (where := index.packed.get(one.sha256)) and where is not before.packed.get(one.sha256)
+            }
+            line = {"of": name, "files": _listed(files), "packed": packed, "inline": [one.name for one in inline]}
+            yield b"".join((_encode(line).encode(), b"\n", *(index.inline[one.sha256] for one in inline)))
+
+    return b"".join(compressed(parts())), len(changed)
+
+
+def parse_index(content: bytes, where: str, changes: t.Iterable[bytes] = ()) -> Index:
+    """The index in an object, after these `changes`. Raises StoreError."""
+    try:
+        if content.startswith(GZIP):
+            index = _replay((content, *changes), where)
+        else:
+            body = formats.read(content, _INDEX, formats.MOST_STORED)
+            index = Index(body["set_file"], {name: _files(files) for name, files in body["streams"].items()})
+        for name, files in index.streams.items():
+            if not any(file.name == MANIFEST for file in files):
+                raise ValueError(f"the stream {name} has no manifest")
+    except NewerBackupError:
+        raise
+    except (ValueError, InvalidBackupError) as exc:
+        raise StoreError(f"{where}: the index of the set is damaged: {exc}.", error="backup_invalid") from None
+    return index
+
+
+def _files(listed: t.Iterable[Json]) -> Files:
+    return tuple(FileDigest(**file) for file in listed)
+
+
+def _replay(contents: t.Sequence[bytes], where: str) -> Index:
+    members: dict[str, Member] = {}
+    streams: dict[str, Files] = {}
+    inline: dict[str, bytes] = {}
+    packed: dict[str, Packed] = {}
+    for content in contents:
+        lines = io.BytesIO(b"".join(decompressed([content], f"{where}: the index of the set", DOCUMENT)))
+        first = formats.read(lines.readline(), _FIRST, formats.MOST_STORED)
+        about = parse(first["set_file"].encode(), where)
+        members.update(about.streams)
+        for name in first["removed"]:
+            members.pop(name, None)
+        for line in lines:
+            body = formats.read(line, _STREAM)
+            files = streams[body["of"]] = _files(body["files"])
+            for file in files:
+                if file.name in body["inline"]:
+                    inline[file.sha256] = lines.read(min(file.size, DOCUMENT))
+                elif one := body["packed"].get(file.name):
+                    packed[file.sha256] = Packed(one["source"], one["member"], Ranges(one["numbers"]))
+    text = content_of(dataclasses.replace(about, streams=_with_time(members, _CHECKED, about.checked))).decode()
+    streams = {name: files for name, files in streams.items() if name in members and members[name].digest}
+    return trimmed(Index(text, streams, inline, packed))
+
+
+def trimmed(index: Index) -> Index:
+    """The index without the files that none of its streams has."""
+    used = {file.sha256 for files in index.streams.values() for file in files}
+    inline = {digest: one for digest, one in index.inline.items() if digest in used}
+    packed = {digest: one for digest, one in index.packed.items() if digest in used}
+    return dataclasses.replace(index, inline=inline, packed=packed)
