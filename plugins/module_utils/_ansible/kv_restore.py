@@ -62,7 +62,7 @@ async def _restore(
     check = context.check_mode
     with contextlib.closing(Spool(options.temp_path or temporary_directory())) as spool:
         async with Session(context.connection) as session:
-            restore = KeyRestore(session, options, await look(session, options), spool)
+            restore = KeyRestore(session, options, await look(session, options), spool, repository)
             found = await read_backup(repository, source, options, restore.moment.read_backup)
             restore.notes += found.warnings
             await restore.read_bucket()

@@ -17,6 +17,7 @@ from .records import Records
 
 if t.TYPE_CHECKING:
     from .local.as_of import AsOf
+    from .local.safety import SafetyDirectory
     from .prune import Retention
     from .writer import SetWriter
 
@@ -68,6 +69,10 @@ class Repository(abc.ABC):
     @abc.abstractmethod
     def data(self, opened: BackupSet, stream: str, stop: Stop = never) -> t.ContextManager[str]:
         """Yield the directory of a stream's backup with all its files. The caller checks them against the manifest."""
+
+    @abc.abstractmethod
+    def safety(self, root: str, account: str, stream: str) -> SafetyDirectory:
+        """The safety backups of a live stream. `root`: the option safety_path. Only the first call for it blocks."""
 
     @abc.abstractmethod
     def reading(self) -> t.ContextManager[object]:

@@ -166,7 +166,7 @@ class Execution:
         """Give the stream its consumers and its final configuration. From then on, applications can use it."""
         js, job, plan, delivery = self._js, self._job, self.plan, self._delivery
         self.phase = Phase.FINALIZE
-        job.replaced.note_arrival(js, self._arrived)
+        await job.replaced.note_arrival(js, self._arrived)
         self._mirrors = await align_empty_mirrors(js, self._arrived, job.target) if self._is_marked else {}
         await delivery.drop_finished_jobs(self._arrived)
         final = await self._settle_sources()
@@ -193,7 +193,7 @@ class Execution:
         if self._is_marked:
             info, found = await verify_restored(js, backup, info, self._arrived)
             notes += found
-        replaced.note_end(js, REPLACED)
+        await replaced.note_end(js, REPLACED)
         notes += replaced.notes
         before = plan.existing.state if plan.existing and plan.action is Action.REPLACE else StreamState()
         notes += await continue_after_restore(js, info, backup.up_to, before, self._followers)

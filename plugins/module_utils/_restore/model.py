@@ -15,6 +15,7 @@ from .._base.notes import Critical, Note
 from .._nats.model import ConsumerInfo, Json, Listing, StreamInfo
 from .._nats.unfinished import application_config
 from .._repository.checks.backup import Backup
+from .._repository.local.safety import SafetyDirectory, default_root
 from .._repository.manifest import ConsumerRecord
 from .._repository.results import RestoreResult
 from .._snapshot.rewrite.selection import Selection
@@ -72,6 +73,14 @@ class RestoreOptions:
     unseen_followers: bool = True
     #: Has the backup, and keeps merge logs and safety backups. Without it, all of them are in local directories.
     repository: Repository | None = None
+    #: The module's options for an object store, which a printed command needs too.
+    opens: Json | None = dataclasses.field(default=None, repr=False)
+
+    def safety(self, account: str, stream: str) -> SafetyDirectory:
+        """See `Repository.safety`."""
+        if self.repository is None:
+            return SafetyDirectory(self.safety_path or default_root(), account, stream)
+        return self.repository.safety(self.safety_path, account, stream)
 
     def replaces(self, existing: StreamInfo | None) -> bool:
         """Whether the user allows to replace this stream if it differs."""

@@ -55,7 +55,7 @@ async def recover(js: JetStream, job: RestoreJob, reservation: Reservation, lock
         if _interrupted(info):
             await give_subjects_back(js, info)
             info = await js.find_stream(name)
-    job.replaced.close_note_if_kept(js, info)
+    await job.replaced.close_note_if_kept(js, info)
     return job.with_live(info)
 
 

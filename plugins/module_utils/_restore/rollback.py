@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 
+from .._base.paths import is_address
 from .._base.text import count
 from .._base.threads import in_thread
 from .._nats.api import JetStream
@@ -119,6 +120,7 @@ class _FailedReplacement:
 
     async def _restore_old(self) -> None:
         replaced, session, empty_one = self._replaced, self._replaced.session, self._replaced.old
+        await in_thread(lambda _stop: replaced.directory.fetch(replaced.path))
         if replaced.arrived:
             # The new stream differs from its backup, and nobody has written to it.
             await session.run(lambda js: delete_if_there(js, self._name))
@@ -140,7 +142,7 @@ class _FailedReplacement:
         empty.notes = []
         job = RestoreJob(old, options, target, empty, slot=self._slot, rolls_back=True)
         self._restored = await Run(session.js, job).restore()
-        replaced.note_end(session.js, safety.PUT_BACK)
+        await replaced.note_end(session.js, safety.PUT_BACK)
         (self._restored,) = await conclude(session, target, [self._restored], options.settle_timeout, check=False)
 
     def _error(self, now: str) -> Exception:
@@ -172,7 +174,11 @@ class _FailedReplacement:
             error="interrupted" if cancelled else getattr(failure, "error", "unexpected"),
             err_code=failure.err_code if isinstance(failure, (ApiError, BackupError)) else None,
             values=values,
-            warnings=(*replaced.notes, *(self._restored.warnings if self._restored else ())),
+            warnings=(
+                *replaced.notes,
+                *replaced.directory.warnings,
+                *(self._restored.warnings if self._restored else ()),
+            ),
         )
         error.changed = now != OLD
         return error
@@ -200,10 +206,13 @@ class _FailedReplacement:
         why = f" It could not be put back: {self._why_not}" if self._why_not and now != NEW else ""
         if not replaced.path:
             return f"{states[now]}.{why} The old stream had {held}, and has no safety backup."
-        where = f"The safety backup {replaced.path} has them"
+        address = replaced.directory.address(replaced.path)
+        where, host = f"The safety backup {address} has them", "" if is_address(address) else " on this host"
         if replaced.merges:
-            return f"{states[now]}.{why} The old stream had {held}. {where}. Run again on this host to bring them back."
+            return f"{states[now]}.{why} The old stream had {held}. {where}. Run again{host} to bring them back."
         replace = now not in (MISSING, UNKNOWN)
         login = replaced.session.js.connection.options
-        command = safety.restore_command(replaced.path, login, replace=replace, storage=replaced.storage_back())
+        command = safety.restore_command(
+            address, login, replace=replace, storage=replaced.storage_back(), opens=replaced.options.opens
+        )
         return f"{states[now]}.{why} The old stream had {held}. {where}. Restore it with: {command}"

@@ -59,7 +59,7 @@ class Run:
                             return predicted
                         plan = await self._plan()
                         if self._job.check or not plan.changes:
-                            return self._concluded(plan.result)
+                            return await self._concluded(plan.result)
                         execution = await self._begin(plan)
                         await execution.prepare()
                         if plan.deletes:
@@ -69,12 +69,12 @@ class Run:
                     if plan.sends:
                         await execution.send()
                     await execution.finalize()
-                    return self._concluded(await execution.verify())
+                    return await self._concluded(await execution.verify())
                 except BaseException as exc:
                     if self._reopening and isinstance(exc, ConflictError):
                         if self._job.check:
                             # A runbook stops at a refused plan, and publishers would stay blocked.
-                            return self._concluded(
+                            return await self._concluded(
                                 RestoreResult(self._job.name, "skipped", self._job.backup.path, reason=exc.message)
                             )
                         exc.changed = True
@@ -90,7 +90,7 @@ class Run:
             if self.replaced.deleted_by_this_run(await js.find_stream(self._job.name)):
                 self._job = self._merge.sending
             else:
-                self.replaced.note_end(js, KEPT)
+                await self.replaced.note_end(js, KEPT)
                 self._merge = None
         job = self._job.rewritten_as("V1") if self._retries.as_v1 else self._job
         cleared = await clear_strays(js, job.backup, job.options, check=job.check)
@@ -149,9 +149,9 @@ class Run:
         job = dataclasses.replace(self._job, replaced=self.replaced)
         return await self._retries.after(failure, self._js, job, self._execution)
 
-    def _concluded(self, result: RestoreResult) -> RestoreResult:
+    async def _concluded(self, result: RestoreResult) -> RestoreResult:
         if self._execution is None and self.replaced.gone and not self._job.check:
-            self.replaced.note_end(self._js, REPLACED)  # an earlier run or attempt has done all else
+            await self.replaced.note_end(self._js, REPLACED)  # an earlier run or attempt has done all else
         if self._retries.began and result.status == "finished":
             result = dataclasses.replace(result, status=self._retries.began)
         result = self._merge.concluded(result) if self._merge and self._merge.sending else result

@@ -13,13 +13,14 @@ that they create meanwhile is replaced in the same way, with a safety backup of 
 from __future__ import annotations
 
 import contextlib
+import os
 import typing as t
 
 from .._backup.options import BackupOptions
 from .._backup.preflight import lacks_snapshots
 from .._backup.stream import backup_stream
 from .._base.notes import Note
-from .._base.threads import in_thread
+from .._base.threads import in_thread, to_its_end
 from .._base.waiting import Deadline
 from .._nats.api import JetStream
 from .._nats.errors import ConnectionLostError, NatsError
@@ -29,7 +30,6 @@ from .._repository.checks import compare
 from .._repository.checks.backup import Backup, inspect
 from .._repository.errors import BackupError, ConflictError, RestoreError
 from .._repository.local import safety
-from .._repository.local.safety import SafetyDirectory
 from .._snapshot.errors import FormatError
 from .live.fence import give_subjects_back, take_subjects, wait_until_quiet
 from .live.reservation import Reservation
@@ -64,7 +64,7 @@ class ReplacedStream:
         self.backup = backup
         self.options = options
         self.stream = options.stream or backup.stream
-        self.directory = SafetyDirectory(options.safety_path or safety.default_root(), session.account, self.stream)
+        self.directory = options.safety(session.account, self.stream)
         self.path = ""
         self.old: StreamInfo | None = None
         self.consumers: tuple[ConsumerInfo, ...] = ()
@@ -116,9 +116,8 @@ class ReplacedStream:
             return {}
         size = info.state.bytes
         try:
-            safety.check_root(self.directory.root, self.backup.path)
             # Messages that are read one by one are on the disk twice for a moment.
-            safety.check_room(self.directory, size * (2 if lacks_snapshots(js, info) else 1) + _HEADROOM)
+            self.directory.check(self.backup.path, size * (2 if lacks_snapshots(js, info) else 1) + _HEADROOM)
         except BackupError as exc:
             # pylint does not see that BackupError is an exception.
             raise self._not_replaced(exc) from exc  # pylint: disable=bad-exception-cause
@@ -142,7 +141,7 @@ class ReplacedStream:
     async def _back_up(self, info: StreamInfo) -> None:
         """Make a safety backup, unless the newest one is still current."""
         try:
-            self.directory.prepare()
+            await to_its_end(lambda _stop: self.directory.prepare())
             found = await in_thread(lambda _stop: self._current(info))
             if found is None:
                 path = self.directory.new()
@@ -151,6 +150,7 @@ class ReplacedStream:
                 self.notes += [note for note in result.warnings if note not in self.notes]
                 found = await in_thread(lambda stop: inspect(path, "digest", stop))
                 found.require_valid()
+                await to_its_end(lambda _stop: self.directory.save(path))
         except ConnectionLostError:
             raise
         except (NatsError, FormatError, OSError) as exc:
@@ -159,7 +159,7 @@ class ReplacedStream:
 
     def _current(self, info: StreamInfo) -> Backup | None:
         """The newest safety backup of an earlier run, if the stream has not changed since."""
-        for path in self.directory.paths()[-1:]:
+        for path in [one for one in self.directory.paths() if os.path.dirname(one) == self.directory.directory][-1:]:
             found = inspect(path, "digest")
             if found.valid and found.manifest and compare.unchanged_since(found.manifest, info, self.consumers):
                 return found
@@ -262,7 +262,7 @@ class ReplacedStream:
             if not self._wanted(info):
                 return
             if info.state.last_seq <= self._up_to and (self._exact or look):
-                self._note(js, safety.DELETING)
+                await self._note(js, safety.DELETING)
                 return
             await self._back_up(info)
         if not (self.old and self.old.config.get("subjects")):
@@ -276,7 +276,7 @@ class ReplacedStream:
                     sequences=(self._up_to + 1, None),
                 )
             )
-            self._note(js, safety.DELETING)
+            await self._note(js, safety.DELETING)
             return
         raise RestoreError(
             f"stream {self.stream} is not replaced: messages arrive faster than the safety backup can follow, and the"
@@ -286,36 +286,39 @@ class ReplacedStream:
             values={"now": "old stream"},
         )
 
-    def _note(self, js: JetStream, phase: str) -> None:
+    async def _note(self, js: JetStream, phase: str) -> None:
         if self.path and self.old is not None and self.first is None:
-            self.directory.note(self.path, phase, self.old.created, self._cluster(js), self.lost)
+            created, cluster = self.old.created, self._cluster(js)
+            await to_its_end(lambda _stop: self.directory.note(self.path, phase, created, cluster, self.lost))
 
-    def note_arrival(self, _js: JetStream, _info: StreamInfo) -> None:
+    async def note_arrival(self, _js: JetStream, _info: StreamInfo) -> None:
         """All data of the new stream was sent."""
         self.arrived = True
 
-    def note_end(self, js: JetStream, phase: str) -> None:
+    async def note_end(self, js: JetStream, phase: str) -> None:
         """Write down how the replacement ended. If that fails, the next run finds out by itself."""
         with contextlib.suppress(BackupError):
-            self._note(js, phase)
+            await self._note(js, phase)
 
     def _unfinished(self, js: JetStream) -> safety.Note | None:
         asks = self.active and self.first is None and not self.merges
         return self.directory.unfinished(self._cluster(js)) if asks else None
 
-    def close_note_if_kept(self, js: JetStream, existing: StreamInfo | None) -> None:
+    async def close_note_if_kept(self, js: JetStream, existing: StreamInfo | None) -> None:
         """Write down that a run which was about to delete this stream has not done so."""
         note = self._unfinished(js) if existing is not None and not self.deleted_by_this_run(existing) else None
         if note is not None and existing is not None and existing.created == note.created:
             with contextlib.suppress(BackupError):
-                self.directory.end(note, safety.KEPT)
+                await to_its_end(lambda _stop: self.directory.end(note, safety.KEPT))
 
     def find_unfinished(self, js: JetStream, existing: StreamInfo | None) -> bool:
         """Whether an earlier run deleted the old stream and did not finish. Then take over its safety backup."""
         note = self._unfinished(js)
         if note is None or (existing is not None and existing.created == note.created):
             return False
-        self.path, self.gone, self.lost = note.path, True, note.lost
+        # A note in an object store has no names.
+        consumers = [one.name for one in inspect(note.path, "none").consumers]
+        self.path, self.gone, self.lost = note.path, True, {"consumers": consumers, **note.lost}
         self.old = StreamInfo({}, StreamState(), note.created) if self.old is None else self.old
         return True
 
@@ -337,5 +340,6 @@ class ReplacedStream:
             "path": self.path,
             "messages": found.state.messages,
             "last_seq": found.state.last_seq,
-            "bytes": found.size,
+            "bytes": found.size
+            or max((one.size for one in (found.manifest.files if found.manifest else ())), default=0),
         }

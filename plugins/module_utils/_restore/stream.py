@@ -12,7 +12,7 @@ import dataclasses
 
 from .._base.notes import Note
 from .._base.text import count
-from .._base.threads import in_thread
+from .._base.threads import in_thread, to_its_end
 from .._nats.errors import NatsError, WorkError
 from .._nats.session import Session
 from .._repository.checks.backup import Backup, inspect
@@ -46,18 +46,21 @@ async def restore_stream(
 
     Raises on failure. If a stream was to be replaced, the error's `values` have `now`, `lost` and `safety_backup`.
     """
+    directory = await in_thread(lambda _stop: options.safety(session.account, options.stream or backup.stream))
     replaced, turn = ReplacedStream(session, backup, options), slot or asyncio.Lock()
     account: Target = await session.run(look_at_target) if target is None else target
     if target is None and options.origins:
         account = await with_hubs(session.js, account)
     job = RestoreJob(backup, options, account, replaced, check, turn, may_be_empty=target is not None)
     async with contextlib.AsyncExitStack() as files:
+        files.callback(directory.release)
         job = dataclasses.replace(job, backup=await interrupted_backup(job, files) or backup)
         result = await _after_unfinished_merges(session, job)
         if result.status in ("created", "replaced"):
             await log.note_restore(job)
         if options.on_conflict == "merge" and not check:
             result = dataclasses.replace(result, warnings=(*result.warnings, *await log.publish(job)))
+    result = dataclasses.replace(result, warnings=(*result.warnings, *directory.warnings))
     if target is None:
         (result,) = await conclude(session, account, [result], options.settle_timeout, check=check)
     return result
@@ -121,15 +124,16 @@ async def _put_back(session: Session, job: RestoreJob, replaced: ReplacedStream,
         on_conflict="merge", safety_backup=True, **{name: getattr(job.options, name) for name in kept}
     )
     try:
+        await in_thread(lambda _stop: replaced.directory.fetch(left.path))
         backup = await in_thread(lambda stop: inspect(left.path, "quick", stop))
         own = ReplacedStream(session, backup, options)
         await _restore(session, dataclasses.replace(job, backup=backup, options=options, replaced=own))
     except WorkError as exc:
         raise RestoreError(
             f"stream {replaced.stream}: an earlier merge did not finish, and the messages in its safety backup cannot"
-            f" be put back: {exc.message} To give them up, delete {left.path}.json.",
+            f" be put back: {exc.message} To give them up, delete {replaced.directory.address(f'{left.path}.json')}.",
             error=exc.error,
             changed=exc.changed,
             values=exc.values,
         ) from exc
-    replaced.directory.end(left, safety.PUT_BACK)
+    await to_its_end(lambda _stop: replaced.directory.end(left, safety.PUT_BACK))

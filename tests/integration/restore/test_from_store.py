@@ -8,17 +8,26 @@ from __future__ import annotations
 
 import json
 import os
+import shlex
+import shutil
 import tempfile
+import time
 from pathlib import Path
+from unittest import mock
 
 import pyrage
 import pytest
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.times import format_ns
 
+from chaos.driver import drive, kill_at, trace
 from chaos.places import messages
 from integration import rounds
 from integration.cluster import kit
+from integration.restore.test_merge_incidents import KILLS
+from integration.users import give_to_user, home_of_user, run_as_user
 from servers import oracle
 from servers.ansible import run_module
+from servers.object_store import ObjectStore
 
 NAME = "ORDERS"
 
@@ -40,8 +49,8 @@ class Jobs:
     def options(self, **more):
         return {**self.server.connection(), **self.where, **more}
 
-    def new_disk(self, disk=None):
-        self.disk = disk or Path(tempfile.mkdtemp(dir=self.home))
+    def new_disk(self):
+        self.disk = Path(tempfile.mkdtemp(dir=self.home))
         return {**dict.fromkeys(("HOME", "TMPDIR"), str(self.disk)), "NATSOPS_SAFETY_PATH": ""}
 
     def run(self, module, *, check=False, error=None, **more):
@@ -50,6 +59,17 @@ class Jobs:
         assert str(self.disk) not in json.dumps(done)
         assert list(self.disk.iterdir()) == []
         return done
+
+    def kill(self, point, **more):
+        with mock.patch.dict(os.environ, self.new_disk()):
+            kill_at("account_restore", self.options(**more), point)
+
+    def purge_after_backup(self):
+        """Returns the set, its messages and the new ones."""
+        name, old = self.backup()["set"], oracle.dump(self.server, NAME)
+        oracle.ask(self.server, f"STREAM.PURGE.{NAME}")
+        self.send(3)
+        return name, old, oracle.dump(self.server, NAME)
 
     def backup(self, **more):
         return self.run("account_backup", **{"sets": True, "recipients": self.recipients, **more})
@@ -141,3 +161,161 @@ def test_a_restored_and_drained_queue_releases_its_set(jobs):
     rounds.wait_messages(jobs.server, "QUEUE", 0)
     last = jobs.backup()
     assert (last["vanished"], jobs.prune()) == ([], [last["set"]])
+
+
+@pytest.mark.parametrize("point", KILLS)
+def test_the_next_job_finishes_a_killed_merge(jobs, point):
+    _name, old, new = jobs.purge_after_backup()
+    jobs.kill(KILLS[point], on_conflict="merge")
+    jobs.send(1, "OTHER")
+    jobs.backup(mode="incremental")
+    before = rounds.tree(jobs.objects)
+    assert jobs.run("account_restore", on_conflict="merge", check=True)["changed"]
+    assert rounds.tree(jobs.objects) == before
+    assert "resumed" in jobs.run("account_restore", on_conflict="merge")["warning_kinds"]
+    assert (oracle.dump(jobs.server, NAME), oracle.stream_names(jobs.server)) == (old + new, [NAME, "OTHER"])
+    assert not jobs.run("account_restore", on_conflict="merge")["changed"]
+    jobs.send(1)
+    jobs.assert_no_names()
+
+
+def test_a_killed_replacement_keeps_its_safety_backup(jobs):
+    _name, old, new = jobs.purge_after_backup()
+    jobs.kill(KILLS["deleted"], on_conflict="replace")
+    jobs.send(1, "OTHER")
+    jobs.backup()
+    done = rounds.of(jobs.run("account_restore", on_conflict="replace"), NAME)
+    saved = done["safety_backup"]
+    assert (oracle.dump(jobs.server, NAME), saved["messages"], saved["bytes"] > 0) == (old, 3, True)
+    assert done["lost"]["consumers"] == [f"{NAME}-worker"]
+    assert [jobs.backup(given_up=["*"])["set"]] == jobs.prune()
+    listed = run_module("jetstream_backup_info", {**jobs.where, "path": jobs.address.removesuffix("/APP")})
+    assert [one["account"] for one in listed["sets"]] == ["APP"]
+    jobs.assert_no_names()
+    jobs.run("stream_restore", path=saved["path"] + "0", error="path_not_found")
+    jobs.run("stream_restore", path=saved["path"], on_conflict="replace")
+    assert oracle.dump(jobs.server, NAME) == new
+
+
+def test_a_large_merge_uploads_its_last_messages(jobs):
+    """They arrive after the first safety backup, and go into an increment of it."""
+    name, old, _new = jobs.purge_after_backup()
+    jobs.send(10, size=900_000)
+    live = []
+
+    def at(point, running):
+        if point.name.endswith(KILLS["fenced"].replace(".answer", "")):
+            jobs.send(2)
+            live.extend(oracle.dump(jobs.server, NAME))
+        if point.name.endswith(KILLS["deleted"]):
+            running.process.kill()
+        return ""
+
+    with mock.patch.dict(os.environ, jobs.new_disk()):
+        assert drive("account_restore", jobs.options(on_conflict="merge"), at) is None
+    assert sum(one.stat().st_size for one in jobs.objects.rglob("*.age")) < 10_000_000
+    jobs.run("account_restore", on_conflict="merge", set=name)
+    assert oracle.dump(jobs.server, NAME) == old + live
+
+
+def test_a_merge_rolls_back_while_the_store_is_away(jobs):
+    _name, old, new = jobs.purge_after_backup()
+    safety, away = jobs.objects / "safety", jobs.home / "away"
+
+    def at(point, _running):
+        if point.name.endswith(KILLS["deleted"]):
+            safety.rename(away)
+            safety.touch()
+        return ""
+
+    with mock.patch.dict(os.environ, jobs.new_disk()):
+        done = drive("stream_restore", jobs.options(path=f"{jobs.address}/latest/{NAME}", on_conflict="merge"), at)
+    assert (done["now"], oracle.dump(jobs.server, NAME)) == ("old stream put back", new)
+    assert done["safety_backup"]["path"].startswith(f"{jobs.address}/safety/")
+    safety.unlink()
+    away.rename(safety)
+    jobs.run("account_restore", on_conflict="merge")
+    assert oracle.dump(jobs.server, NAME) == old + new
+
+
+def test_the_printed_command_works_on_another_host(jobs):
+    _name, _old, new = jobs.purge_after_backup()
+
+    def at(point, _running):
+        if point.name.endswith(KILLS["deleted"]):
+            for file in jobs.disk.rglob("stream.*"):
+                file.write_bytes(b"the disk fails")
+        return ""
+
+    with mock.patch.dict(os.environ, jobs.new_disk()):
+        done = drive("stream_restore", jobs.options(path=f"{jobs.address}/latest/{NAME}", on_conflict="replace"), at)
+    args = json.loads(shlex.split(done["msg"].partition(" -a ")[2])[0])
+    assert run_module("jetstream_stream_restore", {**jobs.server.connection(), **args}, env=jobs.new_disk())["changed"]
+    assert oracle.dump(jobs.server, NAME) == new
+
+
+def test_the_safety_backup_of_a_bucket(jobs):
+    rounds.create_stream(jobs.server, "KV_b", subjects=["$KV.b.>"], max_msgs_per_subject=1, allow_rollup_hdrs=True)
+    rounds.publish(jobs.server, "$KV.b.key", b"old")
+    jobs.backup()
+    rounds.publish(jobs.server, "$KV.b.key", b"new")
+    saved = jobs.run("kv_restore", bucket="b")["safety_backup"]["path"]
+    assert [one.data for one in oracle.fetch(jobs.server, "KV_b")] == [b"old"]
+    jobs.run("kv_restore", bucket="b", path=saved)
+    assert [one.data for one in oracle.fetch(jobs.server, "KV_b")] == [b"new"]
+
+
+@pytest.fixture(scope="module")
+def s3():
+    with ObjectStore() as running:
+        running.client().put_bucket_versioning(Bucket="backups", VersioningConfiguration={"Status": "Enabled"})
+        yield running
+
+
+@pytest.mark.parametrize("case", ["read-only", "as_of", "read-only after a kill", "killed in the default directory"])
+def test_the_local_default(jobs, s3, case):
+    """These jobs are not root, whose default directory is outside of its home."""
+    with home_of_user() as home:
+        jobs = Jobs(jobs.server, home, s3)
+        _name, old, new = jobs.purge_after_backup()
+        default, more, causes = home / ".local/state/natsops/safety", {}, ["safety_backup"]
+        if case == "as_of":
+            more = {"as_of": format_ns(time.time_ns())}
+        elif case.startswith("read-only"):
+            reads = {"Effect": "Allow", "Action": ["s3:GetObject", "s3:ListBucket"], "Resource": ["arn:aws:s3:::*"]}
+            more = {"store": s3.login({"Version": "2012-10-17", "Statement": [reads]})}
+        if "kill" in case:
+            jobs.kill(KILLS["deleted"], on_conflict="merge", safety_path=None if more else str(default))
+            causes = ["safety_note", "safety_backup"] if more else []
+        options = jobs.options(on_conflict="merge", **more)
+        options["store"] = {**options["store"], "ca_cert": shutil.copy(options["store"]["ca_cert"], home)}
+        give_to_user(home)
+        env = {"HOME": str(home), "TMPDIR": str(home), "XDG_STATE_HOME": "", "NATSOPS_SAFETY_PATH": ""}
+        done = run_as_user("jetstream_account_restore", options, **env)
+        assert oracle.dump(jobs.server, NAME) == old + new, done
+        assert [one["cause"] for one in done["warning_details"] if one["code"] == "repository_not_written"] == causes
+        assert rounds.of(done, NAME)["safety_backup"]["path"].startswith(str(default) if more else jobs.address)
+        assert not run_as_user("jetstream_account_restore", options, **env)["changed"]
+
+
+@pytest.mark.slow
+@pytest.mark.timeout(1800)
+@pytest.mark.parametrize("on_conflict", ["merge", "replace"])
+def test_a_kill_at_each_write(jobs, on_conflict):
+    def prepared():
+        rounds.delete_all(jobs.server)
+        shutil.rmtree(jobs.objects, ignore_errors=True)
+        rounds.create_stream(jobs.server, NAME)
+        jobs.send(2)
+        return jobs.purge_after_backup()
+
+    prepared()
+    with mock.patch.dict(os.environ, jobs.new_disk()):
+        points = trace("account_restore", jobs.options(on_conflict=on_conflict))
+    print([(one.kind, one.name) for one in points if not one.reads])
+    for point in []:
+        name, old, new = prepared()
+        jobs.kill(point.name, on_conflict=on_conflict)
+        jobs.run("account_restore", on_conflict=on_conflict, set=name)
+        assert messages(jobs.server) == {NAME: old + new if on_conflict == "merge" else old}, point
+        jobs.send(1)

@@ -14,7 +14,7 @@ from ..._base.notes import Note
 from ..._base.paths import is_address
 from ..._base.text import each_text
 from ..._base.threads import in_thread
-from ..._nats.errors import NatsError, OptionsError
+from ..._nats.errors import NatsError, OptionsError, WorkError
 from ..._repository.local.directory import normal_path
 from ..._repository.local.repository import DirectoryRepository
 from ..._repository.repository import Repository
@@ -51,10 +51,15 @@ async def in_repository(address: str, params: Params, work: t.Callable[[Reposito
             new = text.replace(repository.path, repository.address)
             return text.reworded(new) if isinstance(text, Note) else new
 
+        def notes(warnings: t.Iterable[Note]) -> tuple[Note, ...]:
+            return t.cast("tuple[Note, ...]", tuple(map(named, warnings)))
+
         def renamed(failure: Exception | None) -> Exception | None:
             if isinstance(failure, NatsError):
                 failure.message = named(failure.message)
                 failure.args = (failure.message,)
+            if isinstance(failure, WorkError):
+                failure.values, failure.warnings = each_text(failure.values, named), notes(failure.warnings)
             return failure
 
         try:
@@ -63,4 +68,11 @@ async def in_repository(address: str, params: Params, work: t.Callable[[Reposito
             renamed(exc)
             raise
     values, warnings = each_text(done.values, named), tuple(map(named, done.warnings))
-    return dataclasses.replace(done, values=values, warnings=warnings, failure=renamed(done.failure))
+    return dataclasses.replace(
+        done,
+        values=values,
+        warnings=warnings,
+        raised=notes(done.raised),
+        sentence=named(done.sentence),
+        failure=renamed(done.failure),
+    )

@@ -23,7 +23,7 @@ from ..._repository.results import RestoreResult
 from ..._restore.model import RestoreOptions, Strays
 from ..._restore.send import Upload
 from ..._snapshot.rewrite.selection import Selection
-from ..argspec import CRITICAL, OTHER_CONNECTION, PLACEMENT, PROGRESS, critical, positive
+from ..argspec import CRITICAL, OPENS, OTHER_CONNECTION, PLACEMENT, PROGRESS, critical, positive
 from ..module import Context
 
 RESTORE: dict[str, t.Any] = {
@@ -98,6 +98,7 @@ def restore_options(params: t.Mapping[str, t.Any]) -> RestoreOptions:
         critical=critical(params),
         safety_backup=params["safety_backup"],
         safety_path=normal_path(params["safety_path"]) if params["safety_path"] else "",
+        opens={name: params[name] for name in OPENS},
         settle_timeout=params["settle_timeout"],
         upload=Upload(
             chunk_size=chunk_size or 0,

@@ -34,6 +34,7 @@ if t.TYPE_CHECKING:
     from ..._restore.account import AccountRestoreOptions
 
 _ACCOUNT = r"(?P<address>[^/]+//[^/]*/.+)"
+_SAFETY = re.compile(rf"{_ACCOUNT}/safety/(?P<account>[^/]+)/(?P<stream>[^/]+)/(?P<set>replaced-[^/]+)")
 _IN_SET = re.compile(rf"{_ACCOUNT}/(?P<set>{LATEST}|\d{{8}}T\d{{6}}Z)/(?P<stream>[^/]+)")
 
 
@@ -86,11 +87,15 @@ def account_source(params: Params) -> AccountSource:
 
 
 class StreamSource(t.NamedTuple):
-    """The backup of `stream` in a set of a repository. Without a set, `address` is the directory of a backup."""
+    """The backup of `stream` in a set of a repository. Without a set, `address` is the directory of a backup.
+
+    With `account`, `set` is the name of a safety backup.
+    """
 
     address: str
     set: str = ""
     stream: str = ""
+    account: str = ""
 
     @contextlib.asynccontextmanager
     async def fetched(self, repository: Repository) -> t.AsyncIterator[str]:
@@ -101,6 +106,14 @@ class StreamSource(t.NamedTuple):
             yield path
 
     def _open(self, repository: Repository, downloads: Downloads) -> str:
+        if self.account:
+            directory = repository.safety("", self.account, self.stream)
+            path = os.path.join(directory.directory, self.set)
+            if path not in directory.paths():
+                there = listing([os.path.basename(one) for one in reversed(directory.paths())], 10) or "none"
+                raise PathError(f"There is no safety backup {path}. The stream has: {there}.", error="path_not_found")
+            directory.fetch(path)
+            return path
         opened = repository.open_set(self.set, ())
         names = sorted(name for name, one in opened.streams.items() if one.digest)
         if self.stream not in names:
@@ -114,7 +127,7 @@ class StreamSource(t.NamedTuple):
 
 def stream_address(address: str) -> StreamSource | None:
     """Parse the address of one backup, as results have it; `None` for any other address."""
-    found = _IN_SET.fullmatch(address.rstrip("/"))
+    found = _SAFETY.fullmatch(address.rstrip("/")) or _IN_SET.fullmatch(address.rstrip("/"))
     return StreamSource(**found.groupdict()) if found else None
 
 

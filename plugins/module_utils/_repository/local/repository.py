@@ -23,6 +23,7 @@ from .as_of import AsOf, as_of
 from .directory import Staging, os_errors
 from .lock_file import LockFile
 from .prune import DirectoryRetention
+from .safety import SafetyDirectory, default_root
 from .sets import BackupSet, choose, listed_sets, sets_of
 from .stream_directory import directory_of
 from .writer import DirectoryWriter
@@ -50,6 +51,9 @@ class DirectoryRepository(Repository):
 
     def data(self, opened: BackupSet, stream: str, stop: Stop = never) -> t.ContextManager[str]:  # noqa: ARG002
         return contextlib.nullcontext(directory_of(opened.path, stream))
+
+    def safety(self, root: str, account: str, stream: str) -> SafetyDirectory:
+        return SafetyDirectory(root or default_root(), account, stream)
 
     def reading(self) -> t.ContextManager[object]:
         return contextlib.nullcontext()  # `open_set` locks the set until the process ends

@@ -21,6 +21,7 @@ import time
 import typing as t
 
 from ..._base import files, paths
+from ..._base import notes as warnings
 from ..._base.directories import lacking_room
 from ..._base.files import SIDE_FILE, UnreadableError, make_directories, read_optional
 from ..._base.homes import require_private, state_directory
@@ -33,8 +34,9 @@ from ..formats import require_known
 from .directory import Staging, check_directory_path, interrupted_below, looks_like_backup, os_errors
 from .sets import holds_sets, listed_sets, newest
 
-_PREFIX = "replaced-"
+PREFIX = "replaced-"
 _SYSTEM = "/var/lib/natsops/safety"
+_PUBLIC = ("endpoint", "region", "path_style", "ca_cert", "profile", "credentials")
 #: How far a replacement came.
 TAKEN, DELETING, REPLACED, PUT_BACK, KEPT = "taken", "deleting", "replaced", "put back", "kept"
 #: The same for a merge: the stream may be deleted, and all data of the merged one was sent.
@@ -81,7 +83,7 @@ def _is_account(path: str) -> bool:
 
 def is_safety_backup(path: str) -> bool:
     """Whether a directory has the name of a safety backup."""
-    return re.fullmatch(rf"{_PREFIX}\d{{8}}T\d{{6}}Z(-\d+)?", os.path.basename(path)) is not None
+    return re.fullmatch(rf"{PREFIX}\d{{8}}T\d{{6}}Z(-\d+)?", os.path.basename(path)) is not None
 
 
 def _shows(test: t.Callable[[str], bool], path: str) -> bool:
@@ -112,11 +114,45 @@ class Note:
 
 
 class SafetyDirectory:
-    """The safety backups of one stream of one account."""
+    """The safety backups of one stream of one account. Methods block.
+
+    For an object store, `directory` is temporary. So callers `save` what they write, and `fetch` what they read.
+    """
 
     def __init__(self, root: str, account: str, stream: str) -> None:
         self.root = root
+        #: About what a repository refused to store.
+        self.warnings: list[warnings.Note] = []
         self.directory = os.path.join(root, path_part(account, "account"), path_part(stream, "stream"))
+        #: Where this host keeps safety backups between runs.
+        self.on_host = self.directory
+
+    def load(self) -> None:
+        """Read again what other runs have written. Raises BackupError."""
+
+    def save(self, path: str) -> None:
+        """Make a new or changed safety backup durable. Raises BackupError."""
+
+    def fetch(self, path: str) -> None:
+        """Have all files of a safety backup until `release`. Raises BackupError."""
+
+    def release(self) -> None:
+        """Free the temporary disk space."""
+
+    def address(self, path: str) -> str:
+        """What later runs call a safety backup, or a file beside it."""
+        return path
+
+    def write(self, name: str, content: bytes) -> None:
+        """Durably write a small file, by its path or its name in `directory`. It is never encrypted."""
+        path = os.path.join(self.directory, name)
+        with os_errors(path):
+            files.replace_file(path, content)
+
+    def check(self, backup: str, need: int) -> None:
+        """Raise PathError if a restore of `backup` cannot put a safety backup of `need` bytes here."""
+        check_root(self.root, backup)
+        check_room(self, need)
 
     def prepare(self) -> None:
         """Create the directory, and remove what killed runs left in it."""
@@ -133,7 +169,7 @@ class SafetyDirectory:
         moment = datetime.datetime.now(datetime.timezone.utc).strftime("%Y%m%dT%H%M%SZ")
         number = 1
         while True:
-            path = os.path.join(self.directory, f"{_PREFIX}{moment}{f'-{number}' if number > 1 else ''}")
+            path = os.path.join(self.directory, f"{PREFIX}{moment}{f'-{number}' if number > 1 else ''}")
             if not exists(path) and not exists(f"{path}.json"):
                 return path
             number += 1
@@ -141,7 +177,7 @@ class SafetyDirectory:
     def paths(self) -> list[str]:
         """The existing safety backups, the oldest first. Raises FileError."""
         require_private(self.directory)
-        whole = [os.path.join(self.directory, name) for name in names_in(self.directory) if name.startswith(_PREFIX)]
+        whole = [os.path.join(self.directory, name) for name in names_in(self.directory) if name.startswith(PREFIX)]
         return [path for path in whole if not path.endswith(".json") and is_dir(path)]
 
     def note(self, path: str, phase: str, created: str, cluster: str, lost: Json) -> None:
@@ -149,8 +185,7 @@ class SafetyDirectory:
         content = stamped(
             {"phase": phase, "created": created, "cluster": cluster, "lost": lost, "at": format_ns(time.time_ns())}
         )
-        with os_errors(path):
-            files.replace_file(f"{path}.json", json.dumps(content, indent=1).encode() + b"\n")
+        self.write(f"{path}.json", json.dumps(content, indent=1).encode() + b"\n")
 
     def unfinished(self, cluster: str) -> Note | None:
         """The newest replacement in this cluster, if it was neither finished nor undone. Raises NewerVersionError."""
@@ -214,8 +249,10 @@ def check_room(place: SafetyDirectory, need: int) -> None:
         raise PathError(f"{lacking} Free space, or set safety_path.", error="no_space")
 
 
-def restore_command(path: str, options: t.Any, *, replace: bool, storage: str | None = None) -> str:
-    """The command that restores a safety backup on this host, without passwords and tokens."""
+def restore_command(
+    path: str, options: t.Any, *, replace: bool, storage: str | None = None, opens: Json | None = None
+) -> str:
+    """The command that restores a safety backup, without secrets. `opens`: the options for an object store."""
     shown = ("credentials", "nkey_seed", "ca_cert", "client_cert", "client_key", "domain", "api_prefix", "user")
     args: Json = {"path": path, "servers": options.safe_servers()}
     args.update({name: getattr(options, name) for name in shown if getattr(options, name)})
@@ -229,6 +266,13 @@ def restore_command(path: str, options: t.Any, *, replace: bool, storage: str | 
         args["on_conflict"] = "replace"
     if storage:
         args["storage"] = storage
+    secrets = ["the password or token"] if options.password or options.token or options.user_jwt else []
+    if opens and paths.is_address(path):
+        login = {name: value for name, value in (opens["store"] or {}).items() if value}
+        public = {name: login[name] for name in _PUBLIC if name in login}
+        args.update({name: one for name, one in (("store", public), ("identity_file", opens["identity_file"])) if one})
+        secrets += ["the login of the store"] if login != public else []
+        secrets += ["identity_command"] if opens["identity_command"] else []
     text = json.dumps(args).replace("'", "'\\''")
-    secret = " (and the password or token)" if options.password or options.token or options.user_jwt else ""
+    secret = f" (and {', and '.join(secrets)})" if secrets else ""
     return f"ansible localhost -m natsops.jetstream.jetstream_stream_restore -a '{text}'{secret}"

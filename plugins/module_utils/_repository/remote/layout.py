@@ -70,6 +70,7 @@ _HEAD = s.record(
 _OWN = re.compile(
     r"data/[0-9a-f]{64}(\.[0-9a-f]{8}\.age)?|sets/\d{8}T\d{6}Z\.json|at-work/(uses|removes|writes|follows)-[0-9a-f]+"
     r"|evidence/sets/\d{8}T\d{6}Z\.(pin|unpinned|verified|(held|passed|damage)-[0-9a-f]+)"
+    r"|notes/(writable|[\w-]+\.json)"
     r"|parts/[^/]+\.json|(parts/[^/]+/)?evidence\.json|merges/[0-9a-f]{32}\.json|records(/[0-9a-f]{32}){2}"
     rf"|records/keys|sets/{MARKER.pattern}"
     rf"|journal/{ID}/sets/[0-9a-f]{{8}}/\d+/\d+|{packs.FOLDER}/{packs.NAME.pattern}"
@@ -196,7 +197,8 @@ def is_document(file: FileDigest) -> bool:
 
 def is_own(key: str) -> bool:
     """Whether a copy gives such a name to an object of an account. No run removes other objects."""
-    return bool(_OWN.fullmatch(key.partition("/")[2].removesuffix(REPLACEMENT)))
+    name = re.sub(r"^safety/[0-9a-f]{32}/", "", key.partition("/")[2])
+    return bool(_OWN.fullmatch(name.removesuffix(REPLACEMENT)))
 
 
 def key_digest(recipients: t.Sequence[str], metadata_recipients: t.Sequence[str]) -> str:

@@ -16,7 +16,7 @@ from ..._store.store import Store
 from ..._store.versions import Locks
 from ..local.as_of import AsOf, backups_at
 from ..local.sets import LATEST, BackupSet, parse_moment
-from ..repository import Repository, Stop, never
+from ..repository import Repository, Stop, never, store_errors
 from ..writer import SetWriter
 from . import layout
 from .contents import too_early
@@ -26,6 +26,7 @@ from .marks import Turns, using, writing
 from .outline import Outlines
 from .prune import StoreRetention
 from .records import PrivateRecords, PublicRecords
+from .safety import SafetyArea, StoredSafety, safety_prefixes
 from .sets import Source, choose, set_heads
 from .upload import CopyOptions
 from .writer import StoreWriter
@@ -51,6 +52,7 @@ class StoreRepository(Repository):
         self._keys = functools.lru_cache(maxsize=1)(keys)
         self._options = options or CopyOptions(recipients=(), parallel=1)
         self._turns: Turns | None = None
+        self._safety: dict[tuple[str, str, str], StoredSafety] = {}
         self.address, self.path = f"{store.place}/{self._account}", path
         self.records = PrivateRecords(
             store,
@@ -93,6 +95,21 @@ class StoreRepository(Repository):
 
     def data(self, opened: BackupSet, stream: str, stop: Stop = never) -> t.ContextManager[str]:
         return self._outlines.data(opened, stream, stop)
+
+    def safety(self, root: str, account: str, stream: str) -> StoredSafety:
+        if (root, account, stream) not in self._safety:
+            area = SafetyArea(self._store, self._account, self.path, lambda: self._recipients, self._keys)
+            found = StoredSafety(area, root, account, stream)
+            if found.prefix in self._safety_prefixes:
+                found.load()
+            self._safety[root, account, stream] = found
+        return self._safety[root, account, stream]
+
+    @functools.cached_property
+    def _safety_prefixes(self) -> set[str]:
+        """One listing spares most streams any request."""
+        with store_errors():
+            return safety_prefixes(self._store, self._account)
 
     def reading(self) -> t.ContextManager[object]:
         return using(self._store, self._account, required=False)

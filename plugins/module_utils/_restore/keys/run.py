@@ -17,13 +17,14 @@ from ..._backup.stream import backup_stream
 from ..._base.notes import Note
 from ..._base.progress import meter
 from ..._base.text import and_more, count, listing
+from ..._base.threads import in_thread, to_its_end
 from ..._base.times import format_ns, parse_ns
 from ..._nats.errors import NatsError, OptionsError
 from ..._nats.kv import stream_of
 from ..._nats.model import Json, StreamInfo
 from ..._nats.session import Session
 from ..._repository.errors import BackupError, CriticalWarningError, RestoreError
-from ..._repository.local import safety
+from ..._repository.repository import Repository
 from ..._snapshot.errors import FormatError
 from ..._snapshot.removal import Rules
 from .moment import Moment
@@ -92,7 +93,10 @@ class KeyRestore:
     `report`, `notes`, `safety_backup` and `changed` are also true after an error.
     """
 
-    def __init__(self, session: Session, options: KeyOptions, info: StreamInfo, spool: Spool) -> None:
+    def __init__(
+        self, session: Session, options: KeyOptions, info: StreamInfo, spool: Spool, repository: Repository
+    ) -> None:
+        self._repository = repository
         self._session, self._options, self._info = session, options, info
         self._rules = Rules.of(info.config)
         self._revisions = Revisions(spool, options.bucket, options.keys, self._rules)
@@ -219,16 +223,16 @@ class KeyRestore:
 
     async def _save(self, info: StreamInfo, backup: str, *, check: bool) -> None:
         """Back the bucket up after it was read: a value that is younger than this backup is never overwritten."""
-        root = self._options.safety_path or safety.default_root()
-        directory = safety.SafetyDirectory(root, self._session.account, info.name)
+        root, account = self._options.safety_path, self._session.account
         try:
-            safety.check_root(root, backup)
-            safety.check_room(directory, info.bytes * (2 if lacks_snapshots(self._session.js, info) else 1) + _HEADROOM)
+            directory = await in_thread(lambda _stop: self._repository.safety(root, account, info.name))
+            directory.check(backup, info.bytes * (2 if lacks_snapshots(self._session.js, info) else 1) + _HEADROOM)
             path = directory.directory
             if not check:
-                directory.prepare()
+                await to_its_end(lambda _stop: directory.prepare())
                 path = directory.new()
                 await backup_stream(self._session, info.name, path, BackupOptions(reads_memory=True), check=False)
+                await to_its_end(lambda _stop: directory.save(path))
         except (NatsError, FormatError, OSError) as exc:
             raise BackupError(
                 f"bucket {self._options.bucket}: no key was restored, because its safety backup failed:"
@@ -238,6 +242,7 @@ class KeyRestore:
                 err_code=getattr(exc, "err_code", None),
             ) from exc
         self.safety_backup = {"path": path}
+        self.notes += directory.warnings
 
     async def _write_all(self, plan: _Plan, *, check: bool) -> None:
         window: list[Write] = []

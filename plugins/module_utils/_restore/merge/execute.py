@@ -132,7 +132,7 @@ class MergeExecution(_Merging):
         self.choice = Choice(first, tuple(later), again.proven)
         await self.live.require_saved(self._js)
         self.live.record = self._merge.record(log.target(self._js, self._job))
-        self.live.note_deletion(self._js, sending)
+        await self.live.note_deletion(self._js, sending)
         self.sending = self._job = sending
 
     async def delete(self) -> None:

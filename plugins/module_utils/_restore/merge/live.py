@@ -7,13 +7,14 @@
 from __future__ import annotations
 
 import dataclasses
+import os
 import socket
 import time
 import typing as t
 
 from ..._backup.options import BackupOptions
 from ..._backup.stream import backup_stream
-from ..._base.threads import in_thread
+from ..._base.threads import in_thread, to_its_end
 from ..._nats.api import JetStream
 from ..._nats.errors import ConnectionLostError, NatsError
 from ..._nats.model import Json, StreamInfo
@@ -22,7 +23,7 @@ from ..._repository.checks import compare
 from ..._repository.checks.backup import Backup, inspect
 from ..._repository.errors import BackupError, ConflictError, RestoreError
 from ..._repository.local import merge_log, safety
-from ..._repository.local.directory import os_errors
+from ..._repository.local.directory import MERGES
 from ..._repository.local.merge_log import MergeRecord, place_of
 from ..._snapshot.errors import FormatError
 from ..._snapshot.states import time_ns
@@ -57,20 +58,21 @@ class MergedStream(ReplacedStream):
         options = BackupOptions(config=(self.old or info).config, reads_memory=True, mode=mode, replaces=False)
         try:
             if not path:
-                self.directory.prepare()
+                await to_its_end(lambda _stop: self.directory.prepare())
                 path = self.directory.new()
             result = await backup_stream(self.session, self.stream, path, options, check=False)
             found = await in_thread(lambda stop: inspect(path, "none", stop))
             found.require_valid()
             if found.manifest is None or found.manifest.suspect is not None:
                 raise BackupError(" ".join(result.warnings), error="verification_failed")
+            await to_its_end(lambda _stop: self.directory.save(path))
         except ConnectionLostError:
             raise
         except (NatsError, FormatError, OSError) as exc:
             raise self._not_replaced(exc) from exc
         self.notes += [one for one in result.warnings if one.kind != "consumer_not_archived" and one not in self.notes]
         self.path, self.saved = path, found
-        self.reservation.notes = {MERGING: f"{socket.gethostname()}:{path}"}
+        self.reservation.notes = {MERGING: f"{socket.gethostname()}:{self.directory.address(path)}"}
 
     async def catch_up(self, js: JetStream, info: StreamInfo) -> bool:
         """Bring the safety backup up to date. Returns false if it was."""
@@ -121,19 +123,20 @@ class MergedStream(ReplacedStream):
             values={"now": "old stream"},
         )
 
-    def note_deletion(self, js: JetStream, sending: RestoreJob) -> None:
+    async def note_deletion(self, js: JetStream, sending: RestoreJob) -> None:
         """From here on, a later run has to put the stream back, unless `sending` ends. Raises PathError."""
         state, merged = t.cast("Backup", self.saved).state, sending.backup
         self.backup, self.options = merged, sending.options
         self.lost = {"messages": state.messages, "last_seq": state.last_seq, "merged_seq": merged.up_to}
-        self._note(js, safety.MERGING)
+        await self._note(js, safety.MERGING)
 
-    def note_arrival(self, js: JetStream, info: StreamInfo) -> None:
+    async def note_arrival(self, js: JetStream, info: StreamInfo) -> None:
         """Without this note, a later run would take the merged stream for another one. Raises PathError."""
         at = max(time_ns(info.answered_at) or time.time_ns(), time_ns(info.created))
-        with os_errors(self.path):
-            merge_log.add(merge_log.log_path(self.path), [dataclasses.replace(self.record, at=at)])
-        self._note(js, safety.ARRIVED)
+        log = os.path.join(self.path, MERGES)
+        if content := merge_log.extended(merge_log.load(log), [dataclasses.replace(self.record, at=at)]):
+            await to_its_end(lambda _stop: self.directory.write(log, content))
+        await self._note(js, safety.ARRIVED)
         self.arrived = True
 
     def held_for(self) -> float:

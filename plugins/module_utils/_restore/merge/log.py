@@ -23,6 +23,7 @@ from ..._nats.errors import NatsError
 from ..._nats.model import StreamInfo
 from ..._repository.checks.backup import Backup
 from ..._repository.local import merge_log, safety
+from ..._repository.local.directory import MERGES
 from ..._repository.local.merge_log import MergeRecord, Merges
 from ..._repository.local.set_file import Vanished
 from ..._repository.local.sets import LATEST
@@ -43,9 +44,9 @@ def target(js: JetStream, job: RestoreJob) -> str:
     return merge_log.target_of(js, job.replaced.session.account, job.name)
 
 
-def _on_this_host(job: RestoreJob) -> list[MergeRecord]:
+def _in_safety_backups(job: RestoreJob) -> list[MergeRecord]:
     notes = job.replaced.directory.notes(safety.ARRIVED, safety.REPLACED)
-    return [record for note in notes for record in merge_log.load(merge_log.log_path(note.path))]
+    return [record for note in notes for record in merge_log.load(os.path.join(note.path, MERGES))]
 
 
 def earlier_merges(js: JetStream, job: RestoreJob, info: StreamInfo) -> Merges:
@@ -57,7 +58,7 @@ def earlier_merges(js: JetStream, job: RestoreJob, info: StreamInfo) -> Merges:
         if note.cluster == merge_log.place_of(js)
     ]
     stored = [one for one in merge_log.load(merge_log.log_path(job.backup.path)) if not one.plain]
-    return merge_log.in_effect((*_on_this_host(job), *rollbacks, *stored), own, info)
+    return merge_log.in_effect((*_in_safety_backups(job), *rollbacks, *stored), own, info)
 
 
 async def is_protected(job: RestoreJob) -> bool:
@@ -113,9 +114,9 @@ def _store(job: RestoreJob, records: Merges) -> None:
 
 
 async def publish(job: RestoreJob) -> list[Note]:
-    """Copy the records of this host to the repository. Returns a warning if that fails: it may be read-only."""
+    """Copy the records of the safety backups to the repository. Returns a warning if it is read-only."""
     try:
-        own = [one for one in _on_this_host(job) if one.backup == id_of(job.backup)]
+        own = [one for one in _in_safety_backups(job) if one.backup == id_of(job.backup)]
         await in_thread(lambda _stop: _store(job, own))
     except (OSError, NatsError, StoreError) as exc:
         text = (

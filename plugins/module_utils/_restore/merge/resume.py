@@ -14,7 +14,8 @@ import functools
 import os
 
 from ..._base.lookup import is_dir
-from ..._base.threads import in_thread
+from ..._base.paths import is_address
+from ..._base.threads import in_thread, to_its_end
 from ..._nats.api import JetStream
 from ..._nats.model import StreamInfo
 from ..._nats.unfinished import MERGING_SET
@@ -93,23 +94,33 @@ async def unfinished_merges(
 ) -> list[safety.Note]:
     """The notes of safety backups to put back, the newest first. Raises RestoreError if one is on another host."""
     host, _colon, path = str(target.reserved.get(name, {}).get(MERGING, "")).partition(":")
-    notes = [one for one in directory.merges() if one.cluster == place_of(js) or _same(one.path, path)]
-    if not notes and not path:
+
+    def own_notes() -> list[safety.Note]:
+        return [one for one in directory.merges() if one.cluster == place_of(js) or _same(one.path, path)]
+
+    if not path and not own_notes():
         return []
     async with RestoreLock(js, name):
+        # The run that wrote them can have ended just now.
+        await in_thread(lambda _stop: directory.load())
+        notes = own_notes()
         info = await js.find_stream(name)
         if path and (info is None or marker_of(info)) and not any(_same(one.path, path) for one in notes):
+            remedy = (
+                ". Nothing was changed. Restore the stream from that repository, without as_of"
+                if is_address(path)
+                else f" on the host {host}. Nothing was changed. Run again on that host with the same safety_path, or"
+                f" copy that directory and the file beside it to {directory.on_host}"
+            )
             raise RestoreError(
                 f"stream {name}: a merge deleted it, and did not finish. Its newest messages are only in the safety"
-                f" backup {path} on the host {host}. Nothing was changed. Run again on that host with the same"
-                f" safety_path, or copy that directory and the file beside it to {directory.directory}. To give these"
-                f" messages up, delete the stream {probe_name(name)}.",
+                f" backup {path}{remedy}. To give these messages up, delete the stream {probe_name(name)}.",
                 error="merge_unfinished",
             )
         while notes and (phase := _ended(notes[0], info)):
-            note = notes.pop(0)
             if not check:
-                directory.end(note, phase)
+                await to_its_end(lambda _stop: directory.end(notes[0], phase))
+            del notes[0]
     return notes
 
 
