@@ -127,7 +127,8 @@ options:
     description:
       - Directory for the safety backups, on the host that runs the module. Each backup has its own directory,
         C(<safety_path>/<account>/<stream>/replaced-<time>). This module and the C(nats) command line can restore it.
-      - By default C(/var/lib/natsops/safety) for root, and C(~/.local/state/natsops/safety) for other users.
+      - If O(path) is in a writable object store, safety backups go there by default, encrypted like the sets.
+      - Otherwise the default is C(/var/lib/natsops/safety) for root, and C(~/.local/state/natsops/safety) for other users.
         Without a writable home, that directory is below C(/var/tmp/natsops-<uid>).
       - It must not be inside a backup, inside the directory of an account with sets, or directly in a repository. It
         can be beside them.
@@ -211,6 +212,7 @@ options:
         files.
       - The file needs as much room as the stream has bytes. It has no name, so nothing stays behind if the run is
         killed.
+      - Backups from an object store, and safety backups for it, pass through this directory without encryption.
     type: path
   in_flight:
     description:

@@ -27,7 +27,7 @@ options:
     description:
       - Directory of the bucket's backup, of an account's backup, or of an account's sets. For sets, give O(set) or O(before).
       - Or the address of an account's sets at a place, such as V(s3://bucket/prefix/APP). By default the newest one is read.
-        The module fetches only this bucket, into O(temp_path).
+        The module fetches only this bucket, into O(temp_path). The address of a safety backup works too.
     type: path
     required: true
   bucket:
@@ -75,12 +75,14 @@ options:
   safety_path:
     description:
       - Directory for the safety backups, as in M(natsops.jetstream.jetstream_stream_restore).
-      - By default C(/var/lib/natsops/safety) for root, and C(~/.local/state/natsops/safety) for other users.
+      - If O(path) is in a writable object store, safety backups go there by default, encrypted like the sets.
+      - Otherwise the default is C(/var/lib/natsops/safety) for root, and C(~/.local/state/natsops/safety) for other users.
       - If not set, the value of the environment variable E(NATSOPS_SAFETY_PATH) is used.
     type: path
   temp_path:
     description:
       - Directory for a temporary file with the chosen values. By default the system's directory for temporary files.
+      - Backups from an object store, and safety backups for it, pass through it without encryption.
       - The file has no name, so nothing stays behind if the run is killed.
     type: path
 extends_documentation_fragment:

@@ -7,10 +7,12 @@
 from __future__ import annotations
 
 import asyncio
+import typing as t
 
 from .._nats.model import Json
 from .._repository.remote.prune import remove_for_others
-from .._repository.remote.rekey import rekey
+from .._repository.remote.rekey import Rekeyed, rekey
+from .._repository.remote.safety import safety_prefixes
 from .._store.place import StoreError
 from .argspec import OPENS, PROGRESS, ArgumentSpec
 from .module import Context, Outcome
@@ -40,16 +42,27 @@ def _rekey(context: Context) -> Outcome:
         raise StoreError("recipients is empty. Give at least one public key, better two.", error="invalid_options")
     path = params["path"].rstrip("/")
     store, account = account_at(path, params)
-    recipients = public_keys(params)
-    done = rekey(
-        store, account, **recipients, identities=keys(params), parallel=parallel_of(params), check=context.check_mode
-    )
-    removed, postponed = 0, False
-    if not context.check_mode:
-        # A brief store, because a removal must not take long.
-        brief, _account = account_at(path, params, brief=True)
-        removed, postponed = remove_for_others(brief, account, **recipients)
-    values: Json = {"path": path, "sets": list(done.sets), "objects": done.objects, "bytes": done.size}
+    recipients, identities, check = public_keys(params), keys(params), context.check_mode
+    removals: list[tuple[int, bool]] = []
+
+    def rekey_sets(prefix: str, **public: t.Any) -> Rekeyed:
+        done = rekey(store, prefix, **public, identities=identities, parallel=parallel_of(params), check=check)
+        if not check:
+            # A brief store, because a removal must not take long.
+            removals.append(remove_for_others(account_at(path, params, brief=True)[0], prefix, **public))
+        return done
+
+    done = [rekey_sets(account, **recipients)]
+    for prefix in sorted(safety_prefixes(store, account)):
+        try:
+            done.append(rekey_sets(prefix, recipients=recipients["recipients"]))
+        except StoreError as exc:
+            text = f"The safety backups in {store.place}/{prefix} keep their old keys. {exc.message}"
+            done.append(Rekeyed((), 0, 0, StoreError(text, error=exc.error)))
+    removed, postponed = any(one[0] for one in removals), any(one[1] for one in removals)
+    values: Json = {"path": path, "sets": list(done[0].sets)}
+    values.update(objects=sum(one.objects for one in done), bytes=sum(one.size for one in done))
     values["old_data_left"] = postponed
     sentence = rekey_sentence(values, context.took, check=context.check_mode)
-    return Outcome(bool(done.sets or removed), values, sentence=sentence, failure=done.failure)
+    failure = next((one.failure for one in done if one.failure), None)
+    return Outcome(removed or any(one.sets for one in done), values, sentence=sentence, failure=failure)

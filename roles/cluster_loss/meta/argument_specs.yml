@@ -69,7 +69,8 @@ argument_specs:
       cluster_loss_safety_path:
         description:
           - Directory for the safety backups that a merge takes of live streams. It must be outside of all other
-            backups. Empty means the default of M(natsops.jetstream.jetstream_account_restore).
+            backups. Empty means the repository if that is an object store, else the default of
+            M(natsops.jetstream.jetstream_account_restore).
         type: str
         default: "{{ jetstream_safety_path | default('') }}"
         version_added: 1.1.0
@@ -113,7 +114,7 @@ argument_specs:
       cluster_loss_fetch_path:
         description:
           - Directory for backups from an object store, each while its stream is restored. It needs room for the
-            largest stream.
+            largest stream and its safety backup.
         type: path
         default: "{{ jetstream_fetch_path | default('/var/lib/natsops/fetched') }}"
       cluster_loss_reports:

@@ -23,6 +23,9 @@
   natsops.jetstream.jetstream_stream_restore:
     path: "{{ common_restore.options.path }}"
     system: "{{ common_system or omit }}"
+    store: "{{ common_place.store or omit }}"
+    identity_file: "{{ common_place.identity_file or omit }}"
+    identity_command: "{{ common_place.identity_command or omit }}"
   module_defaults: *defaults
   register: __common_restored_stream
   loop: "{{ __common_plan.decision.restores | selectattr('kind', 'eq', 'stream') | list }}"

@@ -100,8 +100,8 @@ argument_specs:
         default: true
       restore_safety_path:
         description:
-          - Directory for these safety backups. It must be outside of all other backups. Empty means the default of
-            M(natsops.jetstream.jetstream_account_restore).
+          - Directory for these safety backups. It must be outside of all other backups. Empty means the repository if
+            that is an object store, else the default of M(natsops.jetstream.jetstream_account_restore).
         type: str
         default: "{{ jetstream_safety_path | default('') }}"
       restore_critical_warnings:
@@ -148,7 +148,7 @@ argument_specs:
       restore_fetch_path:
         description:
           - Directory for backups from an object store, each while its stream is restored. It needs room for the
-            largest stream.
+            largest stream and its safety backup.
         type: path
         default: "{{ jetstream_fetch_path | default('/var/lib/natsops/fetched') }}"
       restore_reports:

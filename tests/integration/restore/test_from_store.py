@@ -6,6 +6,8 @@
 
 from __future__ import annotations
 
+import hashlib
+import itertools
 import json
 import os
 import shlex
@@ -128,10 +130,11 @@ def test_hold_and_recover(make_cluster, tmp_path):
 @pytest.mark.parametrize("module", ["account_restore", "account_hold", "account_recover"])
 def test_a_wrong_key_or_a_missing_object_touches_no_stream(jobs, module):
     jobs.send(1, size=200_000)
-    jobs.backup()
+    jobs.backup(metadata_recipients=[jobs.new_key("metadata")])
     rounds.delete_all(jobs.server)
     jobs.new_key("wrong")
     jobs.run(module, error="wrong_key", identity_file=str(jobs.home / "wrong"))
+    jobs.run(module, check=True, error="wrong_key", identity_file=str(jobs.home / "metadata"))
     max((jobs.objects / "data").iterdir(), key=lambda one: one.stat().st_size).unlink()
     for check in (True, False):
         assert NAME in jobs.run(module, check=check, error="backup_invalid")["msg"]
@@ -197,6 +200,24 @@ def test_a_killed_replacement_keeps_its_safety_backup(jobs):
     assert oracle.dump(jobs.server, NAME) == new
 
 
+def test_the_keys_of_safety_backups(jobs):
+    metadata = {"metadata_recipients": [jobs.new_key("metadata")]}
+    first = jobs.backup(**metadata)["set"]
+    jobs.send(1)
+    newest, wanted = jobs.objects / "sets" / f"{jobs.backup(**metadata)['set']}.json", oracle.dump(jobs.server, NAME)
+    newest.write_text("damaged")
+    saved = rounds.of(jobs.run("account_restore", on_conflict="replace", set=first), NAME)["safety_backup"]["path"]
+    newest.unlink()
+    jobs.run("stream_restore", path=saved, identity_file=str(jobs.home / "metadata"), error="wrong_key")
+    old = set(jobs.objects.glob("safety/*/data/*"))
+    rekey = {**jobs.where, **metadata, "recipients": [jobs.new_key("next")]}
+    assert [run_module("jetstream_backup_rekey", rekey)["changed"] for _run in range(2)] == [True, False]
+    assert old.isdisjoint(jobs.objects.rglob("*"))
+    jobs.run("stream_restore", path=saved, error="wrong_key")
+    jobs.run("stream_restore", path=saved, identity_file=str(jobs.home / "next"), on_conflict="replace")
+    assert oracle.dump(jobs.server, NAME) == wanted
+
+
 def test_a_large_merge_uploads_its_last_messages(jobs):
     """They arrive after the first safety backup, and go into an increment of it."""
     name, old, _new = jobs.purge_after_backup()
@@ -260,9 +281,9 @@ def test_the_safety_backup_of_a_bucket(jobs):
     jobs.backup()
     rounds.publish(jobs.server, "$KV.b.key", b"new")
     saved = jobs.run("kv_restore", bucket="b")["safety_backup"]["path"]
-    assert [one.data for one in oracle.fetch(jobs.server, "KV_b")] == [b"old"]
+    assert [one.sha256 for one in oracle.fetch(jobs.server, "KV_b")] == [hashlib.sha256(b"old").hexdigest()]
     jobs.run("kv_restore", bucket="b", path=saved)
-    assert [one.data for one in oracle.fetch(jobs.server, "KV_b")] == [b"new"]
+    assert [one.sha256 for one in oracle.fetch(jobs.server, "KV_b")] == [hashlib.sha256(b"new").hexdigest()]
 
 
 @pytest.fixture(scope="module")
@@ -312,8 +333,9 @@ def test_a_kill_at_each_write(jobs, on_conflict):
     prepared()
     with mock.patch.dict(os.environ, jobs.new_disk()):
         points = trace("account_restore", jobs.options(on_conflict=on_conflict))
-    print([(one.kind, one.name) for one in points if not one.reads])
-    for point in []:
+    writes = [one for one in points if ".answer" in one.name and not one.reads]
+    # What comes before the upload of the safety backup is the same for a directory.
+    for point in itertools.dropwhile(lambda one: "send_one:put.answer#4" not in one.name, writes):
         name, old, new = prepared()
         jobs.kill(point.name, on_conflict=on_conflict)
         jobs.run("account_restore", on_conflict=on_conflict, set=name)

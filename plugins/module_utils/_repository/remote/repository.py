@@ -11,16 +11,16 @@ import dataclasses
 import functools
 import typing as t
 
-from ..._store.place import Login
+from ..._store.place import Login, StoreError
 from ..._store.store import Store
 from ..._store.versions import Locks
 from ..local.as_of import AsOf, backups_at
-from ..local.sets import LATEST, BackupSet, parse_moment
+from ..local.sets import BackupSet, parse_moment
 from ..repository import Repository, Stop, never, store_errors
 from ..writer import SetWriter
 from . import layout
 from .contents import too_early
-from .inherited import Heir
+from .inherited import CLOSED, Heir
 from .journal_writer import JournalWriter
 from .marks import Turns, using, writing
 from .outline import Outlines
@@ -68,9 +68,15 @@ class StoreRepository(Repository):
     @functools.cached_property
     def _encryption(self) -> CopyOptions | layout.StoredSet:
         """Runs without the option, such as restores, encrypt for the recipients of the newest set."""
-        if self._options.recipients or not self.set_names():
-            return self._options
-        return choose(self._store, self._account, LATEST)
+        names = [] if self._options.recipients else self.set_names()
+        for name in reversed(names):
+            try:
+                return layout.read_set(self._store, self._account, name)
+            except StoreError as exc:
+                # A damaged set is a common reason to restore an older one.
+                if exc.error not in CLOSED or name == names[0]:
+                    raise
+        return self._options
 
     def set_names(self) -> list[str]:
         return layout.set_names(self._store, self._account)
@@ -98,7 +104,7 @@ class StoreRepository(Repository):
 
     def safety(self, root: str, account: str, stream: str) -> StoredSafety:
         if (root, account, stream) not in self._safety:
-            area = SafetyArea(self._store, self._account, self.path, lambda: self._recipients, self._keys)
+            area = SafetyArea(self._store, self._account, self.path, lambda: self._encryption.recipients, self._keys)
             found = StoredSafety(area, root, account, stream)
             if found.prefix in self._safety_prefixes:
                 found.load()

@@ -182,7 +182,7 @@ class StoredSafety(SafetyDirectory):
             about = described(BackupSet(name, path, file), index, contents, self._area.recipients(), locked=False)
             sent = self._saved[name].files if name in self._saved else set()
             missing = [(one.digest, one.chunks) for one in contents if one.digest.sha256 not in sent]
-            send(store, self.prefix, missing, about.recipients, len(missing), shown=False)
+            send(store, self.prefix, missing, about, len(missing), shown=False)
             about = StoredData(store, self.prefix).seen(about)
             if name in self._saved:
                 layout.write_set(store, self.prefix, about)

@@ -30,7 +30,7 @@ from ..report import (
 from . import files, given_up, verdict
 from .facts import BaseDecision, ClusterFacts, RestoreRun, Source
 from .modules import ACCOUNT_RESTORE, BACKUP_INFO, STREAM_RESTORE, Ask, checked, has_failed
-from .repository import damaged_newer_sets, fetch, store_options
+from .repository import damaged_newer_sets, store_options
 from .results import Backup, Backups, Merge, Moment, Restore, RestoredStream
 from .variables import ClusterVariables, connection_of
 
@@ -196,9 +196,7 @@ def preview(
         add_stored(ask, own, facts)
         decide(facts)  # it refuses an account without backups, and names those that have some
     facts["infos"] = {"results": found}
-    if store_options(own) and own.get("stream_name"):
-        _fetched(ask, own, facts, decide(facts)["sources"])
-    elif store_options(own):
+    if store_options(own):
         # The module fetches each stream when its turn comes.
         options = {"temp_path": own["fetch_path"], **options, **({"as_of": own["as_of"]} if own["as_of"] else {})}
         facts["fetched_into"] = options["temp_path"]
@@ -209,11 +207,7 @@ def preview(
         call = _call(source, own, options, infos[source["account"]]["backups"])
         login = connection_of(own["accounts"], source["into"], {}) if own["accounts"] else None
         # The plan is stored, so the login is not among its options.
-        given = {
-            **call["options"],
-            "system": own["system"] or None,
-            **({} if source["stream_name"] else store_options(own)),
-        }
+        given = {**call["options"], "system": own["system"] or None, **store_options(own)}
         result = ask(STREAM_RESTORE if call["kind"] == "stream" else ACCOUNT_RESTORE, given, login, check=True)
         previews.append({"source": source, "result": result})
         restores.append({"into": source["into"], **_as_planned(call, result)})
@@ -246,18 +240,6 @@ def _as_planned(call: RestoreCall, preview: Restore) -> RestoreCall:
     intact = [one for one in streams if one.get("status") == "unchanged"]
     exclude = [*(options.get("exclude") or ()), *(glob.escape(one["stream"]) for one in intact)]
     return {**call, "options": {**options, "exclude": exclude} if intact else options, "intact": intact}
-
-
-def _fetched(ask: Ask, own: RestoreVariables, facts: RestoreFacts, chosen: t.Sequence[Source]) -> None:
-    """Fetch the chosen sets from an object store, and look at them again where they are now."""
-    sets = {one["account"]: one["set"] for one in chosen}
-    fetch(ask, own, facts, [(account_directory_name(account), name) for account, name in sets.items()])
-    results = facts["infos"]["results"]
-    for index, source in enumerate(facts["sources"]):
-        if source["account"] in sets:
-            place = f"{facts['on_disk']}/{account_directory_name(source['account'])}"
-            which = {"before": own["before"]} if own["before"] else {"set": sets[source["account"]]}
-            results[index] = ask(BACKUP_INFO, {"path": place, **which})
 
 
 def _call(source: Source, own: RestoreVariables, options: Json, backups: t.Sequence[Backup]) -> RestoreCall:
