@@ -30,6 +30,7 @@ from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report 
     sentence_of,
     texts,
 )
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared.repository import store_options
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared.variables import ClusterVariables
 
 #: The runbooks that keep a repository current, or look at a standby site.
@@ -137,7 +138,8 @@ class ActionModule(RunbookAction):
     def _measure(self, own: ClusterVariables, _report: Report, stem: str, task_vars: Json) -> Json:
         """Write the metrics for Prometheus."""
         options = self._task.args.get("metrics")
-        path = {"path": own["repository"]} if own.get("repository") else {}
+        path = {"path": own["repository"], **store_options(own)} if own.get("repository") else {}
+        path.pop("as_of", None)
         file = {"report": f"{stem}.json"} if stem else {}
         if not (options and own["verb"] in _MEASURED and self._task.args.get("given") and (path or file)):
             return {}

@@ -21,11 +21,12 @@ description:
   - The private server listens only on a random port of 127.0.0.1, with its own users and passwords.
   - The module checks each backup before it sends it to the server. If a backup is damaged, or comes back changed, the
     module does not fail. It returns RV(passed=false) and names the backup in RV(streams).
-  - C(drill.json) beside each backup notes the time and the result of the drill. In check mode it is not written.
+  - The repository records the time and the result of the drill, except in check mode.
 options:
   path:
     description:
       - Directory of a stream's or an account's backup, or a directory that contains several.
+      - Or the address of a repository or an account, such as V(s3://bucket/prefix). One stream at a time is downloaded.
       - In a repository of sets, the module takes the newest finished set of each account, or the one that O(set) or
         O(before) selects.
     type: path
@@ -36,6 +37,10 @@ options:
   before:
     description: Take the backups that a restore to this moment takes, RFC 3339. Only for a repository.
     type: str
+  as_of:
+    description: Read a versioned S3 bucket as it was at this time, RFC 3339. No result is recorded then.
+    type: str
+    version_added: 1.2.0
   streams:
     description: Names of the streams, or globs. A name without a glob must exist.
     type: list
@@ -74,6 +79,7 @@ options:
   temp_path:
     description:
       - Directory for the server's store. It needs up to three times the size of the largest stream.
+      - For an object store, it also holds the unencrypted backup of one stream.
       - By default the system's directory for temporary files.
     type: path
   verify:
@@ -97,6 +103,8 @@ notes:
     difference. The module compares such a stream with its own backup.
   - Streams in memory are restored into memory.
 extends_documentation_fragment:
+  - natsops.jetstream.identity
+  - natsops.jetstream.store
   - natsops.jetstream.progress
   - natsops.jetstream.result
   - natsops.jetstream.attributes

@@ -35,22 +35,22 @@ options:
         archives.
       - After a full check, C(checked.json) beside the backup notes its time and result. In check mode it is not
         written.
-      - At a place, the module checks the data while it arrives, and writes nothing. V(full) reads it twice. Encrypted
-        copies need a key. The module checks all sets, unless you give O(set), O(before) or O(newest_only).
+      - In an object store, the module checks the data while it arrives, and needs no disk space. V(full) reads it twice.
+        The store records each full check, and damage that V(quick) finds. Encrypted
+        sets need a key. The module checks all sets, unless you give O(set), O(before) or O(newest_only).
     type: str
     choices: [none, quick, full]
     default: none
   max_duration:
     description:
       - Seconds after which no further full check begins. Checks that have begun are finished. Only with
-        O(verify=full), and only for a directory.
+        O(verify=full).
       - Backups that were never checked in full come first, then those that were checked longest ago. The rest is
         checked as with V(none). So you can check a large repository over several runs.
     type: float
   fraction:
     description:
-      - Share of the backups to check in full, more than 0 and up to 1. Only with O(verify=full), and only for a
-        directory.
+      - Share of the backups to check in full, more than 0 and up to 1. Only with O(verify=full).
       - The order is the same as for O(max_duration).
     type: float
   set:
@@ -155,9 +155,17 @@ sets:
     consistent:
       description:
         - Whether a run has proven that its streams fit together, see
-          O(natsops.jetstream.jetstream_account_backup#module:consistent). It is missing in the list of a place.
+          O(natsops.jetstream.jetstream_account_backup#module:consistent). In a store, only for an opened set.
       type: bool
       version_added: 1.1.0
+    pinned:
+      description: Whether a pin keeps the set.
+      type: bool
+      version_added: 1.2.0
+    pin:
+      description: C(reason) and C(until) of its pin, if it has one. An encrypted or copied reason can be empty.
+      type: dict
+      version_added: 1.2.0
     newest:
       description: Whether it is the newest finished set of its account.
       type: bool

@@ -19,7 +19,7 @@ description:
     metrics, and has alert rules, a dashboard and a check for Nagios."
 options:
   path:
-    description: Directory of a repository, or of one account in it. Without it, O(report) is required.
+    description: Directory or store address of a repository, or of one account in it. Without it, O(report) is required.
     type: path
   dest:
     description:
@@ -42,6 +42,8 @@ options:
 requirements:
   - prometheus-client
 extends_documentation_fragment:
+  - natsops.jetstream.identity
+  - natsops.jetstream.store
   - natsops.jetstream.attributes
 attributes:
   check_mode:

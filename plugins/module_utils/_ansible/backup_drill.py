@@ -6,7 +6,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import math
 import os
 import re
@@ -15,24 +14,27 @@ import typing as t
 
 from .._base.lookup import is_empty
 from .._base.notes import Note, stream_details
+from .._base.threads import in_thread
 from .._base.times import format_ns, now, parse_ns, with_both_names
 from .._nats.errors import OptionsError
 from .._nats.model import Json
-from .._repository.checks.backup import Backup, inspect, problems_json
-from .._repository.checks.records import DrillRecord, identity, last_drill, save_drill
-from .._repository.errors import PathError
+from .._repository.checks.backup import Backup, problems_json
+from .._repository.checks.batch import check_backups
+from .._repository.checks.reader import BackupReader
+from .._repository.checks.records import last_drill
+from .._repository.errors import InvalidBackupError, PathError
 from .._repository.local.directory import looks_like_backup
 from .._repository.local.wrong_path import ABOVE, REPOSITORY, SETS, STREAM, STREAMS, kind, no_sets, wrong_path_error
 from .._repository.results import failure_json
 from .._repository.selection import Selector
 from .._restore.model import RestoreOptions
 from .._restore.send import Upload
-from .._sandbox.drill import Drill, DrillOptions, DrillRun, random_moments
-from .argspec import PROGRESS, ArgumentSpec, named, positive
+from .._sandbox.drill import Drill, DrillOptions, DrillRun
+from .argspec import OPENS, PROGRESS, ArgumentSpec, named, positive
 from .backup_info import all_backups, real_directory
 from .module import Context, Outcome
 from .shared import sentences
-from .shared.sets import account_directories, chosen_backups, membership
+from .shared.sets import Selection, account_directories, chosen_backups, membership, select
 
 DRILL = ArgumentSpec(
     {
@@ -49,6 +51,8 @@ DRILL = ArgumentSpec(
         "verify": {"type": "str", "choices": ["quick", "full"], "default": "quick"},
         "stall_timeout": {"type": "float", "default": 30.0},
         "timeout": {"type": "float", "default": 3600.0},
+        "as_of": {"type": "str"},
+        **OPENS,
         **PROGRESS,
     }
 )
@@ -62,8 +66,8 @@ async def drill(context: Context) -> Outcome:
     positive(params, "stall_timeout", "timeout")
     if params["moments"] < 0:
         raise OptionsError(f"moments must be 0 or more, not {params['moments']}.")
-    path, found, idle = await asyncio.get_running_loop().run_in_executor(None, _find, params)
-    chosen = sample(found, params["sample"])
+    selection, found, idle = await in_thread(lambda _stop: _find(params, write=not context.check_mode))
+    chosen, reader, known = sample(found, params["sample"]), selection.reader, selection.known
     upload = Upload(stall_timeout=params["stall_timeout"], timeout=params["timeout"])
     options = DrillOptions(
         binary=params["server_binary"],
@@ -72,58 +76,62 @@ async def drill(context: Context) -> Outcome:
         limits=params["server_limits"],
         restore=RestoreOptions(upload=upload),
     )
-    run = DrillRun(options)
+    run = DrillRun(options, reader)
     started, began = now(), time.monotonic()
-    moments = {one.path: random_moments(one, params["moments"]) for one in chosen}
-    results = await run.run([backup.path for backup in chosen], moments)
+    try:
+        results = await run.run([backup.path for backup in chosen], params["moments"])
+    finally:
+        await in_thread(lambda _stop: reader.flush())
+    streams = [describe(result, started, membership(result.backup.path, known)) for result in results]
     evidence: Json = {
         "schema": SCHEMA,
-        "path": path,
+        "path": selection.path,
         **with_both_names({"started_at": started, "finished_at": now()}),
         "server_version": run.version,
         "cleared": run.cleared,
-        "streams": [describe(result, started) for result in results],
+        "streams": streams,
         "summary": {
-            **summarize(results, started, time.monotonic() - began),
+            **summarize(results, streams, time.monotonic() - began),
             "left_out": len(found) - len(chosen),
         },
     }
     evidence["passed"] = all(result.status == "identical" for result in results)
-    newest = [result for result in results if result.moment is None]
-    notes = [] if context.check_mode else [note(result, run.version) for result in newest]
-    return Outcome(False, evidence, warnings=(*idle, *filter(None, notes)), sentence=sentences.drill_sentence(evidence))
+    return Outcome(False, evidence, warnings=(*idle, *reader.warnings), sentence=sentences.drill_sentence(evidence))
 
 
-def _find(params: t.Mapping[str, t.Any]) -> tuple[str, list[Backup], tuple[Note, ...]]:
-    """The backups to choose from, and warnings. Of a repository, they are those that a restore would take."""
+def _in_directory(params: t.Mapping[str, t.Any], *, write: bool) -> Selection:
     path = real_directory(params["path"])
     accounts = [] if looks_like_backup(path) else account_directories(path)
     if not looks_like_backup(path) and (kind(path) == ABOVE or (not accounts and (params["set"] or params["before"]))):
         raise no_sets(path)
     if accounts or params["set"] or params["before"]:
         directories = chosen_backups(accounts, params["set"], params["before"])
-    else:
-        directories = all_backups(path)
-    selector = Selector(map(os.path.basename, directories), named(params), params["exclude"])
-    backups = [
-        inspect(directory, "none")
-        for directory in directories
-        if os.path.basename(directory) in selector and not is_empty(directory)
-    ]
+    elif not (directories := all_backups(path)):
+        raise wrong_path_error(path, (STREAM, STREAMS, SETS, REPOSITORY), "the backup of a stream or of an account")
+    return Selection(path, BackupReader(write=write), [one for one in directories if not is_empty(one)])
+
+
+def _find(params: t.Mapping[str, t.Any], *, write: bool) -> tuple[Selection, list[Backup], tuple[Note, ...]]:
+    """The backups to choose from, and warnings. Of a repository, they are those that a restore would take."""
+    found = select({**params, "newest_only": True}, _in_directory, write=write)
+    if found.lost:
+        found.reader.flush()
+        raise InvalidBackupError(found.lost[0])
+    path, selector = found.path, Selector(map(os.path.basename, found.backups), named(params), params["exclude"])
+    chosen = [one for one in found.backups if os.path.basename(one) in selector]
+    backups = [one.backup for one in check_backups(found.reader, chosen)]
     for name in selector.named:
         if name not in {os.path.basename(one.path) for one in backups}:
             raise OptionsError(f"There is no backup of a stream {name} in {path}.", error="stream_not_found")
     if not backups:
-        if accounts and not directories:
+        if not found.backups:
             raise PathError(
                 f"The chosen set in {path} has no backup of a stream: its run skipped all, or found none. Choose"
                 " another one with set or before, or back up again.",
                 error="path_not_backup",
             )
-        if not directories:
-            raise wrong_path_error(path, (STREAM, STREAMS, SETS, REPOSITORY), "the backup of a stream or of an account")
         raise PathError(f"There is no backup of a selected stream in {path}.", error="path_not_backup")
-    return path, backups, selector.warnings("backup")
+    return found, backups, selector.warnings("backup")
 
 
 def sample(backups: t.Sequence[Backup], wanted: str | None) -> list[Backup]:
@@ -147,8 +155,8 @@ def sample(backups: t.Sequence[Backup], wanted: str | None) -> list[Backup]:
     return [backup for backup in backups if backup.path in kept]
 
 
-def describe(result: Drill, moment: str) -> Json:
-    """One backup's part of the evidence. Its age is counted up to `moment`, RFC 3339."""
+def describe(result: Drill, moment: str, member: Json) -> Json:
+    """One backup's part of the evidence. Its age is counted up to `moment`, RFC 3339. `member`: its `membership`."""
     backup, manifest = result.backup, result.backup.manifest
     answer: Json = {
         "stream": backup.stream or os.path.basename(backup.path),
@@ -158,9 +166,9 @@ def describe(result: Drill, moment: str) -> Json:
         "restored": result.status in ("identical", "different"),
         "identical": result.status == "identical",
         "format": backup.format,
-        "set": membership(backup.path, {}).get("set", ""),
+        "set": member.get("set", ""),
         "backed_up": manifest.started_at if manifest else "",
-        "age": age(backup, moment),
+        "age": age(backup, moment, member),
         "archive_size": backup.size,
         "messages": result.reading.messages,
         "bytes": result.reading.size,
@@ -183,14 +191,14 @@ def describe(result: Drill, moment: str) -> Json:
     return answer
 
 
-def age(backup: Backup, moment: str) -> float | None:
+def age(backup: Backup, moment: str, member: Json) -> float | None:
     """Seconds from the begin of the backup, or from when its set last found it to be what the stream is, to `moment`.
 
     What came later would be lost. `None` without a manifest.
     """
     if backup.manifest is None:
         return None
-    at = membership(backup.path, {}).get("current_at") or backup.manifest.started_at
+    at = member.get("current_at") or backup.manifest.started_at
     return round((parse_ns(moment) - parse_ns(at)) / 1e9, 3)
 
 
@@ -198,9 +206,9 @@ def _rate(size: int, seconds: float) -> int:
     return int(size / seconds) if seconds > 0 else 0
 
 
-def summarize(results: t.Sequence[Drill], moment: str, took: float) -> Json:
+def summarize(results: t.Sequence[Drill], streams: t.Sequence[Json], took: float) -> Json:
     """The totals of the evidence."""
-    ages = [found for found in (age(result.backup, moment) for result in results) if found is not None]
+    ages = [one["age"] for one in streams if one["age"] is not None]
     # A recovery restores only one moment.
     newest = [result for result in results if result.moment is None]
     size, seconds = sum(result.reading.size for result in newest), sum(one.restore_seconds for one in newest)
@@ -213,16 +221,3 @@ def summarize(results: t.Sequence[Drill], moment: str, took: float) -> Json:
         "rate": _rate(size, seconds),
         "seconds": round(took, 3),
     }
-
-
-def note(result: Drill, version: str) -> Note | None:
-    """Write the result of the drill beside the backup. Returns a warning if that fails."""
-    drilled = DrillRecord(
-        identity(result.backup),
-        now(),
-        result.status,
-        round(sum(result.seconds.values()), 3),
-        result.reading.messages,
-        version,
-    )
-    return save_drill(result.backup, drilled)

@@ -6,30 +6,40 @@
 
 from __future__ import annotations
 
-import asyncio
 import math
 import os
-import threading
 import typing as t
 
 from .._base.lookup import is_dir
 from .._base.notes import Note
-from .._base.paths import is_address
+from .._base.text import count
+from .._base.threads import in_thread
 from .._nats.errors import OptionsError
 from .._nats.model import Json
 from .._repository.checks.backup import inspect, survey
 from .._repository.checks.batch import CheckResult, Share, check_backups
+from .._repository.checks.reader import BackupReader
 from .._repository.checks.records import checked_json, drilled_json, last_drill
 from .._repository.local.as_of import restorable
 from .._repository.local.damage import loss_warnings, with_empty_warning
 from .._repository.local.directory import looks_like_backup, normal_path
 from .._repository.local.safety import is_safety_backup
-from .._repository.local.sets import BackupSet, listed_sets, sets_of
+from .._repository.local.sets import listed_sets, sets_of
 from .._repository.local.wrong_path import REPOSITORY, SETS, STREAM, STREAMS, account_path, no_sets, wrong_path_error
 from .argspec import OPENS, PROGRESS, ArgumentSpec
 from .module import Context, Outcome
-from .shared.sentences import backups_sentence
-from .shared.sets import account_directories, below, chosen_backups, describe, membership, newest_backups, sets_json
+from .shared.sentences import backups_sentence, sets_sentence
+from .shared.sets import (
+    Selection,
+    account_directories,
+    below,
+    chosen_backups,
+    describe,
+    membership,
+    newest_backups,
+    select,
+    sets_json,
+)
 
 BACKUP_INFO = ArgumentSpec(
     {
@@ -52,31 +62,49 @@ class _Row(t.NamedTuple):
 
     entry: Json
     passed: Json
-    warning: Note | None
 
 
 async def backup_info(context: Context) -> Outcome:
     """The work of jetstream_backup_info."""
-    level, share = context.params["verify"], check_share(context.params)
-    stop = threading.Event()
-    loop = asyncio.get_running_loop()
-    if is_address(context.params["path"]):
-        from .shared.place_info import place_info  # noqa: PLC0415  only places need its libraries, which load slowly
+    return await in_thread(lambda stop: _info(context, stop))
 
-        try:
-            return await loop.run_in_executor(None, place_info, context, stop.is_set)
-        finally:
-            stop.set()
-    if context.params["as_of"]:
-        raise OptionsError("as_of needs the address of an S3 bucket that keeps versions. For a directory, use before.")
-    path, newest_only = real_directory(context.params["path"]), context.params["newest_only"]
+
+def _info(context: Context, stop: t.Callable[[], bool]) -> Outcome:
+    level, share = context.params["verify"], check_share(context.params)
+    found = select(context.params, _in_directory, write=not context.check_mode)
+    try:
+        listed = _listed(check_backups(found.reader, found.backups, level, share, stop=stop), found)
+    finally:
+        found.reader.flush()
+    path, sets = found.path, found.sets()
+    empty = found.opened and not listed
+    values: Json = {
+        "path": path,
+        # Of nothing, nothing is valid.
+        "valid": not empty and not found.lost and all(one["valid"] for one in listed),
+        "sets": sets,
+        "backups": listed,
+        "restorable": restorable(listed),
+    }
+    if level == "full":
+        values["checked"] = sum(one["level"] == level for one in listed)
+    warnings = [*found.reader.warnings, *found.warnings, *found.lost]
+    warnings += [Note("no_backup", f"There is no backup in {path}.", cause="empty")] if empty else []
+    sentence = backups_sentence(path, listed, level) if found.opened else sets_sentence(path, sets)
+    if closed := [one for one in found.lost if one.cause == "set_unusable"]:
+        sentence = f"{count(len(closed), 'set')} in {path} cannot be opened. {closed[0]}"
+    return Outcome(False, values, warnings=tuple(warnings), sentence=sentence)
+
+
+def _in_directory(params: t.Mapping[str, t.Any], *, write: bool) -> Selection:
+    path, newest_only = real_directory(params["path"]), params["newest_only"]
     # A selection says what a restore would take, so it has to be complete. The whole list shows each backup as it is.
-    selects = bool(context.params["set"] or context.params["before"] or newest_only)
+    selects = bool(params["set"] or params["before"] or newest_only)
     accounts = [] if looks_like_backup(path) else account_directories(path, skip_unreadable=not selects)
-    if context.params["set"] or context.params["before"]:
+    if params["set"] or params["before"]:
         if not accounts:
             raise no_sets(path)
-        found = chosen_backups(accounts, context.params["set"], context.params["before"])
+        found = chosen_backups(accounts, params["set"], params["before"])
     elif newest_only and accounts:
         found = [place for account in accounts for place in newest_backups(account)]
         found += [] if accounts == [path] else sorted(below(path, without=accounts))
@@ -86,58 +114,38 @@ async def backup_info(context: Context) -> Outcome:
         # Safety backups can be beside the sets. They are listed only if `path` names their own directory.
         in_sets = tuple(os.path.join(account, "") for account in accounts)
         found = [one for one in found if one.startswith(in_sets) or not is_safety_backup(one)]
-    known: dict[str, BackupSet | None] = {}
-    looked = check_backups(
-        found, level, share, write=not context.check_mode, stop=stop.is_set, read=inspect if selects else survey
-    )
-    try:
-        listed, warnings = await loop.run_in_executor(None, _listed, looked, known)
-    finally:
-        stop.set()
-    lost: list[Note] = []
-    sets: list[Json] = []
-    for account in accounts:
-        own = listed_sets(account) if selects else sets_of(account)
-        # A set that cannot be read says nothing against the selected ones.
-        lost += loss_warnings(one for one in own if not one.unreadable)
-        warnings += loss_warnings(one for one in own if one.unreadable)
-        sets += sets_json(account, own, known, newest_only=newest_only)
-    values: Json = {
-        "path": path,
-        # Of nothing, nothing is valid.
-        "valid": bool(listed) and not lost and all(one["valid"] for one in listed),
-        "sets": sets,
-        "backups": listed,
-        "restorable": restorable(listed),
-    }
-    if level == "full":
-        values["checked"] = sum(one["level"] == level for one in listed)
-    empty = () if listed else (Note("no_backup", f"There is no backup in {path}.", cause="empty"),)
-    return Outcome(
-        False,
-        values,
-        warnings=(*warnings, *lost, *empty),
-        sentence=backups_sentence(path, listed, level),
-    )
+
+    def sets() -> list[Json]:
+        listed: list[Json] = []
+        for account in accounts:
+            own = listed_sets(account) if selects else sets_of(account)
+            # A set that cannot be read says nothing against the selected ones.
+            selection.lost += loss_warnings(one for one in own if not one.unreadable)
+            selection.warnings += loss_warnings(one for one in own if one.unreadable)
+            listed += sets_json(account, own, selection.known, newest_only=newest_only)
+        return listed
+
+    selection = Selection(path, BackupReader(write=write, read=inspect if selects else survey), found, sets=sets)
+    return selection
 
 
-def _listed(looked: t.Iterable[CheckResult], known: dict[str, BackupSet | None]) -> tuple[list[Json], list[Note]]:
-    """An entry for each backup, and the warnings. Nothing else is kept: 10,000 manifests take 100 MiB."""
+def _listed(looked: t.Iterable[CheckResult], found: Selection) -> list[Json]:
+    """An entry for each backup. Nothing else is kept: 10,000 manifests take 100 MiB."""
     rows = []
     for one in looked:
         entry = {
             **describe(one.backup),
             "last_full_check": checked_json(one.checked),
             "last_drill": drilled_json(last_drill(one.backup)),
-            **membership(one.backup.path, known),
+            **membership(one.backup.path, found.known),
         }
-        passed = with_empty_warning(one.backup)
-        rows.append(_Row(entry, entry if passed is one.backup else {**entry, **describe(passed)}, one.warning))
+        passed = one.backup if one.backup.stream else with_empty_warning(one.backup)
+        rows.append(_Row(entry, entry if passed is one.backup else {**entry, **describe(passed)}))
     # An archive removes sets whose moments are all in a later one.
-    rows = [row for row in rows if is_dir(row.entry["path"])]
+    rows = [row for row in rows if found.reader.exists(row.entry["path"])]
     # What the command line leaves for a stream in memory is passed over, unless it is all there is.
     named = any(row.entry["stream"] for row in rows)
-    return [row.passed if named else row.entry for row in rows], [row.warning for row in rows if row.warning]
+    return [row.passed if named else row.entry for row in rows]
 
 
 def check_share(params: t.Mapping[str, t.Any]) -> Share:

@@ -22,9 +22,9 @@ from .._render.overview import Limits
 from .._repository.errors import LockedError, PathError
 from .._repository.local.directory import normal_path, os_errors
 from .._repository.remote.last_copy import copies_of, list_places, notes_of
-from .._store.place import parse_place
-from .argspec import ArgumentSpec, positive
-from .backup_report import earlier, read_overview
+from .._store.place import StoreError, parse_place
+from .argspec import OPENS, ArgumentSpec, positive
+from .backup_report import earlier, overview_of
 from .module import Context, Outcome
 from .notify import read_report
 from .shared.sentences import metrics_sentence
@@ -35,6 +35,7 @@ BACKUP_METRICS = ArgumentSpec(
         "dest": {"type": "path", "required": True},
         "interval": {"type": "float", "default": 86400.0},
         "report": {"type": "path"},
+        **OPENS,
     },
     required_one_of=(("path", "report"),),
 )
@@ -108,8 +109,8 @@ def _measure(context: Context) -> Outcome:
     found: Json = {"accounts": [], "problems": []}
     unreadable = None
     try:
-        found = read_overview(params["path"], limits=Limits(now=time.time())) if params["path"] else found
-    except (PathError, UnreadableError) as exc:
+        found = overview_of(params, limits=Limits(now=time.time())) if params["path"] else found
+    except (PathError, UnreadableError, StoreError) as exc:
         if run is None:
             raise
         unreadable = exc if isinstance(exc, UnreadableError) else None
@@ -122,10 +123,12 @@ def _measure(context: Context) -> Outcome:
     )
     retired = set()
     for account in found["accounts"]:
+        samples += metrics.of_account(account, found["problems"], params["interval"])
+        if is_address(account["directory"]):
+            continue  # nothing is copied from a store
         if not context.check_mode and (os.path.basename(account["directory"]) in names or account["named"] in names):
             list_places(account["directory"], places)
         retired |= {(one.place, account["account"]) for one in notes_of(account["directory"]) if one.retired}
-        samples += metrics.of_account(account, found["problems"], params["interval"])
         for place, newest in copies_of(account["directory"]).items():
             samples += metrics.of_copy(account, place, newest, params["interval"])
     if run is not None:

@@ -56,12 +56,7 @@ async def backup_report(context: Context) -> Outcome:
 
 def _report(params: t.Mapping[str, t.Any], dest: str, check: bool) -> Outcome:
     limits = Limits(params["max_age"], params["max_unverified"], time.time())
-    if is_address(params["path"]):
-        from .shared.place_info import place_overview  # noqa: PLC0415  only places need its libraries, which load slowly
-
-        overview = place_overview(params, limits)
-    else:
-        overview = read_overview(params["path"], title=params["title"], limits=limits)
+    overview = overview_of(params, title=params["title"], limits=limits)
     stem = dest[: -len(_SUFFIX)]
     files = {
         f"{stem}.json": json.dumps(overview, sort_keys=True) + "\n",
@@ -89,6 +84,15 @@ def _report(params: t.Mapping[str, t.Any], dest: str, check: bool) -> Outcome:
     }
     sentence = report_sentence(dest, values["sentence"], changed=bool(changed), check=check)
     return Outcome(bool(changed), values, diff=diff, sentence=sentence)
+
+
+def overview_of(params: t.Mapping[str, t.Any], *, title: str = "", limits: Limits) -> Json:
+    """The content of a report about the directory or store in the option `path`. Raises PathError, StoreError."""
+    if not is_address(params["path"]):
+        return read_overview(params["path"], title=title, limits=limits)
+    from .shared.place_info import store_overview  # noqa: PLC0415  only stores need its libraries, which load slowly
+
+    return make_overview(params["path"].rstrip("/"), *store_overview(params), title=title, limits=limits)
 
 
 def read_overview(given: str, *, title: str = "", limits: Limits) -> Json:

@@ -19,7 +19,7 @@ from .._nats.model import StreamInfo
 from .._nats.session import Session
 from .._repository.checks.backup import Backup
 from .._repository.checks.compare import consumers_back, unchanged_since, went_back
-from .._repository.checks.records import last_check, last_drill, why_suspect
+from .._repository.checks.records import last_check, last_drill, why_suspect, with_known_damage
 from .._repository.errors import (
     BackupError,
     NewerBackupError,
@@ -229,8 +229,8 @@ def why_transfer(backup: Backup | None, source: Source, *, force: bool) -> Reaso
         return Reason(Cause.NO_BACKUP)
     if backup.manifest is None:
         return Reason(Cause.NO_MANIFEST)
-    if not backup.valid:
-        return Reason(Cause.DAMAGED, backup.problems[0].message)
+    if not (checked := with_known_damage(backup, last_check(backup))).valid:
+        return Reason(Cause.DAMAGED, checked.problems[0].message)
     drilled = last_drill(backup)
     if drilled is not None and drilled.damage:
         # A drill also finds damage that no check of the files finds. The new backup has no drill: this happens once.
@@ -261,9 +261,6 @@ def why_full(
         return "the earlier backup may lack messages"
     if source.merged:
         return "a backup was merged into the stream"
-    checked = last_check(before) if before else None
-    if checked is not None and not checked.valid:
-        return f"a full check on {checked.time} found that the earlier backup is damaged"
     if manifest.with_consumers != (source.consumers is not None):
         return "the earlier backup was made with another value of consumers"
     if manifest.chain and _ends_chain(manifest, options, previous):

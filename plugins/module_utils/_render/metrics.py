@@ -89,6 +89,9 @@ def of_account(account: Json, problems: t.Sequence[Json], interval: float) -> t.
         "backup_streams": len(held),
         "backup_sets": len(whole),
     }
+    if account.get("encrypted"):  # without a key, nothing is known about its streams
+        for name in ("recovery_point_timestamp_seconds", "size_bytes", "messages", "streams"):
+            del values[f"backup_{name}"]
     for name, value in values.items():
         yield Sample(name, labels, float(value))
     found = [(one["id"], one["severity"]) for one in problems if one["account"] == account["account"]]

@@ -16,15 +16,18 @@ import time
 import typing as t
 
 from .._base.directories import temporary_directory
-from .._base.files import UnreadableError, bytes_in, make_directory
+from .._base.files import UnreadableError, make_directory
 from .._base.notes import Note
 from .._base.progress import meter
 from .._base.threads import in_thread
+from .._base.times import now
 from .._nats.errors import NatsError
 from .._nats.model import Json
 from .._nats.options import make_options
 from .._nats.session import Session
 from .._repository.checks.backup import Backup, inspect
+from .._repository.checks.reader import BackupReader
+from .._repository.checks.records import DrillRecord, identity
 from .._repository.local.chain import chained
 from .._repository.local.merge import Wanted, merge
 from .._repository.local.open_data import lasting_path, open_data
@@ -57,39 +60,66 @@ _MAX_PAYLOAD = 64 * 1024 * 1024
 class DrillRun:
     """Drills backups one after the other, because a single server can run only one restore at a time."""
 
-    def __init__(self, options: DrillOptions) -> None:
-        self._options = options
+    def __init__(self, options: DrillOptions, reader: BackupReader | None = None) -> None:
+        self._options, self._reader = options, reader or BackupReader()
         self.version = ""
         self.cleared: list[str] = []
+        self._need = 0
+        self._running: tuple[Session, LocalServer] | None = None
+        self._stack = contextlib.AsyncExitStack()
 
-    async def run(self, paths: t.Sequence[str], moments: t.Mapping[str, t.Sequence[int]] | None = None) -> list[Drill]:
-        """Drill the backups in these directories, in their order. The failure of one backup is in its result.
+    async def run(self, paths: t.Sequence[str], moments: int = 0) -> list[Drill]:
+        """Drill these backups in their order, and record the results. The failure of one backup is in its result.
 
-        `moments`: earlier moments to drill as well, by directory, in nanoseconds since 1970.
-
-        Raises ServerError.
+        `moments`: how many earlier points in time to drill as well. Raises ServerError, StoreError and PathError.
         """
-        need = await in_thread(lambda _stop: _need(paths))
-        left = [(path, one) for path in paths for one in (None, *(moments or {}).get(path, ()))]
-        meter.plan([bytes_in(path) for path, _moment in left])
-        done: list[Drill] = []
-        while left:
-            async with self._server(need) as server:
-                self.version = server.version
-                self.cleared += server.cleared
-                async with Session(make_options(server.connection(ACCOUNT))) as session:
-                    while left and session.js.connection.lost is None:
-                        # It is verified, restored and read back.
-                        path, moment = left.pop(0)
-                        with meter.stream(os.path.basename(path), bytes_in(path), passes=3):
-                            done.append(await self._one(path, moment, session, server))
-                        if done[-1].status == "failed":
-                            # This backup may have killed the server. The other backups get a new one.
-                            with contextlib.suppress(ServerError):
-                                server.check()
-                                continue
-                            break
+        reader, done = self._reader, []
+        backups = await in_thread(lambda _stop: [reader.check(path) for path in paths])
+        self._need = max((one.size + (2 + chained(one)) * one.known_bytes for one in backups), default=0)
+        meter.plan([reader.size(one.path) for one in backups for _time in range(1 + min(moments, _earlier(one)))])
+        with contextlib.ExitStack() as space:
+            await in_thread(lambda _stop: space.enter_context(reader.downloading(self._options.parent)))
+            async with self._stack:
+                for backup in backups:
+                    done += await self._backup(backup, moments)
         return done
+
+    async def _backup(self, backup: Backup, moments: int) -> list[Drill]:
+        """The drills of one backup, the newest point in time first. Its files are on this host only meanwhile."""
+        reader, path, done = self._reader, backup.path, []
+        await self._connected()
+        with contextlib.ExitStack() as files:
+            began = time.monotonic()
+            here = await in_thread(lambda stop: files.enter_context(reader.files(path, stop)))
+            download = {} if here == path else {"download": time.monotonic() - began}
+            if here is None:
+                done.append(Drill(await in_thread(lambda stop: reader.check(path, "quick", stop)), "invalid"))
+            else:
+                local = dataclasses.replace(backup, path=here)
+                for moment in (None, *await in_thread(lambda _stop: random_moments(local, moments))):
+                    running = await self._connected()
+                    # It is verified, restored and read back.
+                    with meter.stream(os.path.basename(path), reader.size(path), passes=3):
+                        one = await self._one(here, moment, *running)
+                    named, reason = dataclasses.replace(one.backup, path=path), one.reason.replace(here, path)
+                    done.append(
+                        dataclasses.replace(one, backup=named, reason=reason, seconds={**download, **one.seconds})
+                    )
+        await in_thread(lambda _stop: reader.record_drill(done[0].backup, done[0].record(self.version)))
+        return done
+
+    async def _connected(self) -> tuple[Session, LocalServer]:
+        """The private server. If a backup has killed it, the others get a new one."""
+        if self._running and self._running[0].js.connection.lost is None:
+            with contextlib.suppress(ServerError):
+                self._running[1].check()
+                return self._running
+        await self._stack.aclose()
+        server = await self._stack.enter_async_context(self._server(self._need))
+        self.version = server.version
+        self.cleared += server.cleared
+        self._running = await self._stack.enter_async_context(Session(make_options(server.connection(ACCOUNT)))), server
+        return self._running
 
     def _server(self, need: int) -> LocalServer:
         options = self._options
@@ -231,10 +261,9 @@ def _timed(seconds: dict[str, float], name: str) -> t.Iterator[None]:
         seconds[name] = time.monotonic() - started
 
 
-def _need(paths: t.Sequence[str]) -> int:
-    """Return the disk space in bytes that the largest backup needs during its restore."""
-    backups = (inspect(path, "none") for path in paths)
-    return max((backup.size + (2 + chained(backup)) * backup.known_bytes for backup in backups), default=0)
+def _earlier(backup: Backup) -> int:
+    """How many points in time `random_moments` can choose from."""
+    return max(0, int(backup.manifest.chain["moments"]) - 1) if backup.manifest and backup.manifest.chain else 0
 
 
 # ------------------------------------------------------------
@@ -302,7 +331,7 @@ class Drill:
 
     - `status`: `identical`, `different`, `invalid` (found before the restore) or `failed` (restore or comparison
       failed).
-    - `seconds`: durations of `verify`, `merge`, `restore` and `read`.
+    - `seconds`: durations of `download`, `verify`, `merge`, `restore` and `read`.
     - `moment`: the earlier moment that was restored, in nanoseconds since 1970; `None` for the newest.
     - `differences`: the first differences; `count`: their number.
     """
@@ -321,5 +350,10 @@ class Drill:
 
     @property
     def restore_seconds(self) -> float:
-        """Seconds for the check, the merge and the restore on this machine."""
-        return sum(self.seconds.get(name, 0.0) for name in ("verify", "merge", "restore"))
+        """Seconds for the download, the check, the merge and the restore on this machine."""
+        return sum(self.seconds.get(name, 0.0) for name in ("download", "verify", "merge", "restore"))
+
+    def record(self, server: str) -> DrillRecord:
+        """What later runs learn of it. `server`: its version."""
+        seconds = round(sum(self.seconds.values()), 3)
+        return DrillRecord(identity(self.backup), now(), self.status, seconds, self.reading.messages, server)

@@ -71,7 +71,7 @@ def check_writable(ask: Ask, own: BaseVariables, outputs: t.Iterable[Output], *,
     `reports`: whether the run must be able to write its report. An object store is probed only if the run `acts`,
     so that read-only credentials can show a plan.
     """
-    fetches = own.get("fetch_path") and is_address(own["repository"])
+    fetches = own["verb"] != "verify" and own.get("fetch_path") and is_address(own["repository"])
     outputs = [
         *outputs,
         *([Output(own["fetch_path"], "fetch_path")] if fetches else ()),

@@ -72,6 +72,7 @@ class Facts(BaseFacts, total=False):
     sample: str
     page: str
     one_set: str
+    temp_path: str
     rto: float
     rpo: float
     info: Backups
@@ -90,6 +91,7 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
             "rto": own["rto"],
             "rpo": own["rpo"],
             "page": own["page"],
+            "temp_path": own["temp_path"] or (own["fetch_path"] if store_options(own) else ""),
         }
     )
     facts["one_set"] = f"{own['set']}{own['before']}"
@@ -98,8 +100,7 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
     if store_options(own) and not facts["one_set"]:
         chosen["set"] = "latest"
     info = checked(ask(BACKUP_INFO, {"path": own["repository"], **chosen, **store_options(own)}))
-    sets = sorted({(one.get("account_directory", ""), one.get("set", "")) for one in info["backups"]})
-    return {**decide({**facts, "info": info}), "sets": sets}
+    return decide({**facts, "info": info})
 
 
 def decide(facts: Facts) -> Decision:

@@ -32,7 +32,7 @@ from .report import Json, Report, add_warnings, make_report, plain
 from .shared import records
 from .shared.facts import BaseDecision, BaseFacts
 from .shared.modules import Ask
-from .shared.repository import check_repository, fetch, remove_copy
+from .shared.repository import check_repository, remove_copy
 from .shared.runbook import Runbook
 from .shared.steps import Done, StepRunner
 from .shared.variables import BaseVariables, ClusterVariables
@@ -110,8 +110,6 @@ def plan(verb: str, own: BaseVariables, ask: Ask, *, check_mode: bool) -> Plan:
         if _has_work(decision):
             outputs = runbook.outputs(own, decision) if runbook.outputs else ()
             directories.check_writable(ask, own, outputs, reports=verb not in HARMLESS, acts=acts)
-        if acts and "sets" in decision:
-            fetch(ask, own, facts, decision["sets"])
     except InputError as exc:
         decision, acts = refused(verb, str(exc), exc.corrected), False
     return {"facts": facts, "decision": decision, "act": acts, "problems": problems}

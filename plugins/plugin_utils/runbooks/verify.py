@@ -13,7 +13,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths impo
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import count, listing, moment
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 
-from .report import Draft, ResultEntry, Step, result_entry, sentence_of
+from .report import Draft, ResultEntry, Step, Warnings, module_warnings, result_entry, sentence_of
 from .shared import verdict
 from .shared.facts import BaseDecision, BaseFacts
 from .shared.modules import BACKUP_INFO, Ask, checked, has_failed, ran
@@ -21,6 +21,9 @@ from .shared.repository import damaged_newer_sets, store_options
 from .shared.results import Backups
 from .shared.runbook import Runbook
 from .shared.variables import BaseVariables
+
+#: Errors that say nothing about the backups.
+_NOT_READ = ("wrong_key", "store_unreachable", "store_denied", "store_not_found", "store_archived")
 
 
 class Checks(t.TypedDict, total=False):
@@ -45,7 +48,7 @@ def look(ask: Ask, own: Variables, facts: Facts) -> BaseDecision:
         sets = checked(ask(BACKUP_INFO, {"path": own["repository"], "newest_only": True, **store_options(own)}))["sets"]
         names = list(dict.fromkeys(one["account"] for one in sets))
     facts.update({"accounts": names, "repository": own["repository"], "level": own["level"]})
-    return {**decide(facts), "sets": [(account_directory_name(name), "latest") for name in names]}
+    return decide(facts)
 
 
 def decide(facts: Facts) -> BaseDecision:
@@ -74,15 +77,19 @@ def conclude(facts: Facts) -> Draft:
     bad: list[str] = []
     total = left = 0
     seen = ran(facts.get("seen")).get("results") or ()
+    if seen and all(found.get("error") in _NOT_READ for found in seen):
+        return verdict.close({**report, "failure": sentence_of(seen[0]), "acted": False})
+    warnings: Warnings = []
     for account, found in zip(facts.get("accounts") or (), seen):
+        warnings += module_warnings(found, account)
         if has_failed(found):
             bad.append(f"{account}: {sentence_of(found)}")
             results.append(result_entry("check", account, "failed", sentence_of(found), found))
             continue
         newest = [one for one in found.get("sets") or () if one.get("newest")]
-        if not newest:
-            bad.append(f"{account}: there is no finished set")
-            results.append(result_entry("check", account, "failed", "there is no finished set", found))
+        if trouble := newest[0].get("trouble") if newest else "there is no finished set":
+            bad.append(f"{account}: {trouble}")
+            results.append(result_entry("check", account, "failed", trouble, found))
             continue
         bad += damaged_newer_sets(found)
         missing = sorted(n for n, one in (newest[0].get("streams") or {}).items() if one.get("status") != "current")
@@ -108,9 +115,8 @@ def conclude(facts: Facts) -> Draft:
     report.update({"results": results, "evidence": evidence})
     unchecked = [verdict.because(count(left, "backup"), "the time was up")] if left else []
     if left:
-        report["warnings"] = [
-            f"{count(left, 'backup')} not checked now: the time was up. The next run checks them first."
-        ]
+        warnings.append(f"{count(left, 'backup')} not checked now: the time was up. The next run checks them first.")
+    report["warnings"] = warnings
     if facts.get("failure") or bad:
         what = f"{count(len(bad), 'finding')}. {listing(bad, 3)}"
         # The run changes nothing, but it does not refuse either: the backups are wrong.

@@ -118,8 +118,7 @@ argument_specs:
         default: ""
       drill_fetch_path:
         description:
-          - Directory for a temporary copy of backups from an object store. The run checks that it has room, and removes
-            the copy when all is done.
+          - Stands in for an empty O(drill_temp_path) if the repository is an object store.
         type: path
         default: "{{ jetstream_fetch_path | default('/var/lib/natsops/fetched') }}"
       drill_reports:

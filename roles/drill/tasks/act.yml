@@ -1,7 +1,11 @@
 ---
 - name: Restore into a private server, and compare every message
   natsops.jetstream.jetstream_backup_drill:
-    path: "{{ __common_plan.facts.on_disk }}"
+    path: "{{ __common_plan.paths.repository }}"
+    store: "{{ drill_store or omit }}"
+    identity_file: "{{ drill_identity_file or omit }}"
+    identity_command: "{{ drill_identity_command or omit }}"
+    as_of: "{{ drill_as_of or omit }}"
     set: "{{ drill_set or omit }}"
     before: "{{ drill_before or omit }}"
     streams: "{{ drill_streams }}"
@@ -10,7 +14,7 @@
     moments: "{{ drill_moments }}"
     server_binary: "{{ drill_server_binary }}"
     server_limits: "{{ drill_server_limits }}"
-    temp_path: "{{ drill_temp_path or omit }}"
+    temp_path: "{{ __common_plan.facts.temp_path or omit }}"
     verify: "{{ drill_verify }}"
   register: __drill_done
 

@@ -61,8 +61,7 @@ argument_specs:
         default: ""
       verify_fetch_path:
         description:
-          - Directory for a temporary copy of backups from an object store. The run checks that it has room, and removes
-            the copy when all is done.
+          - Not used. Backups in an object store are checked while their data arrives.
         type: path
         default: "{{ jetstream_fetch_path | default('/var/lib/natsops/fetched') }}"
       verify_reports:

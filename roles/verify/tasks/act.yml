@@ -1,7 +1,11 @@
 ---
 - name: Check the newest set of each account
   natsops.jetstream.jetstream_backup_info:
-    path: "{{ __common_plan.facts.on_disk }}/{{ __verify_account | natsops.jetstream.directory }}"
+    path: "{{ __common_plan.paths.repository }}/{{ __verify_account | natsops.jetstream.directory }}"
+    store: "{{ verify_store or omit }}"
+    identity_file: "{{ verify_identity_file or omit }}"
+    identity_command: "{{ verify_identity_command or omit }}"
+    as_of: "{{ verify_as_of or omit }}"
     set: latest
     verify: "{{ verify_level }}"
     max_duration: "{{ verify_max_duration if verify_level == 'full' and __common_plan.seconds.max_duration | float > 0 else omit }}"

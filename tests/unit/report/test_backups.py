@@ -453,6 +453,7 @@ def verified(found: dict[str, Any], host: Host | None = None, **own: Any) -> dic
     ("found", "finding"),
     [
         (failure("There is no /r/APP."), "APP: There is no /r/APP."),
+        ({"sets": [{**NEWEST, "trouble": "Its index is lost."}]}, "APP: Its index is lost."),
         ({"sets": []}, "APP: there is no finished set"),
         (
             {
@@ -493,30 +494,9 @@ def test_a_verification_counts_only_what_it_checked() -> None:
     )
 
 
-COPY = "a copy of the backups (2.0 KiB) in /f/"
-
-
-@pytest.mark.parametrize(
-    ("found", "removal", "part", "words"),
-    [
-        ({"sets": [NEWEST]}, {}, "evidence", f"This run used {COPY}"),
-        ({"sets": [NEWEST]}, failure("Busy."), "warnings", "It could not be removed: Busy."),
-        (failure("Damaged."), None, "warnings", "The next run uses it, and removes it when all is done."),
-    ],
-)
-def test_what_was_fetched_is_removed_when_all_is_done(found: Any, removal: Any, part: str, words: str) -> None:
-    host = Host(backup_fetch={"size": 2048}, file=removal)
-    report = verified(found, host, repository=FAR, fetch_path="/f")
-    assert words in report[part][-1]
-    assert [one["path"][:3] for one in host.asked("file")] == ([] if removal is None else ["/f/"])
-
-
-@pytest.mark.parametrize("left", [False, True])
-def test_a_fetch_that_fails_names_what_it_left(left: bool) -> None:
-    host = Host(backup_fetch=failure("Denied."), stat={"stat": {"exists": left}})
-    report = verified({}, host, repository=FAR, fetch_path="/f")
-    assert (report["outcome"], report["sentence"]) == ("refused", "Denied.")
-    assert ["(unfinished)" in one for one in report["warnings"]] == [True] * left
+def test_a_wrong_key_is_no_finding_about_the_backups() -> None:
+    report = verified({**failure("No key opens it."), "error": "wrong_key"}, repository=FAR)
+    assert (report["outcome"], report["sentence"], report["next"]) == ("refused", "No key opens it.", [])
 
 
 def repository(*streams: dict[str, Any], **answers: Any) -> Host:

@@ -2,126 +2,159 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""What jetstream_backup_info and jetstream_backup_report show of a place in an object store."""
+"""Finds the sets and backups at a store address, for info, drills, reports and metrics. Lists sets without a key."""
 
 from __future__ import annotations
 
+import contextlib
+import dataclasses
 import datetime
+import functools
+import os
 import typing as t
 
+from ..._repository.remote.layout import parse_head, set_bytes
 from ..._base.notes import Note
 from ..._base.paths import account_of
-from ..._base.text import count
-from ..._base.times import with_both_names
-from ..._nats.errors import OptionsError
 from ..._nats.model import Json
-from ..._render.overview import Limits, make_overview
-from ..._repository.local.as_of import restorable
-from ..._repository.local.sets import LATEST, age
-from ..._repository.remote.check import account_overview, check_sets
-from ..._repository.remote.contents import Contents, contents, needed
-from ..._repository.remote.layout import SetHead
+from ..._repository.checks.batch import check_backups
+from ..._repository.checks.overview import as_member, describe_account
+from ..._repository.checks.summary import describe, describe_set, totals
+from ..._repository.errors import NewerVersionError
+from ..._repository.local.directory import CHECKED, DRILLED
+from ..._repository.local.set_file import SetFile
+from ..._repository.local.sets import LATEST, BackupSet
+from ..._repository.local.vanished import vanished_json
+from ..._repository.prune import Pin
+from ..._repository.remote.check import LOST, StoreReader, set_exists
+from ..._repository.remote.contents import Part, needed
+from ..._repository.remote.layout import SetHead, read_set
+from ..._repository.remote.repository import StoreRepository
+from ..._repository.remote.sets import Source
+from ..._store.place import StoreError
 from ..._store.store import Store
-from ..module import Context, Outcome
 from .places import accounts_at, keys
-from .sentences import backups_sentence, sets_sentence
-from .sets import describe, member_json
+from .sets import Selection, member_json, set_json
 
 
-def _open(params: t.Mapping[str, t.Any], store: Store, account: str, wanted: str, before: str = "") -> list[Contents]:
-    return [contents(source, only) for source, only in needed(store, account, wanted, before, keys(params))]
-
-
-def place_info(context: Context, stop: t.Callable[[], bool]) -> Outcome:
-    """The work of jetstream_backup_info for a place. Only `set`, `before` and `verify` open sets."""
-    params, level = context.params, context.params["verify"]
-    if params["max_duration"] is not None or params["fraction"] is not None:
-        raise OptionsError(
-            "max_duration and fraction need a directory, because a place has no notes about earlier checks. Choose"
-            " sets with set or newest_only."
-        )
-    if params["set"] and params["before"]:
-        raise OptionsError("set and before exclude each other: name a set, or a moment.")
+def in_store(params: t.Mapping[str, t.Any], *, write: bool) -> Selection:
+    """See `select`. Only `set`, `before` and `verify` open sets."""
     store, accounts = accounts_at(params["path"], params)
-    now = datetime.datetime.now(datetime.timezone.utc)
-    sets: list[Json] = []
-    backups: list[Json] = []
-    lost: list[Note] = []
-    for directory, heads in accounts:
-        listed = {one.name: _set_json(f"{store.place}/{directory}", one, heads[-1], now) for one in heads}
-        shown = [name for name, one in listed.items() if one["newest"] or not params["newest_only"]]
-        sets += (listed[name] for name in shown)
-        one_set = params["set"] or params["before"]
-        wanted, before = params["set"] or LATEST, params["before"] or ""
-        opened: list[Contents] = []
-        if level != "none":
-            parts = needed(store, directory, wanted, before, keys(params)) if one_set else None
-            names = [source.about.name for source, _only in parts] if parts else shown
-            opened, damaged = check_sets(store, directory, names, keys(params), level, stop)
-            lost += damaged
-        elif one_set:
-            opened = _open(params, store, directory, wanted, before)
-        backups += (each for one in opened for each in _backups_json(directory, one, listed, now))
-    valid = not lost and all(one["valid"] for one in backups)
-    values: Json = {"path": params["path"].rstrip("/"), "valid": valid, "sets": sets, "backups": backups}
-    values["restorable"] = restorable(backups)
-    if level == "full":
-        values["checked"] = len(backups)
-    sentence = backups_sentence(values["path"], backups, level) if backups else sets_sentence(values["path"], sets)
-    if lost:
-        sentence = f"{count(len(lost), 'set')} in {values['path']} cannot be opened. {lost[0]}"
-    return Outcome(False, values, warnings=tuple(lost), sentence=sentence)
+    reader, data = StoreReader(store, write=write), params["verify"] != "none"
+    found = Selection(params["path"].rstrip("/"), reader, opened=bool(data or params["set"] or params["before"]))
+    identities = functools.lru_cache(maxsize=1)(lambda: keys(params))
+    shown = {account: heads[-1:] if params["newest_only"] else heads for account, heads in accounts}
+    trouble: dict[str, str] = {}
+
+    @contextlib.contextmanager
+    def unless_lost(account: str, name: str) -> t.Iterator[None]:
+        """In a check, a set that cannot be opened hides no other."""
+        try:
+            yield
+        except StoreError as exc:
+            if not data or exc.error not in LOST:
+                raise
+            if set_exists(store, account, name):
+                trouble[f"{store.place}/{account}/{name}"] = exc.message
+                text = f"The set {name} of {account} cannot be restored. {exc.message}"
+                found.lost.append(Note("repository_damaged", text, cause="set_unusable"))
+
+    for account, heads in shown.items() if found.opened else ():
+        parts: list[Part] = []
+        if params["set"] or params["before"]:
+            # A continuous backup can have added a set since the listing.
+            wanted = heads[-1].name if params["set"] == LATEST else params["set"]
+            parts = needed(store, account, wanted, params["before"] or "", identities())
+        for head in () if parts else heads:
+            with unless_lost(account, head.name):
+                parts.append((Source(store, account, read_set(store, account, head.name), identities()), None))
+        for source, only in parts:
+            with unless_lost(account, source.about.name):
+                opened, backups = reader.open(source, data=data)
+                found.known[opened.path] = opened
+                found.backups += (one for one in backups if only is None or os.path.basename(one) in only)
+
+    def sets() -> t.Iterator[Json]:
+        for account, heads in shown.items():
+            pins = _pins(StoreRepository(store, account, identities))
+            used = (one.name for path, one in found.known.items() if one and path.split("/")[-2] == account)
+            for head in heads if params["newest_only"] else _with_points(store, account, heads, [*pins, *used]):
+                path = f"{store.place}/{account}/{head.name}"
+                entry = _set_json(path, head, found.known.get(path), head is heads[-1], pins.get(head.name))
+                yield {**entry, "damaged": True, "trouble": trouble[path]} if path in trouble else entry
+
+    return dataclasses.replace(found, sets=lambda: list(sets()))
 
 
-def _set_json(address: str, one: SetHead, newest: SetHead, now: datetime.datetime) -> Json:
-    account = account_of(address.rpartition("/")[2])
+def _with_points(store: Store, account: str, heads: t.Sequence[SetHead], names: t.Iterable[str]) -> list[SetHead]:
+    """The listed sets, and those of `names` that are earlier points of a journal."""
+    found = {one.name: one for one in heads}
+    for name in {one for one in names if one < heads[-1].name} - found.keys():
+        with contextlib.suppress(StoreError):  # a pin can outlive its set
+            found[name] = parse_head(set_bytes(read_set(store, account, name)), name, str(store.place))
+    return [found[name] for name in sorted(found)]
+
+
+def _pins(repository: StoreRepository) -> dict[str, Pin]:
+    """Restores depend on the list of sets, so it does without pins that cannot be read. A prune reports them."""
+    try:
+        return repository.retention.pins()
+    except (StoreError, NewerVersionError) as exc:
+        if exc.error == "store_unreachable":
+            raise
+        return {}
+
+
+def _as_set(path: str, head: SetHead) -> BackupSet:
+    account = account_of(path.split("/")[-2])
+    return BackupSet(head.name, path, SetFile(account, head.finished_at, head.complete, {}, head.checked))
+
+
+def _set_json(path: str, head: SetHead, opened: BackupSet | None, newest: bool, pin: Pin | None) -> Json:
+    now, one = datetime.datetime.now(datetime.timezone.utc), opened or _as_set(path, head)
+    entry = set_json(account_of(path.split("/")[-2]), one, newest, pin, now)
+    if opened is None:
+        del entry["account_id"], entry["consistent"]
     return {
-        "account": account,
-        "account_name": account,
-        "set": one.name,
-        "path": f"{address}/{one.name}",
-        "whole": True,
-        "complete": one.complete,
-        "newest": one is newest,
-        **with_both_names({"finished_at": one.finished_at}),
-        "checked": one.checked or one.finished_at,
-        "age": round(age(one.checked or one.finished_at, now), 1),
-        "bytes": one.size,
-        "recipients": list(one.recipients),
-        "stream_names": list(one.names),
-        "streams": {},
+        **entry,
+        "bytes": head.size,
+        "recipients": list(head.recipients),
+        "stream_names": list(head.names),
+        "streams": {name: member_json(member, None, now) for name, member in sorted(one.streams.items())},
     }
 
 
-def _backups_json(directory: str, opened: Contents, listed: dict[str, Json], now: datetime.datetime) -> list[Json]:
-    """The backups of an opened set, which also gets its streams."""
-    about, found = opened.about, []
-    streams = {name: member_json(member, None, now) for name, member in sorted(about.streams.items())}
-    for backup in opened.backups:
-        name = backup.path.split("/")[-2]
-        listed[name].update(streams=streams, account_id=about.account, account_name=about.account_name or about.account)
-        own = {"set": name, "account_directory": directory, "account_name": account_of(directory)}
-        found.append(
-            {
-                **describe(backup),
-                "last_full_check": None,
-                "last_drill": None,
-                **own,
-                **streams.get(backup.path.rpartition("/")[2], {"status": "foreign"}),
-            }
-        )
-    return found
-
-
-def place_overview(params: t.Mapping[str, t.Any], limits: Limits) -> Json:
-    """The content of a report about a place, with the streams of the newest sets if there is a key for them."""
+def store_overview(params: t.Mapping[str, t.Any]) -> tuple[list[Json], int]:
+    """The accounts for `make_overview`, and the size of their newest sets. Only those sets show their streams."""
     store, accounts = accounts_at(params["path"], params)
-    found = []
-    for directory, heads in accounts:
-        closed = heads[-1].recipients and not (params["identity_file"] or params["identity_command"])
-        opened = None if closed else _open(params, store, directory, heads[-1].name)[0]
-        found.append(account_overview(f"{store.place}/{directory}", heads, opened))
-    size = sum(heads[-1].size for _directory, heads in accounts)
-    # A place has no notes about checks.
-    limits = limits._replace(max_unverified=None)
-    return make_overview(params["path"].rstrip("/"), found, size, title=params["title"], limits=limits)
+    identities = keys(params)
+    found = [_account_overview(store, account, heads, identities) for account, heads in accounts]
+    return found, sum(heads[-1].size for _account, heads in accounts)
+
+
+def _account_overview(store: Store, account: str, heads: t.Sequence[SetHead], identities: list[t.Any]) -> Json:
+    address, newest, reader = f"{store.place}/{account}", heads[-1], StoreReader(store, write=False)
+    about, cells = None, {}
+    if identities or not newest.recipients:
+        opened, backups = reader.open(
+            Source(store, account, read_set(store, account, newest.name), identities), data=False
+        )
+        found = {os.path.basename(one.backup.path): describe(one.backup) for one in check_backups(reader, backups)}
+        about = opened.about
+        cells = {
+            name: as_member(found.get(name, {}), opened.streams.get(name), about) for name in {*found, *opened.streams}
+        }
+    sets = [
+        {**describe_set(_as_set(f"{address}/{one.name}", one), one is newest), "size": one.size, "oldest": ""}
+        for one in heads
+    ]
+    # The older sets are not opened, so the newest one shows the last check and drill of all.
+    own, results = totals(list(cells.values())), reader.results(account)
+    sets[-1].update(verified=max(own["verified"], results.last_passed(CHECKED)), drilled=results.last_passed(DRILLED))
+    rows = {name: {newest.name: cell} for name, cell in cells.items()}
+    return {
+        **describe_account(address, (about.account_name or about.account) if about else "", sets, rows, newest.name),
+        "encrypted": about is None,
+        "stream_names": list(newest.names),
+        "vanished": vanished_json(about.vanished if about else {}),
+    }

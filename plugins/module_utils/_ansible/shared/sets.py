@@ -6,20 +6,24 @@
 
 from __future__ import annotations
 
+import dataclasses
 import datetime
 import os
 import typing as t
 
 from ..._base.files import UnreadableError
 from ..._base.lookup import names_in, subdirectories
-from ..._base.paths import account_of
+from ..._base.notes import Note
+from ..._base.paths import account_of, is_address
 from ..._base.times import with_both_names
 from ..._nats.errors import OptionsError
 from ..._nats.model import Json
 from ..._repository.checks.backup import Backup, problems_json
-from ..._repository.errors import InvalidBackupError, PathError
+from ..._repository.checks.reader import BackupReader
+from ..._repository.errors import InvalidBackupError, NewerVersionError, PathError
 from ..._repository.local.as_of import as_of
 from ..._repository.local.directory import looks_like_backup
+from ..._repository.local.prune import pin_of
 from ..._repository.local.set_file import Member, load
 from ..._repository.local.sets import (
     LATEST,
@@ -34,6 +38,38 @@ from ..._repository.local.sets import (
 )
 from ..._repository.local.wrong_path import has_sets
 from ..._repository.manifest import Manifest
+from ..._repository.prune import DAMAGED_PIN, Pin
+
+
+@dataclasses.dataclass
+class Selection:
+    """The `backups` that a module's options mean in the directory or store `path`, and their reader.
+
+    `known`: as in `membership`. `sets`: as returned; it is called after the checks, and may add to the warnings.
+    `lost`: warnings about damaged sets. `opened`: false if only the sets are listed, and not their backups.
+    """
+
+    path: str
+    reader: BackupReader
+    backups: list[str] = dataclasses.field(default_factory=list)
+    known: dict[str, BackupSet | None] = dataclasses.field(default_factory=dict)
+    sets: t.Callable[[], list[Json]] = list
+    lost: list[Note] = dataclasses.field(default_factory=list)
+    warnings: list[Note] = dataclasses.field(default_factory=list)
+    opened: bool = True
+
+
+def select(params: t.Mapping[str, t.Any], in_directory: t.Callable[..., Selection], *, write: bool) -> Selection:
+    """What info or a drill is to read. `write`: results are recorded. Raises OptionsError, PathError, StoreError."""
+    if params["set"] and params["before"]:
+        raise OptionsError("set and before exclude each other: name a set, or a moment.")
+    if is_address(params["path"]):
+        from .place_info import in_store  # noqa: PLC0415  only stores need its libraries, which load slowly
+
+        return in_store(params, write=write and not params["as_of"])
+    if params["as_of"]:
+        raise OptionsError("as_of needs the address of an S3 bucket that keeps versions. For a directory, use before.")
+    return in_directory(params, write=write)
 
 
 def account_directories(path: str, *, skip_unreadable: bool = False) -> list[str]:
@@ -54,9 +90,7 @@ def account_directories(path: str, *, skip_unreadable: bool = False) -> list[str
 
 
 def chosen_sets(accounts: t.Sequence[str], wanted: str | None, before: str | None) -> list[BackupSet]:
-    """The one set of each account that the options set and before mean. Raises PathError, OptionsError."""
-    if wanted and before:
-        raise OptionsError("set and before exclude each other: name a set, or a moment.")
+    """The one set of each account that the options set and before mean. Raises PathError."""
     if not accounts:
         raise PathError(
             "There are no sets here. Leave set and before out for a plain directory.", error="set_not_found"
@@ -70,7 +104,7 @@ def chosen_sets(accounts: t.Sequence[str], wanted: str | None, before: str | Non
 
 
 def chosen_backups(accounts: t.Sequence[str], wanted: str | None, before: str | None) -> list[str]:
-    """The directories of the backups that a restore with these options takes. Raises PathError, OptionsError."""
+    """The directories of the backups that a restore with these options takes. Raises PathError."""
     if not before or wanted or not accounts:
         return sorted(directory for one in chosen_sets(accounts, wanted, before) for directory in below(one.path))
     found: list[str] = []
@@ -109,7 +143,11 @@ def sets_json(path: str, sets: t.Sequence[BackupSet], examined: t.Container[str]
     first = None if named and any(one.unreadable and one.name > named.name for one in sets) else named
     found = []
     for one in ([named] if named else sets[-1:]) if newest_only else sets:
-        found.append(_set_json(account_in(path, named), one, one is first, now))
+        try:
+            pin = pin_of(one)
+        except (UnreadableError, NewerVersionError):
+            pin = DAMAGED_PIN
+        found.append(set_json(account_in(path, named), one, one is first, pin, now))
         if one.whole and (one.path in examined or not one.unread):
             found[-1]["streams"] = {name: member_json(own, None, now) for name, own in sorted(one.streams.items())}
     return found
@@ -121,7 +159,8 @@ def account_in(path: str, newest_set: BackupSet | None) -> str:
     return account_of(os.path.basename(path), (about.account_name, about.account) if about else ())
 
 
-def _set_json(account: str, one: BackupSet, first: bool, now: datetime.datetime) -> Json:
+def set_json(account: str, one: BackupSet, first: bool, pin: Pin | None, now: datetime.datetime) -> Json:
+    """A set without its streams. `first`: it is the newest."""
     answer: Json = {
         "account": account,
         "set": one.name,
@@ -129,6 +168,8 @@ def _set_json(account: str, one: BackupSet, first: bool, now: datetime.datetime)
         "whole": one.whole,
         "complete": one.complete,
         "newest": first,
+        "pinned": bool(pin and pin.holds(now)),
+        **({"pin": {"reason": pin.reason, "until": pin.until}} if pin else {}),
     }
     if one.about is None:
         return {**answer, "trouble": one.trouble or "its file is missing", "damaged": one.damaged}

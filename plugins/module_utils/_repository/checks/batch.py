@@ -14,12 +14,10 @@ import os
 import time
 import typing as t
 
-from ..._base.files import bytes_in
-from ..._base.notes import Note
 from ..._base.progress import meter
-from ..._base.threads import processors
-from .backup import Backup, inspect
-from .records import FullCheck, last_check, save_check, with_known_damage
+from .backup import Backup
+from .reader import BackupReader
+from .records import FullCheck, last_check, with_known_damage
 
 
 @dataclasses.dataclass(frozen=True)
@@ -37,62 +35,48 @@ class Share:
 
 @dataclasses.dataclass(frozen=True)
 class CheckResult:
-    """A backup, its last full check, and a warning if that check could not be saved."""
+    """A backup, and its last full check."""
 
     backup: Backup
     checked: FullCheck | None
-    warning: Note | None = None
 
 
 def check_backups(
-    directories: t.Sequence[str],
-    level: str,
-    share: Share,
+    reader: BackupReader,
+    paths: t.Sequence[str],
+    level: str = "none",
+    share: Share = Share(),
     *,
-    write: bool,
     clock: t.Callable[[], float] = time.monotonic,
     stop: t.Callable[[], bool] | None = None,
-    read: t.Callable[..., Backup] = inspect,
 ) -> t.Iterator[CheckResult]:
-    """Check the backups in these directories; yields the results in the same order. Each one holds a whole manifest.
+    """Check these backups; yields the results in the same order. Each one holds a whole manifest.
 
-    `write`: save the results of full checks beside the backups. If `share` has a limit, backups that were never
-    checked come first, then those with the oldest check; all others are checked at level `none`.
-    `read`: `inspect` or `survey`.
+    If `share` has a limit, backups that were never checked come first, then those with the oldest check; all others
+    are checked at level `none`.
     """
-    begun = clock()
-    sizes = {directory: bytes_in(directory) for directory in directories}
+    begun, chosen = clock(), paths
+    if not share.everything:
+        chosen = [path for _time, path in sorted(map(_age_key, check_backups(reader, paths)))]
+        chosen = chosen[: math.ceil((share.fraction or 1) * len(chosen))]
+    sizes = {path: reader.size(path) for path in chosen}
+    meter.plan(list(sizes.values()))
 
-    def inspected(directory: str, wanted: str) -> Backup:
-        name = os.path.basename(directory)
-        with meter.stream(name, sizes[directory]):
-            return read(directory, wanted, stop, functools.partial(meter.moved, name))
+    def check(path: str) -> Backup | None:
+        if share.max_duration is not None and clock() - begun >= share.max_duration:
+            return None
+        name = os.path.basename(path)
+        with meter.stream(name, sizes[path]):
+            return reader.check(path, level, stop, functools.partial(meter.moved, name))
 
-    def glance(directory: str) -> CheckResult:
-        return _with_past(read(directory, "none"))
-
-    with concurrent.futures.ThreadPoolExecutor(processors()) as executor:
-        if level != "full":
-            meter.plan(list(sizes.values()))
-            # Threads only slow each other down if no data is read.
-            each: t.Callable[..., t.Iterator[Backup]] = map if level == "none" else executor.map
-            yield from map(_with_past, each(lambda directory: inspected(directory, level), directories))
-            return
-        chosen = sorted(directories, key=lambda directory: _age_key(glance(directory)))
-        if share.fraction is not None:
-            chosen = chosen[: math.ceil(share.fraction * len(chosen))]
-        meter.plan([sizes[directory] for directory in chosen])
-
-        def full(directory: str) -> CheckResult | None:
-            if share.max_duration is not None and clock() - begun >= share.max_duration:
-                return None
-            backup = inspected(directory, "full")
-            warning = save_check(backup) if write and backup.data else None
-            return CheckResult(backup, last_check(backup), warning)
-
-        done = dict(zip(chosen, executor.map(full, chosen)))
-    for directory in directories:
-        yield done.pop(directory, None) or glance(directory)
+    threads = reader.threads(level)
+    with concurrent.futures.ThreadPoolExecutor(threads) as executor:
+        found = executor.map(check, chosen) if threads > 1 else map(check, chosen)
+        if not share.everything:
+            done = dict(zip(chosen, found))
+            found = (done.pop(path, None) for path in paths)
+        for path in paths:
+            yield _with_past(next(found) or reader.check(path))
 
 
 def _with_past(backup: Backup) -> CheckResult:

@@ -80,7 +80,7 @@ class Overview:
         self._share([*older.values(), *cells])
         about = first.about if first else None
         account = (about.account_name or about.account) if about else ""
-        described = _account(directory, account, listed, rows, first.name if first else PLAIN)
+        described = describe_account(directory, account, listed, rows, first.name if first else PLAIN)
         return {**described, "columns": columns, "vanished": vanished_json(about.vanished if about else {})}
 
     def plain(self, directory: str) -> Json:
@@ -99,19 +99,11 @@ class Overview:
         only = describe_set(BackupSet(PLAIN, directory, about, trouble), True) if about or trouble else None
         accounts = {cell[PLAIN].get("account") for cell in rows.values()} - {None, ""}
         account = about.account if about else str(accounts.pop()) if len(accounts) == 1 else ""
-        return _account(directory, account, [only] if only else [], rows, PLAIN)
+        return describe_account(directory, account, [only] if only else [], rows, PLAIN)
 
     def _cell(self, path: str, member: Member | None, about: SetFile | None) -> Json:
         key, found = self._look(path) if path else (None, {})
-        status = {"current": "new"}.get(member.status, member.status) if member else "foreign" if about else "new"
-        cell = {"key": key, "status": status, **found}
-        if member:
-            cell["current_at"] = member.current_at or found.get("backed_up", "")
-            if member.reason:
-                cell["reason"] = member.reason
-        if member and status in ("new", "carried") and not found:
-            cell["problems"] = [{"id": "directory_missing", "message": "the directory of the backup is missing"}]
-        return cell
+        return {"key": key, **as_member(found, member, about)}
 
     def _look(self, path: str) -> tuple[tuple[int, int] | None, Json]:
         """Device and inode of the data file, and a description; `None` and an empty one if there is no backup."""
@@ -156,6 +148,19 @@ class Overview:
                 cell["suspect"] = f"a full check on {checked['time'][:16]}Z found that messages are missing or damaged"
 
 
+def as_member(found: Json, member: Member | None, about: SetFile | None) -> Json:
+    """The cell of a stream in a set. `found`: describes its backup; empty if there is none."""
+    status = {"current": "new"}.get(member.status, member.status) if member else "foreign" if about else "new"
+    cell = {"status": status, **found}
+    if member:
+        cell["current_at"] = member.current_at or found.get("backed_up", "")
+        if member.reason:
+            cell["reason"] = member.reason
+    if member and status in ("new", "carried") and not found:
+        cell["problems"] = [{"id": "directory_missing", "message": "the directory of the backup is missing"}]
+    return cell
+
+
 def _shared(before: BackupSet, members: t.Mapping[str, Member], after: BackupSet) -> set[str]:
     """The streams that have the same backup in the set before and in the set after."""
     one, *others = (
@@ -173,7 +178,10 @@ def _directories(path: str) -> list[str]:
     return [os.path.basename(one) for one in subdirectories(path)]
 
 
-def _account(directory: str, account: str, sets: list[Json], rows: dict[str, dict[str, Json]], first: str) -> Json:
+def describe_account(
+    directory: str, account: str, sets: list[Json], rows: dict[str, dict[str, Json]], first: str
+) -> Json:
+    """An account. `rows`: the cells by stream and set. `first`: the newest set."""
     streams = [{"stream": name, "newest": cells.get(first), "cells": cells} for name, cells in sorted(rows.items())]
     return {
         "account": account_of(os.path.basename(directory), (account,)),

@@ -20,10 +20,11 @@ from ..._base.times import now
 from ..._nats.model import Json
 from ..._snapshot.report import ERROR, Problem
 from .. import formats
-from ..errors import NewerVersionError
-from ..local.directory import CHECKED, DRILLED, MANIFEST
-from ..local.sets import is_set_name
-from .backup import Backup
+from ..errors import NewerVersionError, PathError
+from ..local.directory import CHECKED, DATA_V1, DATA_V2, DRILLED, MANIFEST
+from ..local.sets import choose, is_set_name, listed_sets
+from ..manifest import FileDigest, in_chain
+from .backup import Backup, inspect
 from .files import UNREADABLE
 from .suspect import DAMAGE
 
@@ -34,8 +35,11 @@ _LEVEL = "full"
 # The results of checks and drills beside a backup. They are written into every set that shares the backup.
 
 
-def write_note(backup: Backup, name: str, note: t.Mapping[str, t.Any]) -> str:
-    """Write the file `name` beside a backup. Returns why that failed, or an empty text."""
+def write_note(backup: Backup, name: str, note: t.Mapping[str, t.Any], *, damage: bool = False) -> str:
+    """Write the file `name` beside a backup. Returns why that failed, or an empty text.
+
+    `damage`: the note also holds for the incremental backups that were added since.
+    """
     content = json.dumps(stamped(note)).encode() + b"\n"
     try:
         if newer := _newer(os.path.join(backup.path, name)):
@@ -47,7 +51,31 @@ def write_note(backup: Backup, name: str, note: t.Mapping[str, t.Any]) -> str:
         with contextlib.suppress(OSError):
             if not _newer(os.path.join(path, name)):
                 replace_file(os.path.join(path, name), content, same=place)
+    if damage and (later := _extended(backup)):
+        write_note(later, name, {**note, "identity": identity(later)})
     return ""
+
+
+def _extended(backup: Backup) -> Backup | None:
+    """The newest backup of the stream, if it adds increments to the files of this one."""
+    own_set, stream = os.path.split(os.path.abspath(backup.path))
+    if not (backup.manifest and backup.manifest.files) or not is_set_name(os.path.basename(own_set)):
+        return None
+    with contextlib.suppress(OSError, PathError):
+        account = os.path.dirname(own_set)
+        later = inspect(os.path.join(choose(listed_sets(account), account).path, stream), "none")
+        file = damaged_file(backup, backup.manifest.files)
+        one, other = os.path.join(backup.path, file.name), os.path.join(later.path, in_chain(file).name)
+        if later.manifest and identity(later) != identity(backup) and os.path.samefile(one, other):
+            return later
+    return None
+
+
+def damaged_file(backup: Backup, files: t.Sequence[FileDigest]) -> FileDigest:
+    """The one of its `files` that stands for the damage of a backup: the first with a problem, or else the snapshot."""
+    places = [one.place for one in backup.problems if one.severity == ERROR and one.id != "chain_lost"]
+    named = {file.name: file for file in files}
+    return next((named[name] for name in (*places, DATA_V2, DATA_V1) if name in named), files[-1])
 
 
 def read_note(backup: Backup, name: str, form: Shape) -> Json | None:
@@ -129,12 +157,16 @@ def last_check(backup: Backup) -> FullCheck | None:
     return None
 
 
+def check_of(backup: Backup) -> FullCheck:
+    """The record of the check that was just done."""
+    engine = (backup.report.engine if backup.report else None) or ""
+    return FullCheck(identity(backup), now(), backup.valid, tuple(one.id for one in backup.problems), engine)
+
+
 def save_check(backup: Backup) -> Note | None:
     """Save the full check that was just done. Returns a warning if that fails."""
-    engine = (backup.report.engine if backup.report else None) or ""
-    problems = tuple(problem.id for problem in backup.problems)
-    checked = FullCheck(identity(backup), now(), backup.valid, problems, engine)
-    wrong = write_note(backup, CHECKED, vars(checked))
+    checked = check_of(backup)
+    wrong = write_note(backup, CHECKED, vars(checked), damage=not checked.valid)
     text = f"{backup.path}: the result of the check could not be saved: {wrong}. The next run checks again."
     return Note("check_not_saved", text, cause="check", stream=backup.stream) if wrong else None
 
@@ -208,7 +240,7 @@ def known_damage(backup: Backup) -> str:
 
 def save_drill(backup: Backup, drilled: DrillRecord) -> Note | None:
     """Save a drill. Returns a warning if that fails."""
-    wrong = write_note(backup, DRILLED, vars(drilled))
+    wrong = write_note(backup, DRILLED, vars(drilled), damage=bool(drilled.damage))
     text = f"{backup.path}: the result of the drill could not be saved beside the backup: {wrong}."
     return Note("check_not_saved", text, cause="drill", stream=backup.stream) if wrong else None
 

@@ -111,10 +111,15 @@ class StoredData:
         name = about.name_of(file)
         return self._good.get(name, resumes and self._fits(file, about))
 
-    def version(self, sha256: str, recipients: t.Sequence[str]) -> str:
+    def version(self, sha256: str, about: layout.StoredSet) -> str:
         """Changes whenever the object of a file is written, also with the same content. Empty if it is missing."""
-        found = self._objects.get(layout.data_name(sha256, recipients))
+        file = about.index if sha256 == about.index.sha256 else FileDigest("", 0, sha256)
+        found = self._objects.get(about.name_of(file))
         return f"{found.tag} {found.modified.timestamp()}" if found else ""
+
+    def distrust(self, about: layout.StoredSet, digests: t.Container[str]) -> None:
+        """Count objects of a set as lost, because a check has found them damaged."""
+        self._good.update((about.name_of(file), False) for file in about.stored if file.sha256 in digests)
 
     def is_new(self, file: FileDigest, about: layout.StoredSet) -> bool:
         """Whether an earlier set of this run has the object."""

@@ -10,6 +10,8 @@ import itertools
 import os
 import typing as t
 
+from ..._nats.model import Json
+from ..checks.records import known_damage, why_suspect
 from ..._base.directories import remove_path
 from ..._base.files import DATA, read_pieces
 from ..._base.lookup import exists, names_in
@@ -35,23 +37,26 @@ class StoredBackups(PreviousBackups):
         self.manifests: dict[str, Manifest] = {}
         #: The files of each stream for which the store lists all of them.
         self.files: dict[str, tuple[FileDigest, ...]] = {}
+        #: `Backup.notes` of the streams in which a check or a drill has found damage.
+        self.notes: dict[str, dict[str, Json]] = {}
         #: Streams whose data this run cannot encrypt for the new recipients. They begin with a full backup.
         self.for_old_keys: set[str] = set()
 
     def glance(
         self,
-        path: str,
+        path: str,  # noqa: ARG002
         stream: str,
         *,
         digests: bool = False,  # noqa: ARG002 - the tags of the objects were compared
         known: Manifest | None = None,  # noqa: ARG002
     ) -> Manifest | None:
         usual = stream in self.files and not self.manifests[stream].suspect
-        return self.manifests[stream] if usual and {CHECKED, DRILLED}.isdisjoint(names_in(path)) else None
+        return self.manifests[stream] if usual and stream not in self.notes else None
 
     def described(self, path: str, manifest: Manifest) -> Backup:
         lost = () if manifest.stream in self.files else (Problem("data_missing", path, "an object is lost", ERROR),)
-        return Backup(path, "none", manifest.stream, manifest.config, manifest.state, manifest, problems=lost)
+        notes = self.notes.get(manifest.stream, {})
+        return Backup(path, "none", manifest.stream, manifest.config, manifest.state, manifest, problems=lost, notes=notes)
 
     def inspect(self, path: str, stream: str, level: str = "none", **_how: t.Any) -> Backup | None:  # noqa: ARG002
         """Only the listing and the records of checks show damage, at any level."""
@@ -63,10 +68,7 @@ class StoredBackups(PreviousBackups):
     def damage(self, path: str) -> str:
         """What is known to be wrong with a backup; empty if nothing is."""
         backup = self.inspect(path, os.path.basename(path))
-        if backup is None:
-            return "its manifest is lost"
-        drill = last_drill(backup)
-        return backup.problems[0].message if backup.problems else drill.damage if drill else ""
+        return known_damage(backup) or why_suspect(backup, last_check(backup)) if backup else "its manifest is lost"
 
     def has_increments(self, path: str) -> bool:
         manifest = self.manifests.get(os.path.basename(path))

@@ -18,6 +18,7 @@ from ..._base.times import SECOND, format_time, now
 from ..._store.place import MissingObjectError, StoreError
 from ..._store.store import Store, Stored
 from ..._store.versions import Locks
+from ..local.directory import DRILLED
 from ..local.set_file import SetFile
 from ..local.sets import BackupSet
 from ..prune import Facts, Freed, Pin, Retention
@@ -93,7 +94,7 @@ class StoreRetention(Retention):
             self._alone = mark if mark and USES not in mark.renew() else None
             sets = self._sets = read_sets(store, account)
             labels, holdings = self._labels, self._holdings = Labels(store, account), StoredData(store, account)
-            results = self._results = Results(labels, lambda: holdings)
+            results = self._results = Results(labels, holdings)
             self._lost = _damaged(holdings, sets)
             known = all_evidence(store, account, list(sets), sets[max(sets)].needs if sets else ())
             verified = set(map(self._holder, (known.verified, *labels.sets(VERIFIED))))
@@ -104,7 +105,7 @@ class StoreRetention(Retention):
                 held=set(map(self._holder, labels.sets(HELD))),
                 damaged={name: () for name, about in sets.items() if name in self._lost or results.damage(about)},
                 verified=lambda one: one.name in verified,
-                drilled=lambda one: one.name == known.drilled or results.drilled(sets[one.name]),
+                drilled=lambda one: one.name == known.drilled or bool(results.last_passed(DRILLED, sets[one.name])),
                 needed=lambda _asked: dict.fromkeys(
                     map(self._holder, known.needed), "a stream may have to be restored from it"
                 ),
@@ -143,6 +144,12 @@ class StoreRetention(Retention):
         keys += (listed[name].key for name in (*gone, *self._results.outdated(self._sets.values())))
         for start in range(0, len(keys), _AT_ONCE):
             self._store.delete(keys[start : start + _AT_ONCE])
+
+    def pins(self) -> dict[str, Pin]:
+        """The pins by the names of their sets, with the reasons that this run can read."""
+        store, account = self._store, self._account
+        found = Labels(store, account).pins(all_evidence(store, account, layout.set_names(store, account)))
+        return {name: with_reason(name, pin, self._records) for name, pin in found.items()}
 
     def pin(self, wanted: str, pin: Pin | None, *, check: bool) -> tuple[str, Pin | None]:
         store, account = self._store, self._account

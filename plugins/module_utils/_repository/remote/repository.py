@@ -61,7 +61,7 @@ class StoreRepository(Repository):
             self._keys,
         )
         self.public_records = PublicRecords(store, self._account)
-        self.retention = StoreRetention(
+        self.retention: StoreRetention = StoreRetention(
             store, self._account, self.records, lambda: Locks(store.place, login or Login())
         )
 

@@ -17,6 +17,12 @@ import time
 import typing as t
 from concurrent.futures import ThreadPoolExecutor
 
+from ..._base.times import SECOND
+from ..local.directory import DATA_V1, DATA_V2, MANIFEST
+from ..local.sets import in_ns
+from ..manifest import FileDigest, in_chain
+from .evidence import sha256
+from .sets import Source
 from ..._base import shapes as s
 from ..._base.times import parse_ns
 from ..._nats.model import Json
@@ -30,21 +36,35 @@ from .listing import StoredData
 
 _PASSED, _DAMAGE = ".passed-", ".damage-"
 _NOTES = {CHECKED: formats.CHECKED, DRILLED: formats.DRILLED}
-_RESULT = {"kind": s.one_of(*_NOTES), "manifest": formats.SHA256, "note": s.mapping, "file": s.text, "written": s.text}
+_RESULT = {
+    "kind": s.one_of(*_NOTES),
+    "set": s.text,
+    "manifest": formats.SHA256,
+    "note": s.mapping,
+    "file": s.text, "anchor": s.text,
+    "written": s.text,
+}
 _RESULTS = s.record({"results": s.listed(s.record(_RESULT, only=True))})
 _READERS = 16
+#: Seconds after which a run saves its results. A killed run loses only the later ones.
+SAVE_EVERY = 60
+# Damage can stay unknown to a backup for so long: a continuous backup reads the results once an hour.
+_UNSEEN = (3600 + SAVE_EVERY) * SECOND
+Files = tuple[FileDigest, ...]
 
 
 class Result(t.NamedTuple):
-    """`note`: what a directory has in the file `kind`. `manifest`, `file`: digests of files.
+    """`note`: what a directory has in the file `kind`. `set`: the one that was read. `manifest`: its digest.
 
-    Only damage has a `file`, and in `written` the version of its object.
+    Only damage has the rest: see `_file_id`, `Source.anchor`, and `StoredData.version`.
     """
 
     kind: str
+    set: str
     manifest: str
     note: Json
     file: str = ""
+    anchor: str = ""
     written: str = ""
 
     @property
@@ -54,15 +74,16 @@ class Result(t.NamedTuple):
 
 
 class Results:
-    """The last check and the last drill of each backup. `holdings` is called only if there is damage.
+    """The last check and the last drill of each backup.
 
-    `only_damage`: the results before the first damage are not read, which usually means none.
+    `only_damage`: `notes` has nothing else. Results from before the first damage are not read, so usually none is.
     """
 
-    def __init__(self, labels: Labels, holdings: t.Callable[[], StoredData], *, only_damage: bool = False) -> None:
-        self._labels, self._holdings = labels, holdings
+    def __init__(self, labels: Labels, holdings: StoredData, *, only_damage: bool = False) -> None:
+        self._labels, self._holdings, self._only_damage = labels, holdings, only_damage
         self._last: dict[tuple[str, str], Result] = {}
         self._damage: dict[str, list[Result]] = {}
+        self._of_set: dict[str, list[Result]] = {}
         self._unsaved: list[Result] = []
         names = sorted(name for name in labels.listed if is_result(name))
         if only_damage:
@@ -85,14 +106,21 @@ class Results:
 
     def _take(self, one: Result) -> None:
         self._last[one.manifest, one.kind] = one
+        self._of_set.setdefault(one.set, []).append(one)
         if one.file:
             self._damage.setdefault(one.file, []).append(one)
 
     def _is_last(self, one: Result) -> bool:
         return self._last[one.manifest, one.kind] is one
 
-    def add(self, one: Result) -> None:
-        """Count a new result. `save` writes it."""
+    def add(self, source: Source, files: Files, kind: str, note: Json, damaged: FileDigest | None) -> None:
+        """Count a result for the backup with these `files`, or for the index of a set. `save` writes it."""
+        about, manifest = source.about, _manifest(files).sha256
+        one = Result(kind, about.name, manifest, {**note, "identity": manifest})
+        if damaged:
+            anchor = source.anchor(damaged)
+            written = self._holdings.version(anchor, about)
+            one = one._replace(file=_file_id(source, files, damaged), anchor=anchor, written=written)
         self._take(one)
         self._unsaved.append(one)
 
@@ -104,40 +132,79 @@ class Results:
             self._labels.write(name, {"results": [one._asdict() for one in self._unsaved]})
             self._unsaved = []
 
-    def damage(self, about: StoredSet, files: t.Iterable[str] | None = None) -> list[Result]:
-        """The damage in a set, or in some of its `files`, that nothing has repaired."""
-        if not self._damage:
-            return []
-        found = (one for file in (about.files if files is None else files) for one in self._damage.get(file, ()))
+    def _is_open(self, one: Result, about: StoredSet) -> bool:
+        """Whether damage can count in a set. A file in packs can grow, so it says nothing about earlier sets."""
+        if not self._is_last(one) or (one.file != one.anchor and about.name < one.set):
+            return False
+        return one.written == self._holdings.version(one.anchor, about)
+
+    def notes(self, source: Source, files: Files) -> dict[str, Json]:
+        """`Backup.notes` for the backup with these files."""
+        own = (self._last.get((_manifest(files).sha256, kind)) for kind in _NOTES)
+        found = [one for one in own if one and not one.file]
+        for file in files if self._damage else ():
+            damage = self._damage.get(_file_id(source, files, file), ())
+            found += (one for one in damage if self._is_open(one, source.about))
+        last = {one.kind: one for one in sorted(found, key=lambda one: one.time)}
+        return {kind: one.note for kind, one in last.items() if one.file or not self._only_damage}
+
+    def damage(self, about: StoredSet) -> list[Result]:
+        """The damage in a set that nothing has repaired, as far as a run without a key can tell.
+
+        Other streams go on using a pack after a backup has replaced the damaged one. So later sets do not count there.
+        """
+        files = {*about.files, about.index.sha256} if self._damage else set()
         return [
             one
-            for one in found
-            if self._is_last(one) and one.written == self._holdings().version(one.file, about.recipients)
+            for one in itertools.chain(*self._damage.values())
+            if (one.anchor in files or about.first <= one.set <= about.name) and self._is_open(one, about)
+            if one.file == one.anchor or about.first <= one.set or in_ns(about.first) <= one.time + _UNSEEN
         ]
 
-    def _others(self, files: t.Iterable[str]) -> list[Result]:
-        found = (self._last.get(key) for key in itertools.product(files if self._last else (), _NOTES))
-        return [one for one in found if one and not one.file]
+    def _about(self, about: StoredSet) -> list[Result]:
+        """The results that were found in a set, or for a manifest that is one of its objects."""
+        shared = map(self._last.get, itertools.product(about.files if self._last else (), _NOTES))
+        own = (one for name, some in self._of_set.items() if about.first <= name <= about.name for one in some)
+        return [*filter(None, shared), *filter(self._is_last, own)]
 
-    def notes(self, about: StoredSet, files: t.Sequence[str]) -> dict[str, Json]:
-        """`Backup.notes` for the backup with these files."""
-        found = sorted([*self._others(files), *self.damage(about, files)], key=lambda one: one.time)
-        return {one.kind: one.note for one in found}
-
-    def drilled(self, about: StoredSet) -> bool:
-        """Whether a backup of a set has passed its last drill."""
-        return any(one.kind == DRILLED and DrillRecord(**one.note).passed for one in self._others(about.files))
+    def last_passed(self, kind: str, about: StoredSet | None = None) -> str:
+        """When a backup in this set, or in any, last passed a check or a drill; empty if none has."""
+        notes = (one.note for one in (self._about(about) if about else self._last.values()) if one.kind == kind)
+        passed = (one for one in notes if (one["valid"] if kind == CHECKED else DrillRecord(**one).passed))
+        return max((one["time"] for one in passed), default="")
 
     def outdated(self, sets: t.Iterable[StoredSet]) -> list[str]:
         """The objects that say nothing about these sets any more."""
-        files = {file for one in (sets if self._objects else ()) for file in one.files}
-        # The result that has cleared damage stays as long as that damage could count again.
-        files |= {one.manifest for file in files.intersection(self._damage) for one in self._damage[file]}
-        return [
-            name
-            for name, own in self._objects.items()
-            if not any(self._is_last(one) and one.manifest in files for one in own)
-        ]
+        wanted = {id(one) for about in sets for one in (*self._about(about), *self.damage(about))}
+        # The result that has cleared damage outlives it, or else that would count again.
+        cleared = (one for one in itertools.chain(*self._damage.values()) if not self._is_last(one))
+        wanted |= {id(self._last[one.manifest, one.kind]) for one in cleared}
+        return [name for name, own in self._objects.items() if wanted.isdisjoint(map(id, own))]
+
+
+def recorded_damage(holdings: StoredData) -> Results:
+    """For the runs that add sets."""
+    return Results(Labels(holdings.store, holdings.account), holdings, only_damage=True)
+
+
+def distrust_damaged(holdings: StoredData, sets: t.Iterable[StoredSet]) -> None:
+    """Make a copy send the damaged objects of these sets again."""
+    results = recorded_damage(holdings)
+    for about in sets:
+        holdings.distrust(about, {one.anchor for one in results.damage(about)})
+
+
+def _manifest(files: Files) -> FileDigest:
+    return next((file for file in files if file.name == MANIFEST), files[0])
+
+
+def _file_id(source: Source, files: Files, file: FileDigest) -> str:
+    """Identifies a file in all sets. In a pack, its digest can change with each increment, or recur after a repair."""
+    anchor = source.anchor(file)
+    if anchor == file.sha256:
+        return anchor
+    snapshot = next((one.sha256 for one in files if one.name in (DATA_V1, DATA_V2)), "")
+    return sha256(f"{anchor} {snapshot} {in_chain(file).name}")
 
 
 def is_result(name: str) -> bool:

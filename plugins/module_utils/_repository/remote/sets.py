@@ -144,11 +144,15 @@ class Source:
         for file in files:
             if not self.about.is_metadata(file):
                 self.require_data_key()
-            where = self._location(file)
-            if where is None and self._size(self._key(file)) < file.size:
-                raise damaged(f"{self.store.place}: {self._key(file)}")
-            if isinstance(where, Packed):
-                self.packs(where)
+            self.require_listed(file)
+
+    def require_listed(self, file: FileDigest) -> None:
+        """Raise StoreError if an object of a file is missing or cut. A metadata key is enough for this."""
+        where = self._location(file)
+        if where is None and self._size(self._key(file)) < file.size:
+            raise damaged(f"{self.store.place}: {self._key(file)}")
+        if isinstance(where, Packed):
+            self.packs(where)
 
     def anchor(self, file: FileDigest) -> str:
         """What stands for a data file in `StoredSet.files`: its own digest, or that of its packs."""

@@ -17,6 +17,7 @@ import json
 import os
 import typing as t
 
+from .results import distrust_damaged
 from ..._base import shapes as s
 from ..._base.locks import hold
 from ..._base.paths import account_directory_name
@@ -76,6 +77,7 @@ def copy_part(
     with contextlib.nullcontext() if options.check else using(store, account) as mark:
         holdings = StoredData(store, account, at_once=True)
         if before:
+            distrust_damaged(holdings, [before])
             holdings.is_whole(before)
         last = last_sets(holdings, there)
         heir.require_streams(store, [before] if before and inherits else [], one)

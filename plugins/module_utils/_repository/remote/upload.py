@@ -11,6 +11,7 @@ import dataclasses
 import os
 import typing as t
 
+from .results import distrust_damaged
 from ..._base.locks import hold
 from ..._store.age import recipients_of
 from ..._store.place import StoreError
@@ -117,6 +118,7 @@ class _Copy:
         asked = there if every else sorted({*there[-1:], *(one.name for one in whole[-1:] if one.name in there)})
         self._seen = {name: readable_set(store, account, name) for name in reversed(asked)}
         holdings = StoredData(store, account, at_once=True)
+        distrust_damaged(holdings, filter(None, self._seen.values()))
         lost = [name for name, about in self._seen.items() if not (about and holdings.is_whole(about))]
         inherited = last_sets(holdings, there) if inherits else []
         if whole:

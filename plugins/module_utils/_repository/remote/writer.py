@@ -13,6 +13,9 @@ import hashlib
 import os
 import typing as t
 
+from ..prune import needed_by_streams
+from .evidence import VERIFIED, Labels
+from .results import recorded_damage
 from ..._base.directories import remove_path
 from ..._base.lookup import names_in
 from ..._base.notes import Note
@@ -162,7 +165,12 @@ class StoreWriter(SetWriter):
         self._source, self._last, self._index = source, about, source.index()
         self._is_whole = self._holdings.is_whole(about)
         self._objects = {one.sha256: one for one in about.objects}
+        results = recorded_damage(self._holdings)
         for stream, files in self._index.streams.items():
+            if notes := results.notes(source, files):
+                self.previous.notes[stream] = notes
+                # Retention judges a journal as a whole, so the repair begins a new one.
+                self._is_whole &= about.point is None
             with contextlib.suppress(InvalidBackupError):
                 if manifest := load_manifest(directory_of(found.path, stream)):
                     self.previous.manifests[stream] = manifest
@@ -308,6 +316,8 @@ class StoreWriter(SetWriter):
         if locks is not None:
             lock_set(store, account, about, locks)
         self._wrote(about, index)
+        if {one.verified for one in self.previous.manifests.values()} == {"full"}:
+            Labels(store, account).write(f"{name}.{VERIFIED}")
 
     def _streams(self, file: SetFile) -> dict[str, Files]:
         """The files of each backup in the new set."""
@@ -357,23 +367,24 @@ class StoreWriter(SetWriter):
         """Make the new set the previous one."""
         previous, new = self.previous, self._batch.backups
         previous.manifests = {name: new[name][0] if name in new else previous.manifests[name] for name in index.streams}
+        previous.notes = {name: notes for name, notes in previous.notes.items() if name not in new}
         previous.files, previous.for_old_keys = dict(index.streams), set()
         self._last, self._index, self._is_whole, self._closed = about, index, True, None
         self._batch.committed(index)
 
     def _needed(self, about: SetFile) -> set[str]:
         """The older sets that have messages which the new one lacks, or may lack."""
-        needed, before, new = _protected(about), self.previous.manifests, self._batch.backups
+        before = [self._sets[self._last.name]] if self._last else []
+        needed = set(needed_by_streams([*before, BackupSet("", "", about)]))
         if self._closed:
             needed.add(self._closed[0])
-        doubts = any(one.suspect and name in before and not before[name].suspect for name, (one, _files) in new.items())
-        if self._last and (doubts or self.previous.for_old_keys - new.keys()):
+        if self._last and self.previous.for_old_keys - self._batch.backups.keys():
             needed.add(self._last.name)
         return needed
 
     def release(self, about: SetFile, recovered: t.Container[tuple[str, str]]) -> Inherited:
         store, account, heir = self._store, self._account, self._heir
-        others = set(keep_sets(store, account).needed) - _protected(about)
+        others = set(keep_sets(store, account).needed) - needed_by_streams([BackupSet("", "", about)]).keys()
         newest = self.previous.manifests
         heir.given_up = [*heir.given_up, *(name for name, one in about.vanished.items() if one.given_up)]
         heir.recovered = recovered
@@ -392,5 +403,3 @@ def _index_object(file: SetFile, index: Index) -> Content:
     return Content(FileDigest("", len(content), hashlib.sha256(content).hexdigest()), content=content)
 
 
-def _protected(about: SetFile) -> set[str]:
-    return {name for one in about.vanished.values() if not one.given_up for name in one.sets}

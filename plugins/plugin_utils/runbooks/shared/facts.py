@@ -40,8 +40,6 @@ class BaseDecision(t.TypedDict, total=False):
     #: Why nothing is done, and the values that were probably meant.
     refusal: str
     corrected: Corrected
-    #: The sets that the tasks need on the host, each with the directory of its account.
-    sets: list[tuple[str, str]]
 
 
 def draft_of(decision: BaseDecision) -> Draft:
