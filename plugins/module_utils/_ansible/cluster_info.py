@@ -40,7 +40,7 @@ from .shared.cluster import watching
 from .shared.inventory import (
     HOLDINGS,
     Known,
-    Vanished,
+    histories,
     inventory_of,
     older_backups,
     read_backups,
@@ -127,7 +127,7 @@ def _merge_times(known: Known, accounts: t.Mapping[str, str], place: RemoteSets 
         if path and not is_address(path):
             log = merge_log.load_if_possible(merge_log.log_path(path))
         elif path and place:
-            log = place.merges(path.split("/")[-3], stream.stream)
+            log = place.accounts[path.split("/")[-3]].merges(stream.stream)
         return max((one.at for one in log if one.at >= stream.created and not one.plain), default=stream.traits.merged)
 
     return last_merge
@@ -365,17 +365,9 @@ def losses(
     """
     backups, warnings = from_backups
     last = read_last_picture(context)
-    gone = vanished(context, accounts)
-    far = place.vanished(accounts) if place else Vanished((), (), ())
-    on_disk = older_backups(context, accounts)
-
-    def older(key: Key, test: t.Callable[[State], bool], since: float = 0.0) -> Earlier | None:
-        return on_disk(key, test, since) or (place.older(accounts, key, test, since) if place else None)
-
-    protected = (
-        dataclasses.replace(one, account=accounts.get(one.account, one.account))
-        for one in (*gone.backups, *far.backups)
-    )
+    sets = [*histories(context), *(place.accounts.values() if place else ())]
+    gone, accepted = vanished(sets, accounts)
+    protected = (dataclasses.replace(one, account=accounts.get(one.account, one.account)) for one in gone)
     known = [one.earlier() for one in (*newest(backups, accounts), *protected)]
     pictured = [Earlier(one, last.taken, proves=not last.without_backups) for one in last.states] if last else []
     if only:
@@ -385,13 +377,13 @@ def losses(
         live,
         known,
         pictured,
-        older=older,
+        older=older_backups(sets, accounts),
         last_merge=_merge_times(from_backups, accounts, place),
         known_elsewhere=known_elsewhere,
         unlisted=unlisted,
-        accepted=[*given_up(context, accounts), *gone.given_up, *far.given_up],
+        accepted=[*given_up(context, accounts), *accepted],
     )
-    return found, [*warnings, *gone.warnings, *(place.warnings if place else ())]
+    return found, [*warnings, *(note for one in sets for note in one.warnings)]
 
 
 def info_sentence(outcome: Outcome, _check: bool) -> str:

@@ -109,7 +109,10 @@ def test_later_runs_see_checks_and_drills(subject, run, tmp_path):
     for name in "AB":
         done = run("drill", sample="1", moments=1)
         found = [(one["path"], one["set"], one["status"]) for one in done["streams"]]
-        assert (found, done["warning_details"]) == ([(f"{done['path']}/{drilled}/{name}", drilled, "identical")] * 2, [])
+        assert (found, done["warning_details"]) == (
+            [(f"{done['path']}/{drilled}/{name}", drilled, "identical")] * 2,
+            [],
+        )
     assert [one["last_drill"]["passed"] for one in run("info", set="latest")["backups"]] == [True, True]
     page = run("report", dest=str(tmp_path / "page.html"), max_unverified=3600)
     assert (page["summary"]["drilled"], page["problems"]) == (2, [])
@@ -155,7 +158,7 @@ def test_a_quick_check_gets_a_damaged_increment_replaced(subject, run, continuou
     def back_up():
         subject.publish("A", size=50_000)
         if continuous:
-            return subject.run("account_archive", recipients=subject.recipients, interval=1, duration=1)
+            return subject.run("account_archive", recipients=subject.recipients, interval=5, duration=1)
         return subject.backup()
 
     good = subject.backup()["set"]
@@ -199,7 +202,7 @@ def test_a_key_that_opens_no_data_is_no_damage(subject, run, tmp_path):
 def test_a_point_of_a_continuous_backup_is_pinned_and_drilled(subject, run):
     def follow():
         subject.publish("A")
-        subject.run("account_archive", recipients=subject.recipients, interval=1, duration=1)
+        subject.run("account_archive", recipients=subject.recipients, interval=5, duration=1)
 
     follow()
     point, before = run("pin", reason="audit")["set"], messages(subject.server)

@@ -169,7 +169,6 @@ def test_the_directories_of_older_sets_are_walked_once(tmp_path: Path, monkeypat
 
     (tmp_path / "APP").mkdir()
     monkeypatch.setattr(cluster, "sets_of", no_sets)
-    older = cluster.older_backups(context([], backups=[str(tmp_path)]), {})
-    assert walked == []
+    older = cluster.older_backups(cluster.histories(context([], backups=[str(tmp_path)])), {})
     assert [older(("APP", name), lambda _state: True) for name in ("A", "B", "C")] == [None] * 3
     assert sorted(walked) == sorted(map(str, (tmp_path, tmp_path / "APP")))

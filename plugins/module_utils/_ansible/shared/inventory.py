@@ -305,88 +305,87 @@ def of_manifest(manifest: Manifest, path: str, account: str, merges: Merges | No
     )
 
 
-@dataclasses.dataclass(frozen=True)
-class Vanished:
-    """Streams that the newest sets list as vanished: their last backups, and the ones that a person has given up."""
+class History:
+    """The finished sets of the account `name` in a directory. `place_streams` has the same for a store."""
 
-    backups: tuple[KnownBackup, ...]
-    given_up: tuple[Accepted, ...]
-    warnings: tuple[Note, ...]
+    def __init__(self, name: str, sets: t.Sequence[BackupSet]) -> None:
+        self.name, self.sets = name, sets
+        #: About backups that were needed, and cannot be read.
+        self.warnings: list[Note] = []
+
+    def lost(self, name: str, stream: str) -> KnownBackup | None:
+        """The backup of lost messages in the set `name`."""
+        directory = os.path.join(os.path.dirname(self.sets[0].path), name, stream)
+        one, why = _known(directory, self.name, merge_log.load_if_possible(merge_log.log_path(directory)))
+        self.warnings += _unusable(directory, why)
+        return one
+
+    def backups(self, stream: str, since: float) -> t.Iterator[KnownBackup]:
+        """The readable backups of a stream since a time, the newest first."""
+        for path in (os.path.join(one, stream) for one in _different_backups(self, since).get(stream, ())):
+            with contextlib.suppress(InvalidBackupError):
+                if manifest := load_manifest(path):
+                    yield of_manifest(manifest, path, self.name)
 
 
-def vanished(context: Context, accounts: t.Mapping[str, str]) -> Vanished:
-    """The vanished streams of the sets in `backups`. `accounts` maps ids to names."""
+def histories(context: Context) -> list[History]:
+    """The accounts with sets in `backups`."""
+    paths = (os.path.realpath(normal_path(one)) for one in context.params.get("backups") or ())
+    return [
+        History(name, [one for one in sets if one.whole]) for path in paths for name, sets in _accounts(path, _DEPTH)
+    ]
+
+
+def vanished(found: t.Iterable[History], accounts: t.Mapping[str, str]) -> tuple[list[KnownBackup], list[Accepted]]:
+    """The last backups of the streams that the newest sets list as vanished, and the accepted losses.
+
+    `accounts` maps ids to names.
+    """
     known: list[KnownBackup] = []
     given_up: list[Accepted] = []
-    warnings: list[Note] = []
-    for given in context.params.get("backups") or ():
-        for name, sets in _accounts(os.path.realpath(normal_path(given)), _DEPTH):
-            about = next((one.about for one in reversed(sets) if one.about), None)
-            if about is None:
-                continue
-            for stream, gone in about.vanished.items():
-                if gone.given_up:
-                    account = accounts.get(about.account, about.account_name or about.account)
-                    given_up.append(Accepted(account, stream, until=parse_ns(gone.given_up) / 1e9))
-                    continue
-                for lost in gone.sets:
-                    directory = os.path.join(os.path.dirname(sets[0].path), lost, stream)
-                    one, why = _known(directory, name, merge_log.load_if_possible(merge_log.log_path(directory)))
-                    known.extend([one] if one else [])
-                    warnings += _unusable(directory, why)
-    return Vanished(tuple(known), tuple(given_up), tuple(warnings))
+    for history in found:
+        if not history.sets or (about := history.sets[-1].about) is None:
+            continue
+        for stream, gone in about.vanished.items():
+            if gone.given_up:
+                account = accounts.get(about.account, about.account_name or about.account)
+                given_up.append(Accepted(account, stream, until=parse_ns(gone.given_up) / 1e9))
+            else:
+                known += filter(None, (history.lost(name, stream) for name in gone.sets))
+    return known, given_up
 
 
-def older_backups(context: Context, accounts: t.Mapping[str, str]) -> Older:
-    """Returns a search for the newest backup of a stream that passes a test, in all sets of `backups` since a time.
+def older_backups(found: t.Sequence[History], accounts: t.Mapping[str, str]) -> Older:
+    """Returns a search for the newest backup of a stream that passes a test, in all sets since a time.
 
-    A backup may be newer than the loss of its stream. Then only an older set has the messages. The directories are
-    read once, at the first search. `accounts` maps ids to names.
+    A backup may be newer than the loss of its stream. Then only an older set has the messages. `accounts` maps ids to
+    names.
     """
-
-    @functools.cache
-    def places() -> list[tuple[str, list[BackupSet]]]:
-        given = context.params.get("backups") or ()
-        return [one for path in given for one in _accounts(os.path.realpath(normal_path(path)), _DEPTH)]
-
-    # The searches come account by account.
-    @functools.lru_cache(maxsize=4)
-    def of_account(account: str, since: float) -> list[tuple[str, dict[str, list[str]]]]:
-        found = []
-        for name, sets in places():
-            owners = {one.about.account for one in sets if one.about}
-            if "" in owners or account in {name, *owners, *map(accounts.get, owners)}:
-                later = [one for one in sets if one.whole and parse_ns(one.finished_at) >= since * 1e9]
-                found.append((name, _different_backups(later)))
-        return found
+    owners = {history: {one.about.account for one in history.sets if one.about} for history in found}
 
     def older(key: Key, test: t.Callable[[State], bool], since: float = 0.0) -> Earlier | None:
         account, stream = key
-        for name, backups in of_account(account, since):
-            for directory in backups.get(stream, ()):
-                path = os.path.join(directory, stream)
-                try:
-                    manifest = load_manifest(path)
-                except InvalidBackupError:
-                    continue
-                if manifest is None:
-                    continue
-                known = of_manifest(manifest, path, name)
-                if account not in (known.account, accounts.get(known.account), name):
+        for history, own in owners.items():
+            if "" not in own and account not in {history.name, *own, *map(accounts.get, own)}:
+                continue
+            for known in history.backups(stream, since):
+                if account not in (known.account, accounts.get(known.account), history.name):
                     break
-                found = dataclasses.replace(known, account=account).earlier()
-                if test(found.state):
-                    return found
+                earlier = dataclasses.replace(known, account=account).earlier()
+                if test(earlier.state):
+                    return earlier
         return None
 
     return older
 
 
-def _different_backups(sets: t.Sequence[BackupSet]) -> dict[str, list[str]]:
+# The searches come account by account.
+@functools.lru_cache(maxsize=4)
+def _different_backups(history: History, since: float) -> dict[str, list[str]]:
     """For each stream the paths of the sets with its backups, the newest first. A shared backup counts once."""
     found: dict[str, list[str]] = {}
     digests: dict[str, str] = {}
-    for one in reversed(sets):
+    for one in (one for one in reversed(history.sets) if parse_ns(one.finished_at) >= since * 1e9):
         for stream, member in one.streams.items():
             if member.digest and member.digest != digests.get(stream):
                 digests[stream] = member.digest

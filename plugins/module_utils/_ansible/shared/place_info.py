@@ -13,7 +13,6 @@ import functools
 import os
 import typing as t
 
-from ..._repository.remote.layout import parse_head, set_bytes
 from ..._base.notes import Note
 from ..._base.paths import account_of
 from ..._nats.model import Json
@@ -28,7 +27,7 @@ from ..._repository.local.vanished import vanished_json
 from ..._repository.prune import Pin
 from ..._repository.remote.check import LOST, StoreReader, set_exists
 from ..._repository.remote.contents import Part, needed
-from ..._repository.remote.layout import SetHead, read_set
+from ..._repository.remote.layout import SetHead, parse_head, read_set, set_bytes
 from ..._repository.remote.repository import StoreRepository
 from ..._repository.remote.sets import Source
 from ..._store.place import StoreError

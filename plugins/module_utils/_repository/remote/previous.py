@@ -10,16 +10,15 @@ import itertools
 import os
 import typing as t
 
-from ..._nats.model import Json
-from ..checks.records import known_damage, why_suspect
 from ..._base.directories import remove_path
 from ..._base.files import DATA, read_pieces
-from ..._base.lookup import exists, names_in
+from ..._base.lookup import exists
+from ..._nats.model import Json
 from ..._snapshot.report import ERROR, Problem
 from ..._store.store import MIB
 from ..checks.backup import Backup
-from ..checks.records import last_check, last_drill, with_known_damage
-from ..local.directory import CHECKED, DRILLED, MANIFEST, TAILS
+from ..checks.records import known_damage, last_check, why_suspect, with_known_damage
+from ..local.directory import MANIFEST, TAILS
 from ..manifest import FileDigest, Manifest, in_chain, tails_of
 from ..writer import Increment, PreviousBackups
 from .batch import Batch
@@ -56,7 +55,9 @@ class StoredBackups(PreviousBackups):
     def described(self, path: str, manifest: Manifest) -> Backup:
         lost = () if manifest.stream in self.files else (Problem("data_missing", path, "an object is lost", ERROR),)
         notes = self.notes.get(manifest.stream, {})
-        return Backup(path, "none", manifest.stream, manifest.config, manifest.state, manifest, problems=lost, notes=notes)
+        return Backup(
+            path, "none", manifest.stream, manifest.config, manifest.state, manifest, problems=lost, notes=notes
+        )
 
     def inspect(self, path: str, stream: str, level: str = "none", **_how: t.Any) -> Backup | None:  # noqa: ARG002
         """Only the listing and the records of checks show damage, at any level."""

@@ -17,22 +17,19 @@ import time
 import typing as t
 from concurrent.futures import ThreadPoolExecutor
 
-from ..._base.times import SECOND
-from ..local.directory import DATA_V1, DATA_V2, MANIFEST
-from ..local.sets import in_ns
-from ..manifest import FileDigest, in_chain
-from .evidence import sha256
-from .sets import Source
 from ..._base import shapes as s
-from ..._base.times import parse_ns
+from ..._base.times import SECOND, parse_ns
 from ..._nats.model import Json
 from .. import formats
 from ..checks.records import DrillRecord
 from ..errors import NewerVersionError
-from ..local.directory import CHECKED, DRILLED
-from .evidence import Labels
+from ..local.directory import CHECKED, DATA_V1, DATA_V2, DRILLED, MANIFEST
+from ..local.sets import in_ns
+from ..manifest import FileDigest, in_chain
+from .evidence import Labels, sha256
 from .layout import StoredSet
 from .listing import StoredData
+from .sets import Source
 
 _PASSED, _DAMAGE = ".passed-", ".damage-"
 _NOTES = {CHECKED: formats.CHECKED, DRILLED: formats.DRILLED}
@@ -41,7 +38,8 @@ _RESULT = {
     "set": s.text,
     "manifest": formats.SHA256,
     "note": s.mapping,
-    "file": s.text, "anchor": s.text,
+    "file": s.text,
+    "anchor": s.text,
     "written": s.text,
 }
 _RESULTS = s.record({"results": s.listed(s.record(_RESULT, only=True))})

@@ -17,7 +17,6 @@ import json
 import os
 import typing as t
 
-from .results import distrust_damaged
 from ..._base import shapes as s
 from ..._base.locks import hold
 from ..._base.paths import account_directory_name
@@ -36,6 +35,7 @@ from .last_copy import last_copy, remember, remember_newest
 from .listing import StoredData
 from .marks import using
 from .ownership import readable_set, require_own, require_unused
+from .results import distrust_damaged
 from .sending import contents_of, described, lock_set, store_data, with_names
 from .upload import Copied, CopyOptions, require_elsewhere
 

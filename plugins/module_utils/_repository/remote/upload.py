@@ -11,7 +11,6 @@ import dataclasses
 import os
 import typing as t
 
-from .results import distrust_damaged
 from ..._base.locks import hold
 from ..._store.age import recipients_of
 from ..._store.place import StoreError
@@ -27,6 +26,7 @@ from .last_copy import last_copy, newest_copy, remember, remember_newest
 from .listing import StoredData
 from .marks import Mark, using
 from .ownership import other_repository, readable_set, require_own, require_unused
+from .results import distrust_damaged
 from .sending import contents_of, described, lock_set, store_data, with_names
 
 # An archive that follows the account removes only new sets. Each set that is held is an open file.

@@ -13,9 +13,6 @@ import hashlib
 import os
 import typing as t
 
-from ..prune import needed_by_streams
-from .evidence import VERIFIED, Labels
-from .results import recorded_damage
 from ..._base.directories import remove_path
 from ..._base.lookup import names_in
 from ..._base.notes import Note
@@ -30,11 +27,12 @@ from ..local.set_file import SetFile, content_of
 from ..local.sets import BackupSet, parse_moment
 from ..local.stream_directory import directory_of
 from ..manifest import FileDigest, Manifest, load_manifest
+from ..prune import needed_by_streams
 from ..writer import Claim, Inherited, SetWriter, Stop
 from . import layout
 from .batch import Batch
 from .coding import compressed
-from .evidence import keep_sets
+from .evidence import VERIFIED, Labels, keep_sets
 from .index import Files, Index, packed_bytes
 from .inherited import CLOSED, Heir
 from .listing import StoredData
@@ -45,6 +43,7 @@ from .packs import Packed, Spool
 from .points import Points
 from .previous import StoredBackups
 from .records import PublicRecords, rekey_records
+from .results import recorded_damage
 from .sending import Content, Reader, index_of, lock_set, send, store_data, stream_contents
 from .sets import Source
 from .upload import CopyOptions, require_other_account
@@ -401,5 +400,3 @@ def _index_object(file: SetFile, index: Index) -> Content:
         return index_of(content_of(file), index.streams)
     content, _streams = packed_bytes(file, index)
     return Content(FileDigest("", len(content), hashlib.sha256(content).hexdigest()), content=content)
-
-
