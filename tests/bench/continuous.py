@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import asyncio
+import dataclasses
 import functools
 import json
 import random
@@ -15,12 +16,15 @@ import tempfile
 import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
+from typing import Any
 
 import nats
+import pyrage
 
 from bench.measuring import ENGINE, MIB, Bench, Figure, Row, Side, measure, measure_module, rounds
 from bench.streams import fill
 from servers import Server
+from servers.object_store import ObjectStore
 
 STREAMS, CHANGED = 1000, 20
 #: The length of the tail in messages, and the size of each in bytes.
@@ -28,8 +32,8 @@ TAIL, SMALL = 200_000, 200
 ROWS = {"increment", "idle", "tail", "chain", "merge"}
 
 
-async def fill_many(server: Server) -> None:
-    """1,000 streams of 10 messages. Every fourth has a consumer."""
+async def fill_many(server: Server, consumers: int = STREAMS // 4, **config: Any) -> None:
+    """1,000 streams of 10 messages. So many of them have a consumer."""
     client = await nats.connect(server.urls, **server.auth("app"))
     js = client.jetstream(timeout=30)
     slots = asyncio.Semaphore(50)
@@ -37,10 +41,10 @@ async def fill_many(server: Server) -> None:
     async def one(number: int) -> None:
         async with slots:
             name = f"S{number:04}"
-            await js.add_stream(name=name, subjects=[f"{name.lower()}.>"])
+            await js.add_stream(name=name, subjects=[f"{name.lower()}.>"], **config)
             for count in range(10):
                 await js.publish(f"{name.lower()}.{count}", b"message %d" % count)
-            if number % 4 == 0:
+            if number % (STREAMS // consumers) == 0:
                 await js.add_consumer(name, durable_name="worker", ack_policy="explicit")
 
     await asyncio.gather(*(one(number) for number in range(STREAMS)))
@@ -71,21 +75,57 @@ async def _publish_while(server: Server, streams: int, work: Callable[[], Figure
     return running.result(), sent / (time.monotonic() - began)
 
 
-def follow(seconds: int) -> Iterator[str]:
-    """The table of an archive that follows 1,000 streams with an interval of 5 s."""
-    yield "| busy streams | messages a second | share of one core | RPO, 99th percentile | memory |"
-    yield "|---:|---:|---:|---:|---:|"
-    with Server() as server, tempfile.TemporaryDirectory(prefix="natsops-follow-") as root:
-        asyncio.run(fill_many(server))
-        given, log = {**server.connection(), "path": f"{root}/APP"}, Path(root, "result")
-        measure_module("account_backup", {**given, "sets": True, "mode": "auto"}, log)
-        work = functools.partial(measure_module, "account_archive", {**given, "interval": 5, "duration": seconds}, log)
-        for busy in (CHANGED, STREAMS):
-            one, rate = asyncio.run(_publish_while(server, busy, work))
-            result = json.loads(log.read_text(encoding="utf-8"))
-            assert not result["failed_intervals"], result["failures"]
-            cells = f"{100 * one.cpu / one.wall:.0f} % | {result['behind_p99']:.1f} s | {one.memory:.0f} MiB"
-            yield f"| {busy:,} | {rate:,.0f} | {cells} |"
+@dataclasses.dataclass(frozen=True)
+class Case:
+    """A row of `follow`."""
+
+    title: str
+    store: bool = True
+    busy: int = STREAMS
+    consumers: int = STREAMS // 4
+    encrypted: bool = False
+    direct: bool = False
+
+
+CASES = {
+    "store": Case("MinIO"),
+    "encrypted": Case("MinIO, encrypted", encrypted=True),
+    "consumers": Case("MinIO, a consumer on each stream", consumers=STREAMS),
+    "direct": Case("MinIO, streams with `allow_direct`", direct=True),
+    "few": Case(f"MinIO, {CHANGED} busy streams", busy=CHANGED),
+    "directory": Case("directory", store=False),
+}
+
+
+def follow(seconds: int, cases: list[str]) -> Iterator[str]:
+    """The table of a continuous backup of 1,000 streams with an interval of 5 s. It includes the start of the run."""
+    yield "| repository | messages a second | share of one core | RPO, 99th percentile | writes per interval | memory |"
+    yield "|---|---:|---:|---:|---:|---:|"
+    yield "| *goal with MinIO* | 1,000 | ≤ 50 % | < 10 s | ≤ 10 | < 150 MiB |"
+    for name in cases:
+        with Server() as server, ObjectStore() as s3, tempfile.TemporaryDirectory(prefix="natsops-follow-") as root:
+            yield _followed(CASES[name], server, s3, Path(root), seconds)
+
+
+def _followed(case: Case, server: Server, s3: ObjectStore, root: Path, seconds: int) -> str:
+    asyncio.run(fill_many(server, case.consumers, allow_direct=case.direct))
+    given, log = {**server.connection(), "path": f"{root}/APP"}, root / "result"
+    if case.store:
+        given.update(path=f"{s3.address}/bench/APP", store=s3.options)
+    if case.encrypted:
+        key = pyrage.x25519.Identity.generate()
+        (root / "key").write_text(str(key))
+        given.update(recipients=[str(key.to_public())], identity_file=str(root / "key"))
+    measure_module("account_backup", {**given, "sets": True, "mode": "auto"}, log)
+    before = s3.writes()
+    work = functools.partial(measure_module, "account_archive", {**given, "interval": 5, "duration": seconds}, log)
+    one, rate = asyncio.run(_publish_while(server, case.busy, work))
+    result = json.loads(log.read_text(encoding="utf-8"))
+    assert not result["failed_intervals"], result["failures"]
+    assert not result["warning_kinds"], result["warning_kinds"]
+    writes = f"{(s3.writes() - before) / result['intervals']:.1f}" if case.store else "-"
+    cells = f"{100 * one.cpu / one.wall:.0f} % | {result['behind_p99']:.1f} s | {writes} | {one.memory:.0f} MiB"
+    return f"| {case.title} | {rate:,.0f} | {cells} |"
 
 
 def rows(bench: Bench, server: Server, count: int, only: set[str], size: int) -> Iterator[Row]:

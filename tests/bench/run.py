@@ -236,6 +236,7 @@ def main() -> None:
     parser.add_argument("--only", default=",".join(every), help=f"rows to measure: {', '.join(every)}")
     parser.add_argument("--large", action="store_true", help="1 GB also in the rows that have 300 MB")
     parser.add_argument("--seconds", type=int, default=60, help="how long each row of `follow` runs")
+    parser.add_argument("--cases", default=",".join(continuous.CASES), help="the rows of `follow`: %(default)s")
     parser.add_argument("--without", choices=["google_crc32c"], help="hide this library, to see what it gains")
     options = parser.parse_args()
     only = set(options.only.split(","))
@@ -249,7 +250,7 @@ def main() -> None:
         print(line(row), flush=True)
     tables = {
         "places": copies.traffic(options.rounds),
-        "follow": continuous.follow(options.seconds),
+        "follow": continuous.follow(options.seconds, options.cases.split(",")),
         "playbook": playbook.table(options.rounds),
     }
     for name, table in tables.items():

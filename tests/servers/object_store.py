@@ -12,6 +12,7 @@ import base64
 import hashlib
 import json
 import os
+import re
 import shutil
 import ssl
 import subprocess
@@ -133,6 +134,12 @@ class ObjectStore:
             return sum(int(float(line.rpartition(" ")[2])) for line in lines if line.startswith(f"minio_api_{name}"))
 
         return total("requests_total{"), total("requests_traffic_")
+
+    def writes(self) -> int:
+        """How many of those requests were no reads."""
+        lines = self._ask("metrics/v3/api/requests").splitlines()
+        counts = (re.fullmatch(r'minio_api_requests_total\{.*?\bname="(\w+)".*\} (\S+)', line) for line in lines)
+        return sum(int(float(one[2])) for one in counts if one and not one[1].startswith(("Get", "Head", "List")))
 
     def kill(self) -> None:
         """Kill the server at once."""

@@ -43,6 +43,7 @@ from .options import Transfer
 from .preflight import Source, read_sources, server_of, stored_config
 from .receive import Receiver, fitted
 from .tail.model import AT_ANY_COST, Before, ContinuityError, DeniedError, Head, Limits, TailError
+from .tail.pool import ReaderPool
 from .tail.read import read_tail
 
 # Nanoseconds that clocks may differ. A full backup has the time of the clock here, an increment that of the server.
@@ -66,6 +67,7 @@ async def take_increment(
     config: Json | None = None,
     limits: Limits | None = None,
     previous: PreviousBackups = DIRECTORIES,
+    pool: ReaderPool | None = None,
 ) -> StreamResult | str:
     """Write an increment behind the backup `before` into the directory `stage`, which is empty or does not exist.
 
@@ -96,6 +98,7 @@ async def take_increment(
             lambda messages: None if writer.keeps(messages) else worker.call(lambda: writer.messages(messages)),
             consumers=source.consumers is not None and not source.held,
             limits=limits or Limits(),
+            pool=pool,
         )
         consumers, state = head.consumers.items if head.consumers else (), head.info.state
         if source.held:
@@ -120,7 +123,7 @@ async def take_increment(
             exact=True,
             consumers=records,
             server=server_of(js, source.info),
-            started_at=started,
+            started_at=pool.listed_at if pool and head.listed else started,
             finished_at=now(),
             max_payload=_payload(js, manifest),
             sources=sources,
@@ -145,7 +148,14 @@ async def take_increment(
         if not done:
             await worker.call(writer.abandon)
     return StreamResult(
-        source.info.name, "transferred", "", written, bytes=size, warnings=source.notes, new_messages=moment.messages
+        source.info.name,
+        "transferred",
+        "",
+        written,
+        bytes=size,
+        warnings=source.notes,
+        new_messages=moment.messages,
+        listed=head.listed,
     )
 
 

@@ -7,12 +7,16 @@
 from __future__ import annotations
 
 import dataclasses
+import typing as t
 
 from .._base.notes import Critical
 from .._nats.api import JetStream
 from .._nats.errors import OptionsError
 from .._nats.flow import MOST, USUAL
 from .._nats.model import ConsumerInfo, Json
+
+if t.TYPE_CHECKING:
+    from .tail.pool import ReaderPool
 
 _SMALLEST_CHUNK, LARGEST_CHUNK = 1024, 1 << 20
 
@@ -55,6 +59,8 @@ class BackupOptions:
     chain_share: float = 1.0
     reads_memory: bool = False
     positions: tuple[ConsumerInfo, ...] | None = None
+    #: The open readers of a continuous backup.
+    pool: ReaderPool | None = None
 
 
 def check_sizes(js: JetStream, options: BackupOptions) -> None:

@@ -71,6 +71,7 @@ class Taken:
     - `new`: it was read after that list. Otherwise an earlier backup has what that list shows.
     - `worked`: a queue from which somebody takes messages.
     - `overtaken`: its limits removed messages that a consumer had not acknowledged at first, and has by now.
+    - `listed`: it is new, but has only what that list shows.
     """
 
     count: Count
@@ -78,6 +79,7 @@ class Taken:
     new: bool
     worked: bool = False
     overtaken: bool = False
+    listed: bool = False
 
     @property
     def late(self) -> bool:
@@ -136,7 +138,7 @@ class Rounds:
         if acknowledging.round < own.round:
             return False
         # A list is not one moment. So only the list before it is certainly older than what it shows of a stream.
-        before, after = self._list(own.round - (not own.new)), self._list(acknowledging.round + 1)
+        before, after = self._list(own.round - (own.listed or not own.new)), self._list(acknowledging.round + 1)
         if name in after and not after[name].has_more(own.count):
             return False
         if acknowledging.overtaken or other not in after:
@@ -255,7 +257,7 @@ class Order:
                 continue  # the archive has put its backup off
             worked = is_queue(manifest.config) and bool(manifest.consumers or not ranks[name])
             overtaken = result.changed and not worked and await self._overtaken(manifest, count)
-            self.rounds.taken[name] = Taken(count, number, result.changed, worked, overtaken)
+            self.rounds.taken[name] = Taken(count, number, result.changed, worked, overtaken, result.listed)
             if result.changed and manifest.with_consumers and self.positions(info) is None:
                 self._doubts[name] = "a consumer did not answer. Run again"
             elif result.torn:

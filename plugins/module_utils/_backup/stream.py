@@ -151,7 +151,9 @@ async def _increment(
 
     async def take(js: JetStream) -> StreamResult | str:
         stage = await _cleared(source, staging, writer)
-        return await take_increment(js, source, plan.base, stage, writer, options.config, previous=previous)
+        return await take_increment(
+            js, source, plan.base, stage, writer, options.config, previous=previous, pool=options.pool
+        )
 
     result = await session.run(take)
     if isinstance(result, str) or result.manifest is None:

@@ -70,6 +70,10 @@ class SubscriptionBudget:
                 f" {RAISE_LIMIT}"
             )
 
+    async def has_spare(self, number: int) -> bool:
+        """Whether so many subscriptions are free."""
+        return await self._allows(self._held + number)
+
     async def take(self, *, lasting: bool) -> None:
         """Wait until a subscription is free. Raises SubscriptionLimitError if none can ever be."""
         wanted = 2 if lasting else 1

@@ -25,6 +25,7 @@ class StreamResult:
     `new_messages`: the number of messages in an increment; `None` if the whole stream was transferred.
     `full_reason`: why an earlier backup got no increment, although the mode allows one.
     `torn`: why a snapshot with held positions could not be brought to one moment; empty if it was, or need not be.
+    `listed`: the increment ends where the list of streams showed the stream, and not later.
     """
 
     stream: str
@@ -38,6 +39,7 @@ class StreamResult:
     new_messages: int | None = None
     full_reason: str = ""
     torn: str = ""
+    listed: bool = False
 
     @property
     def changed(self) -> bool:

@@ -20,6 +20,7 @@ from .explain import explained
 from .place import Login, MissingObjectError, MissingStoreLibraryError, Place, StoreError, certificate
 from .s3 import ENDPOINT_VARIABLES, PARALLEL, S3, addressing
 from .store import BRIEF, DOCUMENT, MIB, REPLACEMENT, Store, Stored
+from .watchdog import Watchdog
 
 try:
     import obstore
@@ -59,6 +60,7 @@ class CloudStore(Store):
         self._s3 = S3(place, login) if place.scheme == "s3" else None
         self._open = functools.partial(_client, place, login, self._s3, brief)
         self._opened: t.Any = None
+        self._watchdog: Watchdog | None = None
         self._client()
 
     def _client(self) -> t.Any:
@@ -78,7 +80,15 @@ class CloudStore(Store):
     def _key(self, key: str) -> str:
         return f"{self.place.prefix}/{key}" if self.place.bucket and self.place.prefix else key
 
+    def limit_silence(self, seconds: float, key: str) -> None:
+        if self.place.scheme != "file":
+            self._watchdog = Watchdog(self.place, seconds, lambda: self._request(key, obstore.head, self._key(key)))
+
     def _do(self, key: str, work: t.Callable[..., t.Any], *args: t.Any, **more: t.Any) -> t.Any:
+        request = functools.partial(self._request, key, work, *args, **more)
+        return self._watchdog.call(request) if self._watchdog else request()
+
+    def _request(self, key: str, work: t.Callable[..., t.Any], *args: t.Any, **more: t.Any) -> t.Any:
         try:
             return work(self._client(), *args, **more)
         except (obstore.exceptions.BaseError, OSError) as exc:

@@ -73,6 +73,9 @@ class Store(abc.ABC):
         Other people can have files there. So where such a rest has a name, it must be below `prefix` and `is_own`.
         """
 
+    def limit_silence(self, seconds: float, key: str) -> None:  # noqa: B027 - other stores have short timeouts
+        """Fail all requests once the store has responded to none for so long. `key`: an object to ask for meanwhile."""
+
     def require_lasting(self) -> None:  # noqa: B027
         """Raise StoreError if the place would lose what is written there. Most stores keep it."""
 

@@ -21,7 +21,7 @@ from servers.server import Endpoint
 _PROGRAM = """
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible import account_archive as archive
 from ansible_collections.natsops.jetstream.plugins.modules import jetstream_account_archive
-archive._LEAST = 0.01
+archive._LEAST, archive._RENEW = 0.01, 0.2
 jetstream_account_archive.main()
 """
 
@@ -29,7 +29,7 @@ jetstream_account_archive.main()
 class Following(ModuleProcess):
     """The module as a process that follows the account of app."""
 
-    def __init__(self, endpoint: Endpoint, path: Path, **options: Any) -> None:
+    def __init__(self, endpoint: Endpoint, path: Path | str, **options: Any) -> None:
         args = {**endpoint.connection("app"), "path": str(path), "interval": 0.2, **options}
         with tempfile.NamedTemporaryFile("w", suffix=".json", delete=False) as file:
             json.dump({"ANSIBLE_MODULE_ARGS": args}, file)

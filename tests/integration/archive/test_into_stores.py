@@ -18,9 +18,12 @@ import pytest
 from integration import rounds
 from integration.archive.kit import Following
 from integration.rounds import create_stream, publish
+from integration.traffic import Publisher
 from servers import Server, oracle, wait_for
 from servers.ansible import play, run_module
 from servers.fixtures import MakeServer
+from servers.object_store import ObjectStore
+from servers.proxy import Proxy
 
 
 class Jobs:
@@ -120,3 +123,84 @@ def test_the_playbook_finds_its_entry(jobs: Jobs) -> None:
     assert "Followed 2 streams" in played.output, played.output
     assert not any(b"ORDERS" in one.read_bytes() for one in (jobs.home / "store").rglob("*") if one.is_file())
     jobs.restores()
+
+
+def test_beside_backups_prunes_and_a_second_job(jobs: Jobs) -> None:
+    data = jobs.home / "store/APP/data"
+    jobs.run("account_backup", sets=True, recipients=jobs.recipients)
+    old = set(data.iterdir())
+    with Publisher(jobs.server, "ORDERS.a", pause=0.02):
+        run = jobs.start()
+        jobs.settle()
+        second = Following(jobs.server, **jobs.where, recipients=jobs.recipients, duration=30).wait()
+        assert second.get("error") == "locked", second
+        for mode in ("incremental", "full"):
+            jobs.run("account_backup", sets=True, recipients=jobs.recipients, mode=mode)
+            jobs.settle()
+        pruned = run_module("jetstream_backup_prune", {"path": jobs.where["path"], "keep_last": 1})
+        assert old - set(data.iterdir()), pruned
+        jobs.settle()
+    result = ended(run)
+    assert (result["failures"], result["warning_kinds"]) == ([], [])
+    jobs.restores()
+
+
+def test_beside_a_merge_and_a_restore(jobs: Jobs) -> None:
+    run = jobs.start()
+    jobs.settle()
+    publish(jobs.server, "ORDERS.a", b"3")
+    before = datetime.datetime.now(datetime.timezone.utc).isoformat()
+    jobs.settle()
+    rounds.ask(jobs.server, "STREAM.PURGE.ORDERS")
+    publish(jobs.server, "ORDERS.a", b"4")
+    rounds.delete(jobs.server, ["IDLE"])
+    jobs.settle()
+    jobs.run("account_restore", streams=["ORDERS"], before=before, on_conflict="merge")
+    jobs.run("account_restore", streams=["IDLE"])
+    for name in ("ORDERS", "IDLE"):
+        publish(jobs.server, f"{name}.a", b"last")
+    ended(run)
+    jobs.restores()
+    assert [rounds.messages(jobs.server, name) for name in ("ORDERS", "IDLE")] == [5, 3]
+
+
+def test_long_chains_end_in_different_intervals(jobs: Jobs) -> None:
+    names = [f"S{number}" for number in range(8)]
+    rounds.create_streams(jobs.server, names)
+    full = []
+    for _interval in range(8):
+        for name in names:
+            publish(jobs.server, f"{name}.a", b"more")
+        result = jobs.start(duration=1e-9, chain_max="6").wait()
+        full.append({one["stream"] for one in result["streams"] if "full_reason" in one})
+    assert set().union(*full) == set(names)
+    assert max(map(len, full)) < len(names)
+    jobs.restores()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("outage", [Proxy.cut, Proxy.stall])
+def test_an_outage_of_the_store(jobs: Jobs, outage: Any) -> None:
+    metrics = jobs.home / "nats.prom"
+
+    def metric(name: str) -> float:
+        return float(re.findall(rf'archive_{name}.*"ORDERS".* (\S+)', metrics.read_text())[0])
+
+    with ObjectStore() as s3, Proxy(s3.port) as proxy:
+        jobs.where.update(path=f"{s3.address}/APP", store={**s3.options, "endpoint": f"https://localhost:{proxy.port}"})
+        run = jobs.start(metrics=str(metrics))
+        jobs.settle()
+        outage(proxy)
+        began = time.time()
+        publish(jobs.server, "ORDERS.a", b"3", b"4", b"5")
+        wait_for(lambda: metric("missing_messages") == 3, 60, "the outage in the metrics")
+        assert metric("recovery_point") < began + 0.1
+        proxy.resume()
+        jobs.settle()
+        assert metric("missing_messages") == 0
+        outage(proxy)
+        result = run.end()
+        assert result["error"] == "store_unreachable", result
+        assert not any("full_reason" in one for one in result["streams"])
+        jobs.where["store"] = s3.options
+        jobs.restores()

@@ -26,6 +26,7 @@ from ..._repository.results import StreamResult
 from ..._repository.writer import SetWriter
 from ..._store.place import StoreError
 from ..account import AccountOptions
+from ..tail.pool import ReaderPool
 from .interval import Interval
 from .tracks import Known
 
@@ -84,6 +85,7 @@ class Follow:
         self._end = time.monotonic() + duration if duration else float("inf")
         self._stop = stop
         self._session: Session | None = None
+        self._pool: ReaderPool | None = None
         self._listed = 0.0
         self.known = Known()
         self.done = Followed()
@@ -117,6 +119,8 @@ class Follow:
                     if last and begun > self._end + self._interval:
                         self.failed(exc)
                         break
+                    if self._pool:
+                        await self._pool.close()  # nobody watches their streams meanwhile
                     # Each attempt asks for all streams first.
                     await self._pause(time.monotonic() + max(_RETRY, min(self._interval, _SELDOM)))
                     continue
@@ -125,6 +129,9 @@ class Follow:
                         raise
                     self.failed(exc)
                     self._writer = None  # its set may be half written
+                    if isinstance(exc, StoreError):
+                        last |= self._stop.is_set()  # after a signal, do not wait for the same store once more
+                        await self._count_missing()
                     await self._close()
                 self._say()
                 if last:
@@ -136,8 +143,9 @@ class Follow:
 
     async def _one(self) -> None:
         session = await self._open()
+        self._pool = self._pool or ReaderPool(session.js, self._interval)
         self._writer = self._writer or self._repository.writer(check=False, continuous=True)
-        one = Interval(session, self._repository, self._writer, self._options, self.known)
+        one = Interval(session, self._repository, self._writer, self._options, self.known, self._pool)
         results, notes = await one.run()
         done = self.done
         done.account, done.account_name, done.set = session.account, session.account_name, one.set
@@ -155,6 +163,13 @@ class Follow:
             done.lags.append(self.behind)
         self._listed = one.listed
 
+    async def _count_missing(self) -> None:
+        """Keep the metrics current while the store is away."""
+        with contextlib.suppress(NatsError):
+            for info in (await (await self._open()).js.streams()).items:
+                if track := self.known.tracks.get(info.name):
+                    track.behind = track.ahead(info.state)
+
     async def _open(self) -> Session:
         if self._session is None:
             session = Session(self._connection)
@@ -166,7 +181,9 @@ class Follow:
         return self._session
 
     async def _close(self) -> None:
-        session, self._session = self._session, None
+        if self._pool:
+            await self._pool.close()
+        session, self._session, self._pool = self._session, None, None
         if session is not None:
             with contextlib.suppress(NatsError, OSError, asyncio.TimeoutError):
                 await session.__aexit__(None, None, None)

@@ -33,6 +33,7 @@ from ..options import BackupOptions
 from ..order import Positions
 from ..sets import SetBackup
 from ..slots import Slots
+from ..tail.pool import ReaderPool
 from .tracks import CONSUMERS_EVERY, Known, first_look
 
 #: A stream that is gone or went back keeps its last backup in new sets for so many seconds: it may be restored now.
@@ -44,13 +45,19 @@ _GROUPS = 32
 
 
 class Interval(SetBackup):
-    """One backup of an account in a row of many. `writer` and `known` go from one to the next."""
+    """One backup of an account in a row of many. `writer`, `known` and `pool` go from one to the next."""
 
     def __init__(
-        self, session: Session, repository: Repository, writer: SetWriter, options: AccountOptions, known: Known
+        self,
+        session: Session,
+        repository: Repository,
+        writer: SetWriter,
+        options: AccountOptions,
+        known: Known,
+        pool: ReaderPool,
     ) -> None:
         super().__init__(session, repository, options, check=False, writer=writer)
-        self._known = known
+        self._known, self._pool = known, pool
         #: Whether the repository is as the last interval left it.
         self._same = False
         self._brief = bool(known.set)
@@ -93,6 +100,7 @@ class Interval(SetBackup):
     async def _look(self) -> tuple[Listing[StreamInfo], tuple[Note, ...]]:
         self.listed, self._moment = time.monotonic(), now()
         listing, notes = await super()._look()
+        await self._pool.listed(listing.items, self._moment)
         self._same = self._writer.unchanged
         self._glances = not self._same
         if not self._same:
@@ -110,13 +118,16 @@ class Interval(SetBackup):
         return [] if self._same and not self._recovered else await super()._release(about)
 
     def _options_for(self, info: StreamInfo) -> BackupOptions:
-        options = super()._options_for(info)
-        if self._backups.can_merge:
-            return options  # the set before each merge stays, and a merge costs the servers nothing
-        return dataclasses.replace(options, chain_share=1 - zlib.crc32(info.name.encode()) % _GROUPS / (2 * _GROUPS))
+        # The set before each merge stays, so chains that can be merged end together.
+        group = 0 if self._backups.can_merge else zlib.crc32(info.name.encode()) % _GROUPS
+        # A stream that is taken again needs the latest possible moment.
+        pool = None if self._order and info.name in self._order.rounds.taken else self._pool
+        return dataclasses.replace(super()._options_for(info), chain_share=1 - group / (2 * _GROUPS), pool=pool)
 
     async def _list_again(self, staging: Staging) -> Listing[StreamInfo]:
-        return await self._without_kept(await super()._list_again(staging))
+        moment, listing = now(), await super()._list_again(staging)
+        await self._pool.listed(listing.items, moment)
+        return await self._without_kept(listing)
 
     async def _without_kept(self, listing: Listing[StreamInfo]) -> Listing[StreamInfo]:
         self._kept = await self._missing(listing)

@@ -68,12 +68,14 @@ class Head:
     - `time_ns`: when the stream's leader answered, in nanoseconds since 1970. Its clock also gives messages their
       times, so later messages are younger. It is never before the last message.
     - `consumers`: read just before that moment, so none is ahead of the stream.
+    - `listed`: it is the moment of a list of streams, and no later one.
     """
 
     info: StreamInfo
     gone: Ranges
     time_ns: int
     consumers: Listing[ConsumerInfo] | None = None
+    listed: bool = False
 
     @property
     def first(self) -> int:

@@ -16,10 +16,11 @@ from ..._nats.api import JetStream
 from ..._nats.deleted import stream_and_deleted
 from ..._nats.errors import NO_TIER, ApiError, PermissionDeniedError, RequestTimeoutError, TooLargeError
 from ..._nats.leafnodes import LONGEST_SUBJECT
-from ..._nats.model import ConsumerInfo, Listing, StreamInfo
+from ..._nats.model import ConsumerInfo, Listing, StreamInfo, is_queue
 from ..._snapshot.ranges import Ranges
 from ..._snapshot.states import COARSE_NS
 from .model import Before, ContinuityError, DeniedError, Head, Limits, Sink, TailError
+from .pool import ReaderPool
 from .readers import OTHER, BatchReader, Intake, PushReader, SingleReader, UnusableError, quiet_moment
 
 # New messages up to which one request costs less than a consumer.
@@ -42,6 +43,7 @@ async def read_tail(
     *,
     consumers: bool,
     limits: Limits = Limits(),  # noqa: B008  it cannot change
+    pool: ReaderPool | None = None,
 ) -> Head:
     """Read every message behind the backup, and return the moment at which they were complete.
 
@@ -49,20 +51,33 @@ async def read_tail(
     - `sink`: gets every message behind `before.last` that lives at the moment, in order, none twice, none behind
       `Head.last`. It also gets some that were deleted meanwhile: the head says which.
     - `consumers`: whether to list the consumers.
+    - `pool`: keeps the reader open for the next call. The moment can then be that of `info` itself.
 
     Raises TailError if the stream has to be backed up as a whole. What the sink got is then worthless. Raises
     ConnectionLostError, and what the sink raises.
     """
     check_identity(info, before)
-    intake = Intake(info.name, before, info.state.last_seq, sink)
+    parked = await pool.resume(info, before, sink) if pool else None
+    intake = parked.intake if parked else Intake(info.name, before, info.state.last_seq, sink)
+    listed = _listed_head(info) if pool and not consumers else None
     fatal: list[ApiError] = []
     try:
         room = await js.link.room(info, before.last + 1)
-        for reader in _readers(js, info, before, intake, limits, room):
+        for reader in itertools.chain(
+            [parked.reader] if parked else (), _readers(js, info, before, intake, limits, room)
+        ):
             if fatal and isinstance(reader, SingleReader):
                 raise fatal[0]
+            stays = False
             try:
-                return await _read(js, info, before, intake, reader, consumers, limits)
+                if pool and not parked and isinstance(reader, PushReader):
+                    reader.lasting = await pool.has_room()
+                if listed and await _read_listed(js, listed, before, intake, reader):
+                    head = listed
+                else:
+                    head = await _read(js, info, before, intake, reader, consumers, limits)
+                stays = pool is not None and isinstance(reader, PushReader) and await pool.park(reader, intake, head)
+                return head
             except UnusableError:
                 continue
             except ApiError as exc:
@@ -72,7 +87,9 @@ async def read_tail(
                 if not (limits.singly or exc.err_code == NO_TIER):
                     fatal.append(exc)
             finally:
-                await reader.close()
+                listed = None  # the sink may have later messages now
+                if not stays:
+                    await reader.close()
     except PermissionDeniedError as exc:
         raise DeniedError(info.name, exc.message) from exc
     except (ApiError, RequestTimeoutError, TooLargeError) as exc:
@@ -98,6 +115,28 @@ def _readers(
         if batches and not short:
             yield BatchReader(js, info, intake)
     yield SingleReader(js, info, intake)
+
+
+def _listed_head(info: StreamInfo) -> Head | None:
+    """The moment at which a stream was listed; `None` unless the list says all about it.
+
+    It does not name deleted sequences, and without a leader any replica answers. A queue soon loses the messages of
+    that moment. The positions of sources must be read before it.
+    """
+    state, leaderless = info.state, info.cluster is not None and not info.cluster.get("leader")
+    gaps = state.messages != state.last_seq - max(state.first_seq, 1) + 1
+    if gaps or leaderless or is_queue(info.config) or info.config.get("sources") or not info.answered_at:
+        return None
+    return Head(info, Ranges(), _time_of(info), listed=True)
+
+
+async def _read_listed(js: JetStream, head: Head, before: Before, intake: Intake, reader: Reader) -> bool:
+    """Read up to the moment of the list. Returns false if a later moment is needed."""
+    await reader.reach(head.newest(head.last), head)
+    if intake.missing(head) or not intake.ends_like(head):
+        return False
+    check_deleted(head, before)
+    return await _unchanged(js, head, intake)
 
 
 async def _read(
@@ -134,6 +173,8 @@ async def _unchanged(js: JetStream, head: Head, intake: Intake) -> bool:
     """Return whether the messages that prove the stream's identity exist. Raises TailError if they are others."""
     slack = COARSE_NS if head.info.config.get("retention") == "interest" else 0
     for sequence, (time_ns, exact) in sorted(intake.proofs(head).items()):
+        if head.listed and sequence == head.last:
+            continue  # `ends_like` has compared it
         message = await js.message(head.info.name, sequence, payload=False)
         if message is None:
             return False
@@ -161,9 +202,13 @@ async def take_head(
             listing = await js.consumers(name)
         info, gone = await _moment(js, info, limits, more, pause)
         if listing is None or _count(listing) == info.state.consumer_count:
-            answered = parse_ns(info.answered_at) if info.answered_at else time.time_ns()
-            return Head(info, gone, max(answered, parse_ns(info.state.last_ts or ZERO)), listing)
+            return Head(info, gone, _time_of(info), listing)
     raise TailError(name, "its consumers are created and deleted all the time.")
+
+
+def _time_of(info: StreamInfo) -> int:
+    answered = parse_ns(info.answered_at) if info.answered_at else time.time_ns()
+    return max(answered, parse_ns(info.state.last_ts or ZERO))
 
 
 def _count(listing: Listing[ConsumerInfo]) -> int:

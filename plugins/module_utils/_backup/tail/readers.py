@@ -7,7 +7,9 @@
 from __future__ import annotations
 
 import asyncio
+import bisect
 import collections
+import dataclasses
 import json
 import re
 import time
@@ -42,6 +44,9 @@ _HEARTBEAT = 100_000_000
 _INACTIVE = 10_000_000_000
 # Seconds without a message or heartbeat after which the consumer is dead: its server, or its leadership, is gone.
 _PUSH_SILENT = 3.0
+# A thousand open readers cannot have frequent heartbeats. If one is silent for a moment, an ordinary one takes over.
+_LASTING_HEARTBEAT = 30_000_000_000
+LASTING_SILENT = 0.5
 _CREATE = 2.5
 _BATCH = 5000
 _BYTES = 4 << 20
@@ -68,18 +73,28 @@ _MOST_SINGLE = 1000
 # Each reader begins with the last message that is known already. If it has another time now, the stream was replaced.
 
 
+@dataclasses.dataclass
+class Buffer:
+    """The bytes that several intakes may still hold together between two backups."""
+
+    free: int
+
+
 class Intake:
     """The messages behind a backup.
 
     - `position`: everything up to here came, or does not exist.
     - `limit`: later messages wait, because the stream's moment is not known yet.
     - `heard`: when the last message came, on the monotonic clock.
+    - `released`: the bytes that the sink has got.
     """
 
     def __init__(self, stream: str, before: Before, limit: int, sink: Sink) -> None:
         self.position = before.last
         self.limit = limit
         self.heard = 0.0
+        self.released = 0
+        self._buffer: Buffer | None = None
         self._stream, self._after, self._sink = stream, before.last, sink
         self._time_ns = parse_ns(before.state.last_ts or ZERO)
         # Where the stream may have been replaced meanwhile: the newest message up to there, and its time.
@@ -95,7 +110,25 @@ class Intake:
     @property
     def full(self) -> bool:
         """Whether too much waits for the sink."""
-        return self._bytes > _MOST_WAITING
+        return self._bytes > _MOST_WAITING or (self._buffer is not None and self._buffer.free <= 0)
+
+    def park(self, head: Head, buffer: Buffer) -> None:
+        """Collect the messages behind a proven `head` for the next backup. The reader must have passed it."""
+        self._after, self._base = head.last, (head.last, parse_ns(head.info.state.last_ts or ZERO))
+        self._sink, self._doubtful, self.released = _discard, {}, 0
+        self._recent.clear()
+        firsts, lasts = self._skipped
+        passed = bisect.bisect_right(lasts, head.last)
+        del firsts[:passed], lasts[:passed]
+        self._buffer = buffer
+        buffer.free -= self._bytes
+
+    def unpark(self, limit: int = 0, sink: Sink | None = None) -> None:
+        """Leave the shared buffer, and go on with the `limit` and `sink` of the next backup, if there is one."""
+        t.cast("Buffer", self._buffer).free += self._bytes
+        self._buffer, self.limit, self._sink = None, limit, sink or _discard
+        if sink is None:
+            self._waiting.clear()
 
     def start(self) -> int:
         """The sequence at which a reader begins."""
@@ -118,7 +151,10 @@ class Intake:
         if sequence != self.position + 1:
             self._skip(sequence - 1)
         self.position, self._time_ns = self._known = sequence, message.time_ns
-        self._bytes += message.payload_size + len(message.header) + _COST
+        size = message.payload_size + len(message.header) + _COST
+        self._bytes += size
+        if self._buffer is not None:
+            self._buffer.free -= size
         self._waiting.append(message)
 
     def absent(self, sequence: int) -> None:
@@ -148,6 +184,7 @@ class Intake:
             return
         self._bytes -= size + _COST * len(batch)
         self._recent.extend((message.sequence, message.time_ns) for message in batch[-_RECENT:])
+        self.released += size
         meter.moved(self._stream, size)
         done = self._sink(batch)
         if done is not None:
@@ -159,6 +196,11 @@ class Intake:
         if head.newest(head.last) > max(self.position, begin - 1):
             return True
         return bool(Ranges.of_ends(*self._skipped).between(begin, head.last).without(head.gone))
+
+    def ends_like(self, head: Head) -> bool:
+        """Whether the last released message has the sequence and time with which the stream ends at that moment."""
+        last = self._recent[-1] if self._recent else self._base
+        return last == (head.last, parse_ns(head.info.state.last_ts or ZERO))
 
     def proofs(self, head: Head) -> dict[int, tuple[int, bool]]:
         """Messages that live at that moment, and prove that no other stream had come before.
@@ -174,6 +216,10 @@ class Intake:
             found[present] = time_ns, present == sequence
         found.pop(0, None)
         return found
+
+
+def _discard(_messages: list[Message]) -> None:
+    """The sink of a parked intake, which releases nothing."""
 
 
 # ------------------------------------------------------------
@@ -199,11 +245,13 @@ class Taker(t.Protocol):
 class PushReader:
     """Reads one stream. Call `close` in the end.
 
-    `stall`: seconds without progress. `bare`: without headers and payloads.
+    `stall`: seconds without progress. `bare`: without headers and payloads. `lasting`: set it before the first
+    read if the consumer is to stay for further backups. It ends with that consumer.
     """
 
     def __init__(self, js: JetStream, info: StreamInfo, intake: Taker, stall: float, *, bare: bool = False) -> None:
         self._js, self._info, self._intake, self._stall, self._bare = js, info, intake, stall, bare
+        self.lasting = False
         self._inbox: Inbox | None = None
         self._count = 0
         self._broken = False
@@ -211,6 +259,11 @@ class PushReader:
         # Set, except while the connection waits until the sink has taken what came.
         self._room = asyncio.Event()
         self._draining = False
+
+    @property
+    def is_open(self) -> bool:
+        """Whether it has a consumer, and has lost none of its messages."""
+        return self._inbox is not None and not self._broken
 
     async def reach(self, sequence: int, _head: Head | None = None) -> None:
         """Read until everything up to this sequence has come, or does not exist. The stream must have reached it.
@@ -258,7 +311,7 @@ class PushReader:
             "max_ack_pending": -1,
             "max_deliver": 1,
             "flow_control": True,
-            "idle_heartbeat": _HEARTBEAT,
+            "idle_heartbeat": _LASTING_HEARTBEAT if self.lasting else _HEARTBEAT,
             "inactive_threshold": min(limits.get("inactive_threshold") or _INACTIVE, _INACTIVE),
             "mem_storage": True,
             "headers_only": self._bare,
@@ -269,7 +322,7 @@ class PushReader:
         """Wait for something, and pass it on."""
         self._draining = True
         try:
-            if not self._broken and not await inbox.wait(_PUSH_SILENT):
+            if not self._broken and not await inbox.wait(LASTING_SILENT if self.lasting else _PUSH_SILENT):
                 self._broken = True
             await self._intake.release()
         finally:
@@ -283,7 +336,7 @@ class PushReader:
 
     async def close(self) -> None:
         """Stop listening. The server then deletes the consumer."""
-        inbox, self._inbox = self._inbox, None
+        inbox, self._inbox, self.lasting = self._inbox, None, False
         if inbox is not None:
             await inbox.close()
 

@@ -31,6 +31,9 @@ from .sets import Source, choose, set_heads
 from .upload import CopyOptions
 from .writer import StoreWriter
 
+# Seconds after which a continuous backup gives up an interval. The next one does its work.
+_SILENCE = 15.0
+
 
 class StoreRepository(Repository):
     """`path`: an empty temporary directory with the name that the account has in `store`.
@@ -133,5 +136,6 @@ class StoreRepository(Repository):
         return StoreWriter(self._outlines, options, heir)
 
     def following(self, patience: float, stop: Stop = never) -> t.ContextManager[object]:  # noqa: ARG002
+        self._store.limit_silence(_SILENCE, f"{self._account}/sets/probe")
         self._turns = Turns(self._store, self._account, patience)
         return contextlib.nullcontext()
