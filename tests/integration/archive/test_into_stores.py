@@ -8,6 +8,7 @@ from __future__ import annotations
 import datetime
 import json
 import re
+import time
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any

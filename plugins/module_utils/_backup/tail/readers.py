@@ -94,6 +94,8 @@ class Intake:
         self.limit = limit
         self.heard = 0.0
         self.released = 0
+        # Its messages can have waited in the socket, so `heard` does not show that the consumer still lives.
+        self._was_parked = False
         self._buffer: Buffer | None = None
         self._stream, self._after, self._sink = stream, before.last, sink
         self._time_ns = parse_ns(before.state.last_ts or ZERO)
@@ -120,7 +122,7 @@ class Intake:
         firsts, lasts = self._skipped
         passed = bisect.bisect_right(lasts, head.last)
         del firsts[:passed], lasts[:passed]
-        self._buffer = buffer
+        self._buffer, self._was_parked = buffer, True
         buffer.free -= self._bytes
 
     def unpark(self, limit: int = 0, sink: Sink | None = None) -> None:
@@ -208,7 +210,7 @@ class Intake:
         Each with its time, and whether that is exact: else the message is not younger.
         """
         doubtful = dict(self._doubtful)
-        if time.monotonic() - self.heard > MOMENT:
+        if self._was_parked or time.monotonic() - self.heard > MOMENT:
             doubtful[head.last] = next((one for one in reversed(self._recent) if one[0] <= head.last), self._base)
         found = {}
         for end, (sequence, time_ns) in sorted(doubtful.items(), reverse=True):
