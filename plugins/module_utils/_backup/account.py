@@ -52,7 +52,7 @@ from .options import BackupOptions, check_sizes
 from .order import Count, Order, Positions, left_behind, other_accounts
 from .plan import Target, glances
 from .preflight import check_memory, is_incomplete, release_line_notes, restore_unfinished
-from .slots import USUAL, Slots
+from .slots import USUAL, Slots, held_until
 from .stream import predict_backup, transfer_if_changed
 
 _STOPPED = "an earlier stream failed and on_error is stop"
@@ -348,7 +348,7 @@ class AccountBackup:
         target = Target(path, self._backups, self._glanced.pop(info.name, None))
         slot, snapshot_slot = slots.of(info, target.glanced if options.mode == "incremental" else None)
         with committer.expecting() if committer else contextlib.nullcontext():
-            async with slot:
+            async with slot, contextlib.AsyncExitStack() as held:
                 if self._stop:
                     return StreamResult(info.name, "skipped", path, reason=_STOPPED)
                 try:
@@ -358,10 +358,12 @@ class AccountBackup:
                 try:
                     with meter.stream(info.name, info.bytes):
                         result = await transfer_if_changed(
-                            self._session, info, target, options, staging, writer, snapshot_slot
+                            self._session, info, target, options, staging, writer, held_until(snapshot_slot, held)
                         )
                 except (NatsError, UnreadableError) as exc:
                     return await self._failure(info.name, path, exc)
+                if result.changed:
+                    await self._hand_over(directory_of(staging.stage, info.name))
         if committer is not None:
             # Outside of the slot: the next stream is transferred while this one is synced to the disk.
             result = await self._commit(result, staging, committer)
@@ -374,6 +376,9 @@ class AccountBackup:
             )
             return dataclasses.replace(result, warnings=(*result.warnings, note))
         return result
+
+    async def _hand_over(self, _staged: str) -> None:
+        """A new backup is ready. Its stream still has its slots, so these also limit the staging space."""
 
     async def _commit(self, result: StreamResult, staging: Staging, committer: Committer) -> StreamResult:
         """Move a new backup from the workplace to its directory."""

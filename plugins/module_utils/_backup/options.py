@@ -55,7 +55,7 @@ class BackupOptions:
     mode: str = "full"
     chain_max: int = 0
     chain_bytes: int = 0
-    #: The share of both limits at which the chain ends.
+    #: The share of its limits at which a chain ends.
     chain_share: float = 1.0
     reads_memory: bool = False
     positions: tuple[ConsumerInfo, ...] | None = None

@@ -279,7 +279,9 @@ def _ends_chain(manifest: Manifest, options: BackupOptions, previous: PreviousBa
     """Whether a chain can take no further increment."""
     if manifest.chain and manifest.chain["moments"] >= MOST_MOMENTS:
         return True
-    return not previous.can_merge and (len(tails_of(manifest)) == len(TAILS) or is_too_long(manifest, options, more=1))
+    return not previous.can_merge and (
+        len(tails_of(manifest)) >= len(TAILS) * options.chain_share or is_too_long(manifest, options, more=1)
+    )
 
 
 def is_too_long(manifest: Manifest, options: BackupOptions, *, more: int = 0) -> bool:

@@ -6,7 +6,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import contextlib
 import dataclasses
 import datetime
@@ -21,7 +20,6 @@ from .._nats.errors import NatsError
 from .._nats.model import Listing, StreamInfo, StreamState
 from .._nats.session import Session
 from .._repository.checks.compare import advised
-from .._repository.local.commit import Committer
 from .._repository.local.directory import Staging
 from .._repository.local.set_file import Member, SetFile, Vanished, is_complete, member_of
 from .._repository.local.sets import (
@@ -41,7 +39,6 @@ from .account import AccountBackup, AccountOptions
 from .continuity import has_recovered, has_same_history, merged_since
 from .order import left_behind
 from .plan import AS_BEFORE
-from .slots import Slots
 
 
 class SetBackup(AccountBackup):
@@ -72,8 +69,6 @@ class SetBackup(AccountBackup):
         self.advice: dict[str, str] = {}
         self._writer = writer or repository.writer(check=check, given_up=given_up)
         self._inherited: dict[str, Vanished] = {}
-        #: Limits the staging space to the streams that are being transferred or uploaded.
-        self._staged = asyncio.Semaphore(options.parallel)
         self._upload_failure: StoreError | None = None
         self._previous: BackupSet | None = None
         self.set = ""
@@ -159,21 +154,13 @@ class SetBackup(AccountBackup):
                     return
         raise claim.refusal
 
-    async def _back_up(
-        self, info: StreamInfo, slots: Slots, staging: Staging, committer: Committer | None, writer: Worker
-    ) -> StreamResult:
-        if not self._writer.uploads:
-            return await super()._back_up(info, slots, staging, committer, writer)
-        async with self._staged:
-            result = await super()._back_up(info, slots, staging, committer, writer)
-            staged = directory_of(staging.stage, info.name)
-            try:
-                if result.changed and exists(staged):
-                    await in_thread(lambda _stop: self._writer.add(staged))
-            except StoreError as exc:
-                # The other transfers have to end before their staging directory is removed.
-                self._upload_failure, self._stop = self._upload_failure or exc, True
-        return result
+    async def _hand_over(self, staged: str) -> None:
+        try:
+            if self._writer.uploads and exists(staged):
+                await in_thread(lambda _stop: self._writer.add(staged))
+        except StoreError as exc:
+            # The other transfers have to end before their staging directory is removed.
+            self._upload_failure, self._stop = self._upload_failure or exc, True
 
     def _tidy(self) -> list[Note]:
         """Remove what killed runs left; returns warnings about damaged sets."""

@@ -58,6 +58,13 @@ class Slots:
         return max(new * average, grown) + 8 * info.state.num_deleted < _BYTES
 
 
+@contextlib.asynccontextmanager
+async def held_until(slot: Slot, until: contextlib.AsyncExitStack) -> t.AsyncIterator[None]:
+    """A slot that is taken like `slot`, and given back only when `until` closes."""
+    await until.enter_async_context(slot)
+    yield
+
+
 def no_slot() -> Slot:
     """A slot for which nobody waits."""
     return contextlib.AsyncExitStack()

@@ -102,19 +102,17 @@ async def transfer_if_changed(
             if isinstance(increment, StreamResult):
                 return dataclasses.replace(increment, path=target.path, reason=str(plan.reason))
             plan = Full(plan.source, plan.reason, increment)
-        return dataclasses.replace(await _full(session, plan, options, staging, writer, slot), path=target.path)
+        async with slot or no_slot():
+            return dataclasses.replace(await _full(session, plan, options, staging, writer), path=target.path)
 
 
-async def _full(
-    session: Session, plan: Full, options: BackupOptions, staging: Staging, writer: Worker, slot: Slot | None
-) -> StreamResult:
+async def _full(session: Session, plan: Full, options: BackupOptions, staging: Staging, writer: Worker) -> StreamResult:
     if plan.reason.cause is Cause.SUSPECT and options.verify != "none":
         # A full check found the damage. A quick check of the new backup would miss it.
         options = dataclasses.replace(options, verify="full")
     for left in range(_ATTEMPTS - 1, -1, -1):
         try:
-            async with slot or no_slot():
-                result = await session.run(lambda js: _transfer(js, plan.source, options, staging, writer))
+            result = await session.run(lambda js: _transfer(js, plan.source, options, staging, writer))
             break
         except (SnapshotError, VerificationError) as exc:
             # Somebody deleted a consumer while the server was reading it.

@@ -86,7 +86,7 @@ class Repository(abc.ABC):
     def writer(self, *, check: bool, given_up: t.Sequence[str] = (), continuous: bool = False) -> SetWriter:
         """A writer for the next set. `given_up`: globs of the streams whose loss is accepted.
 
-        `continuous`: inside `following`. It adds a set in each turn until one fails, and steps back for other runs.
+        `continuous`: inside `following`. It adds a set in each turn, and steps back for other runs.
         """
 
     @abc.abstractmethod

@@ -20,7 +20,7 @@ from .explain import explained
 from .place import Login, MissingObjectError, MissingStoreLibraryError, Place, StoreError, certificate
 from .s3 import ENDPOINT_VARIABLES, PARALLEL, S3, addressing
 from .store import BRIEF, DOCUMENT, MIB, REPLACEMENT, Store, Stored
-from .watchdog import Watchdog
+from .watchdog import Watchdog, watched
 
 try:
     import obstore
@@ -60,7 +60,6 @@ class CloudStore(Store):
         self._s3 = S3(place, login) if place.scheme == "s3" else None
         self._open = functools.partial(_client, place, login, self._s3, brief)
         self._opened: t.Any = None
-        self._watchdog: Watchdog | None = None
         self._client()
 
     def _client(self) -> t.Any:
@@ -80,13 +79,11 @@ class CloudStore(Store):
     def _key(self, key: str) -> str:
         return f"{self.place.prefix}/{key}" if self.place.bucket and self.place.prefix else key
 
-    def limit_silence(self, seconds: float, key: str) -> None:
-        if self.place.scheme != "file":
-            self._watchdog = Watchdog(self.place, seconds, lambda: self._request(key, obstore.head, self._key(key)))
+    def limit_silence(self, seconds: float, key: str) -> t.ContextManager[None]:
+        return Watchdog(self.place, seconds, lambda: self._request(key, obstore.head, self._key(key))).watching()
 
     def _do(self, key: str, work: t.Callable[..., t.Any], *args: t.Any, **more: t.Any) -> t.Any:
-        request = functools.partial(self._request, key, work, *args, **more)
-        return self._watchdog.call(request) if self._watchdog else request()
+        return watched(self.place, lambda: self._request(key, work, *args, **more))
 
     def _request(self, key: str, work: t.Callable[..., t.Any], *args: t.Any, **more: t.Any) -> t.Any:
         try:

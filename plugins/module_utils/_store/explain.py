@@ -94,6 +94,7 @@ _BAD_LOGIN = (
     ("pem file", "credentials is not the key file of a service account"),
     ("Invalid Access Key", "secret_key is not the key of a storage account"),
 )
+_CLOSED = ("ConnectionReset", "Connection reset", "handshake eof", "IncompleteMessage", "BrokenPipe")
 _TRANSPORT = (
     ("dns error", "its name cannot be resolved. Correct endpoint"),
     ("UnknownIssuer", "its certificate is from an authority that this host does not trust. Set ca_cert"),
@@ -101,6 +102,7 @@ _TRANSPORT = (
     ("InvalidContentType", "it answers without TLS. Begin endpoint with http://"),
     ("CorruptMessage", "it answers without TLS. Begin endpoint with http://"),
     ("Connection refused", "nothing listens there. Start the store, or correct endpoint"),
+    *((sign, "it closed the connection. Check the store, and proxies on the way") for sign in _CLOSED),
     ("TimedOut", "it did not answer in time. Run again when it does"),
     ("timed out", "it did not answer in time. Run again when it does"),
 )

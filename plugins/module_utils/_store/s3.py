@@ -24,6 +24,7 @@ from .._base.programs import run
 from .explain import explained, explained_code, no_login
 from .place import Login, MissingStoreLibraryError, Place, StoreError, certificate
 from .profiles import damaged_file, needs_boto3, no_profile, read_profile, static_keys
+from .watchdog import watched
 
 #: Requests at once.
 PARALLEL = 16
@@ -221,6 +222,9 @@ class S3:
 
     def do(self, work: str, **more: t.Any) -> t.Any:
         """Call a method of the client of boto3."""
+        return watched(self._place, lambda: self._request(work, more))
+
+    def _request(self, work: str, more: dict[str, t.Any]) -> t.Any:
         client = self._client
         from botocore.exceptions import BotoCoreError, ClientError  # noqa: PLC0415
 

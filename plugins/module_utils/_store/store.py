@@ -7,6 +7,7 @@
 from __future__ import annotations
 
 import abc
+import contextlib
 import dataclasses
 import datetime
 import typing as t
@@ -73,8 +74,12 @@ class Store(abc.ABC):
         Other people can have files there. So where such a rest has a name, it must be below `prefix` and `is_own`.
         """
 
-    def limit_silence(self, seconds: float, key: str) -> None:  # noqa: B027 - other stores have short timeouts
-        """Fail all requests once the store has responded to none for so long. `key`: an object to ask for meanwhile."""
+    def limit_silence(self, seconds: float, key: str) -> t.ContextManager[None]:  # noqa: ARG002
+        """During the block, fail all requests once the store has responded to none for so long.
+
+        `key`: an object to ask for meanwhile. Stores with short timeouts need none of this.
+        """
+        return contextlib.nullcontext()
 
     def require_lasting(self) -> None:  # noqa: B027
         """Raise StoreError if the place would lose what is written there. Most stores keep it."""

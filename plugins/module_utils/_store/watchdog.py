@@ -2,11 +2,12 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Gives up the requests to a store that has stopped responding. The library cannot cancel them, and waits minutes."""
+"""Gives up the requests to a store that has stopped responding. The libraries cannot cancel them, and wait minutes."""
 
 from __future__ import annotations
 
 import concurrent.futures
+import contextlib
 import threading
 import time
 import typing as t
@@ -16,6 +17,13 @@ from .place import Place, StoreError
 T = t.TypeVar("T")
 # Seconds for each request to a store that is known to be silent.
 _CHANCE = 2.0
+_WATCHDOGS: dict[Place, Watchdog] = {}
+
+
+def watched(place: Place, request: t.Callable[[], T]) -> T:
+    """Send a request, under the store's watchdog if it has one."""
+    watchdog = _WATCHDOGS.get(place)
+    return watchdog.call(request) if watchdog else request()
 
 
 class Watchdog:
@@ -30,6 +38,15 @@ class Watchdog:
         #: Since when a response is awaited, and when the last probe was sent, on the monotonic clock.
         self._since: float | None = None
         self._probed = 0.0
+
+    @contextlib.contextmanager
+    def watching(self) -> t.Iterator[None]:
+        """Watch the requests that any client of this process sends to the store during the block."""
+        _WATCHDOGS[self._place] = self
+        try:
+            yield
+        finally:
+            del _WATCHDOGS[self._place]
 
     def call(self, request: t.Callable[[], T]) -> T:
         """Raises StoreError. A request that was given up can still take effect."""

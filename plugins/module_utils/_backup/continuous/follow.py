@@ -17,13 +17,12 @@ from ..._base.text import and_more, count, duration, listing
 from ..._base.times import now
 from ..._base.waiting import within
 from ..._nats.errors import NatsError
-from ..._nats.model import Json, StreamState
+from ..._nats.model import Json
 from ..._nats.options import Options, split_servers
 from ..._nats.session import Session
 from ..._repository.errors import FollowedError, LockedError
 from ..._repository.repository import Repository
 from ..._repository.results import StreamResult
-from ..._repository.writer import SetWriter
 from ..._store.place import StoreError
 from ..account import AccountOptions
 from ..tail.pool import ReaderPool
@@ -36,6 +35,8 @@ _LISTED = 100
 _NAMED = 3
 # Seconds between two attempts while another run works in the repository.
 _RETRY, _SELDOM = 0.5, 5.0
+# Seconds in which the lock of a killed run ends. Even a short run waits for that.
+_STALE = 20.0
 
 
 @dataclasses.dataclass
@@ -79,7 +80,7 @@ class Follow:
     ) -> None:
         self._connection = connection
         self._repository = repository
-        self._writer: SetWriter | None = None
+        self._writer = repository.writer(check=False, continuous=True)
         self._options = options
         self._interval = interval
         self._end = time.monotonic() + duration if duration else float("inf")
@@ -103,6 +104,7 @@ class Follow:
 
     async def run(self) -> Followed:
         """Follow the account. Raises what the first interval raises: later ones can fail and the run goes on."""
+        pause = _RETRY
         try:
             while True:
                 begun = time.monotonic()
@@ -116,23 +118,24 @@ class Follow:
                 except LockedError as exc:
                     # A backup, or another run that changes the repository. It ends some time.
                     meter.wait(f"Waiting for another run: {exc.message}")
-                    if last and begun > self._end + self._interval:
+                    if last and begun > self._end + max(self._interval, 0 if self._stop.is_set() else _STALE):
                         self.failed(exc)
                         break
-                    if self._pool:
+                    if self._pool and pause >= _SELDOM:
                         await self._pool.close()  # nobody watches their streams meanwhile
                     # Each attempt asks for all streams first.
-                    await self._pause(time.monotonic() + max(_RETRY, min(self._interval, _SELDOM)))
+                    await self._pause(time.monotonic() + max(_RETRY, min(self._interval, pause)))
+                    pause = min(pause * 1.5, _SELDOM)
                     continue
                 except (NatsError, StoreError, OSError, asyncio.TimeoutError) as exc:
                     if not self.done.intervals:
                         raise
                     self.failed(exc)
-                    self._writer = None  # its set may be half written
                     if isinstance(exc, StoreError):
                         last |= self._stop.is_set()  # after a signal, do not wait for the same store once more
                         await self._count_missing()
                     await self._close()
+                pause = _RETRY
                 self._say()
                 if last:
                     break
@@ -144,9 +147,12 @@ class Follow:
     async def _one(self) -> None:
         session = await self._open()
         self._pool = self._pool or ReaderPool(session.js, self._interval)
-        self._writer = self._writer or self._repository.writer(check=False, continuous=True)
         one = Interval(session, self._repository, self._writer, self._options, self.known, self._pool)
-        results, notes = await one.run()
+        try:
+            results, notes = await one.run()
+        except BaseException:
+            self.known.forget()  # its set may or may not be there
+            raise
         done = self.done
         done.account, done.account_name, done.set = session.account, session.account_name, one.set
         done.intervals += 1
@@ -200,11 +206,10 @@ class Follow:
         """Each stream, with what came in during the run, and how far its backup is behind."""
         moment, found = time.monotonic(), []
         for name, track in sorted(self.known.tracks.items()):
-            state = track.manifest.state if track.manifest else StreamState()
             one: Json = {
                 "stream": name,
                 "messages": track.messages,
-                "last_seq": state.last_seq,
+                "last_seq": track.last_seq or 0,
                 "behind": round(moment - track.current, 3) if track.current else None,
                 "behind_messages": track.behind,
             }

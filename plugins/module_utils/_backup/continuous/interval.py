@@ -13,7 +13,7 @@ import typing as t
 import zlib
 
 from ..._base.notes import Note
-from ..._base.threads import Worker
+from ..._base.threads import Worker, in_thread
 from ..._base.times import now
 from ..._nats.model import ConsumerInfo, Listing, StreamInfo
 from ..._nats.session import Session
@@ -92,7 +92,7 @@ class Interval(SetBackup):
             track.messages += track.ahead(manifest.state)
         if result.changed:
             track.seen = (manifest.created, manifest.config, manifest.state)
-        track.manifest, track.trouble = manifest, ""
+        track.manifest, track.last_seq, track.trouble = manifest, manifest.state.last_seq, ""
         track.full_reason = result.full_reason or track.full_reason
         if result.stream not in self._postponed:
             track.current, track.behind = self.listed, 0
@@ -101,11 +101,14 @@ class Interval(SetBackup):
         self.listed, self._moment = time.monotonic(), now()
         listing, notes = await super()._look()
         await self._pool.listed(listing.items, self._moment)
-        self._same = self._writer.unchanged
+        self._same = self._writer.unchanged and self._known.newest is not None
         self._glances = not self._same
         if not self._same:
             self._known.forget()
         self._known.newest = self._writer.newest()
+        tracks = self._known.tracks
+        if not self._same or any(tracks[info.name].is_rewritten(info) for info in listing.items if info.name in tracks):
+            await in_thread(lambda _stop: self._writer.refresh_merge_logs())
         # The result of an archive warns only of what has happened, and this is always so.
         return await self._without_kept(listing), tuple(note for note in notes if note.kind != "origin_elsewhere")
 

@@ -16,6 +16,7 @@ from ..._repository.errors import InvalidBackupError
 from ..._repository.local.sets import BackupSet
 from ..._repository.local.stream_directory import directory_of
 from ..._repository.manifest import Manifest, load_manifest
+from ..order import Count
 
 #: Consumers acknowledge messages without changing their stream. They are asked for after so many seconds.
 CONSUMERS_EVERY = 60.0
@@ -25,7 +26,7 @@ CONSUMERS_EVERY = 60.0
 class Track:
     """A stream as the archive has it.
 
-    - `manifest`: of its newest backup.
+    - `manifest`: of its newest backup. `last_seq`: where that ends; it is never forgotten.
     - `seen`: configuration and state, as the server showed them when the backup was current.
     - `current`: when it was current for the last time, by the clock of `time.monotonic`.
     - `looked`: when its consumers were compared for the last time.
@@ -36,6 +37,7 @@ class Track:
     """
 
     manifest: Manifest | None = None
+    last_seq: int | None = None
     seen: tuple[str, Json, StreamState] | None = None
     current: float = 0.0
     looked: float = 0.0
@@ -51,13 +53,20 @@ class Track:
             return False
         return not info.state.consumer_count or now - self.looked < CONSUMERS_EVERY
 
+    def is_rewritten(self, info: StreamInfo) -> bool:
+        """Whether the stream was created again or has got messages back since its newest backup, as by a merge."""
+        if self.seen is None:
+            return False
+        was, now = Count.of(self.seen[0], self.seen[2]), Count.of(info.created, info.state)
+        return now.created != was.created or now.first < was.first or now.removed < was.removed
+
     def waits(self, now: float) -> bool:
         """Whether its next backup is put off."""
         return self.manifest is not None and now < self.rests
 
     def ahead(self, state: StreamState) -> int:
         """How many sequences a state of the stream is ahead of its newest backup; 0 without one."""
-        return max(0, state.last_seq - self.manifest.state.last_seq) if self.manifest else 0
+        return 0 if self.last_seq is None else max(0, state.last_seq - self.last_seq)
 
 
 class Known:
@@ -83,6 +92,8 @@ class Known:
                 track.manifest = load_manifest(directory_of(self.newest.path, name))
             except InvalidBackupError:
                 return None
+            if track.manifest is not None:
+                track.last_seq = track.manifest.state.last_seq
         return track.manifest
 
     def went_back(self, info: StreamInfo) -> bool:
@@ -95,6 +106,7 @@ class Known:
 
     def forget(self) -> None:
         """Another run may have changed the repository: read everything again."""
+        self.newest = None
         for track in self.tracks.values():
             track.manifest = track.seen = None
 

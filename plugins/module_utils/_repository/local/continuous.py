@@ -72,6 +72,7 @@ class ContinuousWriter(DirectoryWriter):
         return ""
 
     def commit(self, stage: str, name: str, about: SetFile) -> None:
+        self._signature = None  # after a failure, the next turn cleans up
         if self._kept is not None:
             self._link(stage, {stream: about.streams[stream].digest for stream in self._kept})
         super().commit(stage, name, about)

@@ -10,8 +10,8 @@ nothing is being removed. So of two runs, at least one sees the other's mark, in
 The mark of a killed run ends by itself. Only the clock of the store counts: each run compares the others' marks with
 its own.
 
-A continuous backup has its mark only during an interval, and steps back for runs that add sets or remove data. These
-keep their marks up and wait for the end of the interval, so it cannot starve them.
+A continuous backup has a mark only in the few intervals that read the repository or upload a snapshot. It steps back
+for runs that add sets or remove data. These keep their marks up and wait for the interval, so it cannot starve them.
 """
 
 from __future__ import annotations
@@ -115,11 +115,8 @@ class Turns:
         self._where = f"{store.place}/{account}"
         self._mark = Mark(store, account, FOLLOWS, f"{time.time_ns():016x}")
         self._deadline = time.monotonic() + patience
-        #: The other marks at the last attempt, and at the beginning of the last turn.
+        #: The other marks at the last attempt.
         self._tried: dict[str, Stored] | None = None
-        self._taken: dict[str, Stored] | None = None
-        #: During a turn: no other run has been at work since the last one began.
-        self.undisturbed = False
 
     @contextlib.contextmanager
     def take(self) -> t.Iterator[Mark]:
@@ -129,7 +126,6 @@ class Turns:
             self._yield_to_earlier_run()
             if {WRITES, REMOVES, FOLLOWS}.intersection(at_work):
                 raise LockedError(f"Another run is working on {self._where}.")
-            self.undisturbed, self._taken = mark.others == self._taken, mark.others
             yield mark
 
     def _yield_to_earlier_run(self) -> None:

@@ -136,6 +136,5 @@ class StoreRepository(Repository):
         return StoreWriter(self._outlines, options, heir)
 
     def following(self, patience: float, stop: Stop = never) -> t.ContextManager[object]:  # noqa: ARG002
-        self._store.limit_silence(_SILENCE, f"{self._account}/sets/probe")
         self._turns = Turns(self._store, self._account, patience)
-        return contextlib.nullcontext()
+        return self._store.limit_silence(_SILENCE, f"{self._account}/sets/probe")
