@@ -62,13 +62,13 @@ options:
       - Directory for downloads from an object store, a few streams at a time.
       - By default the system's directory for temporary files.
     type: path
-    version_added: 1.1.0
+    version_added: 1.2.0
   store:
-    version_added: 1.1.0
+    version_added: 1.2.0
   identity_file:
-    version_added: 1.1.0
+    version_added: 1.2.0
   identity_command:
-    version_added: 1.1.0
+    version_added: 1.2.0
 extends_documentation_fragment:
   - natsops.jetstream.progress
   - natsops.jetstream.result

@@ -39,13 +39,13 @@ options:
     description:
       - Read the object store as it was at this time, as in M(natsops.jetstream.jetstream_backup_fetch).
     type: str
-    version_added: 1.1.0
+    version_added: 1.2.0
   store:
-    version_added: 1.1.0
+    version_added: 1.2.0
   identity_file:
-    version_added: 1.1.0
+    version_added: 1.2.0
   identity_command:
-    version_added: 1.1.0
+    version_added: 1.2.0
 extends_documentation_fragment:
   - natsops.jetstream.progress
   - natsops.jetstream.warnings

@@ -69,7 +69,9 @@ defaults:
   type: dict
   returned: success
 records:
-  description: When the saved cluster state was C(taken), the losses that were C(given_up), and earlier C(repairs).
+  description:
+    - When the saved cluster state was C(taken), with its C(streams) and C(account_ids).
+    - The losses that were C(given_up), and earlier C(repairs).
   type: dict
   returned: with O(repository), without O(records)
 duration:

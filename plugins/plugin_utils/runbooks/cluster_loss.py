@@ -7,6 +7,7 @@
 from __future__ import annotations
 
 import base64
+import contextlib
 import json
 import typing as t
 
@@ -20,7 +21,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import 
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.selection import Selector
 
 from .report import Draft, Json, Loss, Warnings, sentence_of
-from .shared import cluster, comparison, files, restoring
+from .shared import cluster, comparison, files, records, restoring
 from .shared.facts import RestoreRun, Source
 from .shared.modules import CLUSTER_INFO, Ask, has_failed, ran
 from .shared.repository import time_span
@@ -54,6 +55,10 @@ def look(ask: Ask, own: Variables, facts: Facts) -> RestoreDecision:
         raise InputError(f"The last picture {picture} is damaged ({cause}). Move it away, and run this again.") from exc
     if newer := too_new(facts["picture"], picture, "schema"):
         raise InputError(newer)
+    with contextlib.suppress(InputError):  # the comparison after the restore reports it
+        stored = records.read(ask, own)
+        if (stored.get("taken") or 0) > (facts["picture"].get("taken") or 0):
+            facts["picture"] = t.cast("Picture", stored)
     facts["cluster"] = ask(CLUSTER_INFO, {"given_up": own["given_up"]})
     # An empty value would hide the environment variable of the module.
     options = {"safety_path": own["safety_path"]} if own.get("safety_path") else {}

@@ -7,7 +7,6 @@
 from __future__ import annotations
 
 import hashlib
-import itertools
 import json
 import os
 import shlex
@@ -24,8 +23,11 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.times impo
 from chaos.driver import drive, kill_at, trace
 from chaos.places import messages
 from integration import rounds
+from integration.archive.test_into_stores import Jobs as Archive
+from integration.archive.test_into_stores import ended
 from integration.cluster import kit
 from integration.restore.test_merge_incidents import KILLS
+from integration.runbook import Runbooks
 from integration.users import give_to_user, home_of_user, run_as_user
 from servers import oracle
 from servers.ansible import run_module
@@ -182,6 +184,60 @@ def test_the_next_job_finishes_a_killed_merge(jobs, point):
     jobs.assert_no_names()
 
 
+@pytest.mark.parametrize("point", ["fenced", "deleted"])
+@pytest.mark.parametrize("option", ["set", "before"])
+def test_a_killed_merge_beside_a_continuous_backup(jobs, point, option):
+    archive = Archive(jobs.server, jobs.home)
+    following = archive.start()
+    try:
+        archive.settle()
+        jobs.send(2)
+        archive.settle()
+        old, moment = oracle.dump(jobs.server, NAME), format_ns(time.time_ns())
+        chosen = {option: moment if option == "before" else jobs.run("account_restore", check=True)["set"]}
+        oracle.ask(jobs.server, f"STREAM.PURGE.{NAME}")
+        jobs.send(3)
+        new = oracle.dump(jobs.server, NAME)
+        archive.settle()
+        jobs.kill(KILLS[point], on_conflict="merge", **chosen)
+        archive.settle()
+        jobs.run("account_restore", on_conflict="merge", **chosen)
+        assert oracle.dump(jobs.server, NAME) == old + new
+        archive.settle()
+    finally:
+        ended(following)
+    archive.restores()
+
+
+@pytest.mark.timeout(600)
+def test_the_runbooks(jobs):
+    def run(verb, **own):
+        environment, accounts = jobs.new_disk(), kit.accounts(jobs.server, "APP")
+        own.update(
+            jetstream_repository=jobs.address.removesuffix("/APP"), jetstream_identity_file=str(jobs.home / "key")
+        )
+        books = Runbooks(jobs.server, jobs.disk, jetstream_accounts=[{**accounts[0], "servers": jobs.server.urls}])
+        books.environment = {"HOME": environment["HOME"], "NATSOPS_SAFETY_PATH": ""}
+        ran = books.run(verb, **own)
+        assert ran.report["outcome"] in ("done", "nothing_to_do"), ran.output
+        return ran.report
+
+    _name, old, new = jobs.purge_after_backup()
+    jobs.kill(KILLS["deleted"], on_conflict="merge")
+    assert f"saved in {jobs.address}/safety/" in str(run("restore", restore_on_conflict="merge")["results"])
+    assert oracle.dump(jobs.server, NAME) == old + new
+    one = {"restore_account": "APP", "restore_streams": [NAME], "restore_options": {"config": {"subjects": ["copy"]}}}
+    run("restore", restore_stream_name="COPY", **one)
+    assert oracle.dump(jobs.server, "COPY") == old
+    jobs.backup()
+    jobs.send(2)
+    run("assess")
+    rounds.delete_all(jobs.server)
+    lost = run("cluster_loss", cluster_loss_confirm="n1")["lost"]
+    assert [(each["stream"], each["messages"]) for each in lost] == [(NAME, 2)]
+    assert oracle.dump(jobs.server, NAME) == old + new
+
+
 def test_a_killed_replacement_keeps_its_safety_backup(jobs):
     _name, old, new = jobs.purge_after_backup()
     jobs.kill(KILLS["deleted"], on_conflict="replace")
@@ -333,11 +389,11 @@ def test_a_kill_at_each_write(jobs, on_conflict):
     prepared()
     with mock.patch.dict(os.environ, jobs.new_disk()):
         points = trace("account_restore", jobs.options(on_conflict=on_conflict))
-    writes = [one for one in points if ".answer" in one.name and not one.reads]
+    writes = [one.name for one in points if ".answer" in one.name and not one.reads]
     # What comes before the upload of the safety backup is the same for a directory.
-    for point in itertools.dropwhile(lambda one: "send_one:put.answer#4" not in one.name, writes):
+    for point in writes[writes.index("repository.safety.save:create.answer#1") - 1 :]:
         name, old, new = prepared()
-        jobs.kill(point.name, on_conflict=on_conflict)
+        jobs.kill(point, on_conflict=on_conflict)
         jobs.run("account_restore", on_conflict=on_conflict, set=name)
         assert messages(jobs.server) == {NAME: old + new if on_conflict == "merge" else old}, point
         jobs.send(1)

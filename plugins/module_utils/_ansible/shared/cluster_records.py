@@ -64,12 +64,21 @@ class ClusterRecords:
     def summary(self) -> Json:
         """The result `records` of runbook_write."""
         taken: float | None
+        state = None
         try:
             taken = state.taken if (state := self.state()) else None
         except LastPictureError:
             taken = 0.0  # The module that uses it reports why.
         given_up = [label for labels in self._losses().values() for label in labels]
-        return {"taken": taken, "given_up": given_up, "repairs": list(self._records.read_all(_REPAIRS))}
+        fields = ("account", "stream", "messages", "last_seq")
+        streams = [{name: getattr(one, name) for name in fields} for one in (state.states if state else ())]
+        return {
+            "taken": taken,
+            "streams": streams,
+            "account_ids": state.account_ids if state else {},
+            "given_up": given_up,
+            "repairs": list(self._records.read_all(_REPAIRS)),
+        }
 
     def save(
         self, state: str = "", given_up: t.Sequence[str] = (), replaces: t.Sequence[str] = (), repair: str = ""

@@ -124,6 +124,7 @@ class LastPicture:
     ephemeral: frozenset[HeldKey] = frozenset()
     states: tuple[State, ...] = ()
     without_backups: bool = False
+    account_ids: t.Mapping[str, str] = dataclasses.field(default_factory=dict)
 
     @classmethod
     def parse(cls, text: str, path: str) -> LastPicture:
@@ -157,8 +158,8 @@ class LastPicture:
             )
             accounts = frozenset(raw.get("accounts") or ())
             states = tuple(of_entry(one) for one in raw["streams"])
-            alone = bool(raw.get("without_backups"))
-            return cls(float(raw["taken"]), listed, accounts, copies, frozenset(ephemeral), states, alone)
+            alone, ids = bool(raw.get("without_backups")), dict(raw.get("account_ids") or {})
+            return cls(float(raw["taken"]), listed, accounts, copies, frozenset(ephemeral), states, alone, ids)
         except (ValueError, KeyError, TypeError) as exc:
             raise LastPictureError(f"{problem} ({type(exc).__name__}: {exc}).") from None
 

@@ -28,9 +28,11 @@ class ModuleError(InputError):
 
 
 class StoredRecords(t.TypedDict, total=False):
-    """`taken`: the time of the saved cluster state, if there is one."""
+    """`taken`: the time of the saved cluster state, if there is one. `streams`, `account_ids`: a part of it."""
 
     taken: float | None
+    streams: list[Json]
+    account_ids: dict[str, str]
     given_up: list[str]
     repairs: list[str]
 
