@@ -24,6 +24,8 @@ quick:
   - integration/releases/test_stored.py::test_accepted_losses
   - integration/restore/test_early_releases.py::test_kept_snapshots_with_an_early_index
   # Merges among applications and scheduled backups.
+  - integration/restore/test_from_store.py::test_the_next_job_finishes_a_killed_merge[deleted]
+  - integration/restore/test_from_store.py::test_a_restored_and_drained_queue_releases_its_set
   - integration/restore/test_merge_applications.py::test_the_application_declares_its_streams_and_buckets_again[V2]
   - integration/restore/test_merge_applications.py::test_skipped_work_is_named_and_can_be_redelivered_later[V2-60]
   - integration/restore/test_merge_incidents.py::test_two_losses_before_a_repair[oldest first-limits-V2]

@@ -104,6 +104,7 @@ def test_hold_and_recover(make_cluster, tmp_path):
     cluster = make_cluster()
     jobs = Jobs(cluster, tmp_path)
     jobs.run("account_hold", error="path_not_found")
+    assert not jobs.objects.exists()
     rounds.create_stream(cluster, NAME)
     rounds.create_stream(cluster, "OTHER", num_replicas=3)
     jobs.send(5)
@@ -236,6 +237,15 @@ def test_the_runbooks(jobs):
     lost = run("cluster_loss", cluster_loss_confirm="n1")["lost"]
     assert [(each["stream"], each["messages"]) for each in lost] == [(NAME, 2)]
     assert oracle.dump(jobs.server, NAME) == old + new
+
+
+def test_a_missing_safety_backup_stops_the_next_job(jobs):
+    jobs.purge_after_backup()
+    jobs.kill(KILLS["deleted"], on_conflict="merge")
+    (stored,), (note,) = jobs.objects.glob("safety/*/sets/*"), jobs.objects.glob("safety/*/notes/*.json")
+    stored.unlink()
+    assert str(note) in rounds.of(jobs.run("account_restore", error="store_object_missing"), NAME)["reason"]
+    assert NAME not in oracle.stream_names(jobs.server)
 
 
 def test_a_killed_replacement_keeps_its_safety_backup(jobs):
@@ -389,9 +399,15 @@ def test_a_kill_at_each_write(jobs, on_conflict):
     prepared()
     with mock.patch.dict(os.environ, jobs.new_disk()):
         points = trace("account_restore", jobs.options(on_conflict=on_conflict))
-    writes = [one.name for one in points if ".answer" in one.name and not one.reads]
+    writes = [
+        one.name
+        for one in points
+        if (one.kind == "answer" and not one.reads)
+        or "records.write:replace" in one.name
+        or "safety.save:fsync" in one.name
+    ]
     # What comes before the upload of the safety backup is the same for a directory.
-    for point in writes[writes.index("repository.safety.save:create.answer#1") - 1 :]:
+    for point in writes[writes.index("repository.safety.save:fsync#1") :]:
         name, old, new = prepared()
         jobs.kill(point, on_conflict=on_conflict)
         jobs.run("account_restore", on_conflict=on_conflict, set=name)

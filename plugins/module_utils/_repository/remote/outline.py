@@ -144,7 +144,8 @@ class Outlines:
             every = {directory_of(os.path.join(self.path, name), one): own for one, own in index.streams.items()}
             files = {path: own for path, own in every.items() if path in new}
             for path, own in files.items():
-                with store_errors(f"No stream was touched, because {os.path.basename(path)} cannot be restored. "):
+                stream = os.path.basename(path)
+                with store_errors(f"No stream was touched, because the selected stream {stream} cannot be restored. "):
                     source.require(own)
             write_small_files(source, {path: small_files(own) for path, own in files.items()})
             for path, own in files.items():

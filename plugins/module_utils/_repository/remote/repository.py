@@ -118,9 +118,11 @@ class StoreRepository(Repository):
     def _safety_prefixes(self) -> set[str]:
         """One listing spares most streams any request."""
         with store_errors():
-            return safety_prefixes(self._store, self._account)
+            return safety_prefixes(self._store, self._account, "sets|notes")
 
     def reading(self) -> t.ContextManager[object]:
+        if not any(self._store.list(f"{self._account}/sets")):
+            return contextlib.nullcontext()  # a mistyped address gets no mark
         return using(self._store, self._account, required=False)
 
     @contextlib.contextmanager

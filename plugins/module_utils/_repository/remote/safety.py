@@ -38,7 +38,7 @@ from ..local.safety import (
     path_part,
 )
 from ..local.set_file import SetFile, content_of
-from ..local.sets import BackupSet, set_name
+from ..local.sets import BackupSet, is_set_name, set_name
 from ..manifest import FileDigest
 from ..repository import never, store_errors
 from . import layout
@@ -53,9 +53,9 @@ _FOLDER, _NOTES, _PROBE = "safety", "notes", "writable"
 _NOTE = re.compile(rf"{PREFIX}\d{{8}}T\d{{6}}Z_{re.escape(MERGES)}|[A-Za-z0-9-]+\.json")
 
 
-def safety_prefixes(store: Store, account: str) -> set[str]:
-    """For each stream with safety backups, what takes the place of an account in the names of their objects."""
-    pattern = re.compile(rf"({re.escape(account)}/{_FOLDER}/[0-9a-f]{{32}})/sets/")
+def safety_prefixes(store: Store, account: str, folders: str = "sets") -> set[str]:
+    """The prefix of each stream with objects in `folders`, a regular expression. It stands for an account."""
+    pattern = re.compile(rf"({re.escape(account)}/{_FOLDER}/[0-9a-f]{{32}})/({folders})/")
     return {found[1] for one in store.list(f"{account}/{_FOLDER}") if (found := pattern.match(one.key))}
 
 
@@ -108,6 +108,8 @@ class StoredSafety(SafetyDirectory):
                 path = os.path.join(self._staging, *name.split("_"))
                 make_directories(os.path.dirname(path))
                 replace_file(path, read_optional(self._refused(name), SIDE_FILE) or stored[name])
+            # An unfinished merge counts also if the store has lost its safety backup.
+            self._names.update(filter(is_set_name, (_name_of(name).removesuffix(".json") for name in stored)))
             for note in self.notes(DELETING):
                 with contextlib.suppress(StoreError):  # only results need the manifest, until a rollback
                     if self._is_staged(note.path):
