@@ -70,10 +70,10 @@ def fetch(store: dict[str, Any], place: str, path: str) -> None:
 
 def look(store: dict[str, Any], place: str, sets: int, streams: int) -> None:
     """What jetstream_backup_info does, and with `streams` also jetstream_backup_report."""
-    from ansible_collections.natsops.jetstream.plugins.module_utils._repository.remote.contents import contents
     from ansible_collections.natsops.jetstream.plugins.module_utils._repository.remote.sets import (
         Source,
         choose,
+        documents,
         set_heads,
     )
 
@@ -81,7 +81,7 @@ def look(store: dict[str, Any], place: str, sets: int, streams: int) -> None:
     found = len(set_heads(there, ACCOUNT))
     assert found == sets, found
     if streams:
-        backups = contents(Source(there, ACCOUNT, choose(there, ACCOUNT, "latest"), [])).backups
+        backups = documents(Source(there, ACCOUNT, choose(there, ACCOUNT, "latest"), [])).manifests
         assert len(backups) == streams, len(backups)
 
 

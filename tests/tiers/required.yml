@@ -100,6 +100,9 @@ ci:
   - integration/chaos/test_sample.py::test_faults_that_were_found
   - integration/chaos/test_sample.py::test_every_replica_has_the_messages_when_a_restore_ends
   - integration/backup/test_last_good_copy.py
+  - integration/backup/test_retention_contract.py::test_damage_is_replaced_and_pushes_out_no_intact_set[info-1-directory]
+  - integration/backup/test_retention_contract.py::test_damage_is_replaced_and_pushes_out_no_intact_set[drill-1-encrypted]
+  - integration/backup/test_retention_contract.py::test_a_key_that_opens_no_data_is_no_damage
   - integration/backup/test_went_back.py
   - integration/backup/test_consistent.py::test_no_work_is_lost
   - integration/cluster/test_moves_by_steps.py::test_nothing_is_lost_on_the_way

@@ -91,9 +91,11 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
             "rto": own["rto"],
             "rpo": own["rpo"],
             "page": own["page"],
-            "temp_path": own["temp_path"] or (own["fetch_path"] if store_options(own) else ""),
+            "temp_path": own["temp_path"],
         }
     )
+    if store_options(own):
+        facts["temp_path"] = facts["fetched_into"] = own["temp_path"] or own["fetch_path"]
     facts["one_set"] = f"{own['set']}{own['before']}"
     chosen: Json = {"set": own["set"] or None, "before": own["before"] or None}
     chosen["newest_only"] = True

@@ -19,7 +19,6 @@ never have a login in them.
 
 from __future__ import annotations
 
-import contextlib
 import importlib
 import typing as t
 
@@ -32,7 +31,7 @@ from .report import Json, Report, add_warnings, make_report, plain
 from .shared import records
 from .shared.facts import BaseDecision, BaseFacts
 from .shared.modules import Ask
-from .shared.repository import check_repository, remove_copy
+from .shared.repository import check_repository
 from .shared.runbook import Runbook
 from .shared.steps import Done, StepRunner
 from .shared.variables import BaseVariables, ClusterVariables
@@ -171,9 +170,6 @@ def finish(verb: str, own: BaseVariables, ask: Ask, known: Run) -> tuple[Report,
     add_warnings(report, tolerated)
     if not known["check_mode"]:
         records.keep(ask, own, report, runbook.records(facts) if runbook.records else {})
-    if facts.get("copy"):
-        with contextlib.suppress(InputError):  # it is among the problems
-            remove_copy(ask, facts["copy"], report)
     failures.fail(report, wording.in_runbook(verb, problems))
     if facts.get("fetched_into") and facts["acted"]:
         report["evidence"].append(f"This run fetched each stream into {facts['fetched_into']}, and removed it again.")

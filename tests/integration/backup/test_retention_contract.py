@@ -9,10 +9,14 @@ from pathlib import Path
 
 import pyrage
 import pytest
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.shared.place_info import in_store
+from ansible_collections.natsops.jetstream.plugins.module_utils._store.cloud import CloudStore
+from ansible_collections.natsops.jetstream.plugins.module_utils._store.place import StoreError
 
 from chaos.places import messages
 from integration import rounds
 from integration.backup.test_repository_contract import plans, s3, subject  # noqa: F401 - fixtures
+from integration.runbook import Runbooks
 from servers.ansible import run_module
 from servers.binaries import nats_server
 
@@ -222,3 +226,56 @@ def test_read_only_credentials_verify_and_drill(subject, run, s3):
     for module, verdict in (("info", "valid"), ("drill", "passed")):
         done = run(module, verify="full", store=login)
         assert (done[verdict], [one["code"] for one in done["warning_details"]]) == (True, ["check_not_saved"])
+
+
+@ENCRYPTED
+@pytest.mark.parametrize("error", ["store_unreachable", "store_archived"])
+def test_a_download_that_breaks_off_is_no_damage(subject, monkeypatch, tmp_path, error):
+    subject.publish("A", 3, 100_000)
+    subject.backup()
+    real = CloudStore.chunks
+
+    def chunks(store, key, size):
+        yield b"".join(real(store, key, size))[:100_000]
+        if size > 100_000:
+            raise StoreError("It broke off.", error=error)
+
+    monkeypatch.setattr(CloudStore, "chunks", chunks)
+    unset = dict.fromkeys(("set", "before", "newest_only", "identity_command"))
+    found = in_store({**subject.where, **unset, "verify": "full"}, write=True)
+    reader, path = found.reader, found.backups[0]
+    for level in ("quick", "full"):
+        with pytest.raises(StoreError, match="broke off"):
+            reader.check(path, level)
+    with reader.downloading(str(tmp_path)), pytest.raises(StoreError, match="broke off"), reader.files(path, bool):
+        pass
+    reader.flush()
+    assert not (root(subject) / "evidence").exists()
+
+
+@ENCRYPTED
+def test_a_merge_names_the_way_from_a_store(subject, tmp_path):
+    done = run_module("jetstream_backup_merge", {"path": subject.where["path"], "dest": str(tmp_path / "merged")})
+    assert (done["error"], "jetstream_backup_fetch" in done["msg"]) == ("path_invalid", True)
+
+
+@ENCRYPTED
+def test_the_runbooks_leave_their_results_in_the_store(subject, server_version, tmp_path):
+    prom = tmp_path / "nats.prom"
+    runbooks = Runbooks(
+        subject.server,
+        tmp_path,
+        jetstream_repository=os.path.dirname(subject.where["path"]),
+        jetstream_identity_file=subject.where["identity_file"],
+        jetstream_metrics={"dest": str(prom)},
+        jetstream_accounts=[{"name": "APP", **subject.server.connection()}],
+        drill_server_binary=str(nats_server(server_version)),
+    )
+    name = night(subject)
+    for verb in ("verify", "drill"):
+        ran = runbooks.run(verb)
+        assert (ran.report["outcome"], ran.report["warnings"]) == ("done", []), ran.output
+    rot(snapshot_of(subject, name))
+    assert runbooks.run("verify").report["outcome"] == "failed"
+    assert 'problem="backup_damaged"' in prom.read_text()
+    assert "backup_damaged" in {one["id"] for one in runbooks.run("assess").report["details"]["findings"]}

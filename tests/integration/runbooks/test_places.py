@@ -111,7 +111,7 @@ def test_a_place_is_away_and_comes_back(make_server: MakeServer, s3: ObjectStore
     for verb in ("verify", "drill"):
         ran = runbooks.run(verb, **scene.there)
         assert ran.report["outcome"] == "done", ran.output
-        assert "and removed it" in ran.report["evidence"][-1]
+        assert ("and removed it" in ran.report["evidence"][-1]) == (verb == "drill")
         assert list(scene.fetched.iterdir()) == []
     renamed = {"restore_account": "APP", "restore_streams": ["GAPS"], "restore_stream_name": "COPY"}
     assert runbooks.run("restore", **renamed, **scene.there).report["outcome"] == "done"

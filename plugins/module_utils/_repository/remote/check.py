@@ -37,7 +37,7 @@ from ..local.stream_directory import directory_of
 from ..manifest import FileDigest, Manifest
 from ..repository import Stop
 from . import layout
-from .evidence import VERIFIED, Labels
+from .evidence import VERIFIED, Labels, sha256
 from .listing import StoredData
 from .marks import using
 from .outline import download, scratch_account
@@ -105,7 +105,8 @@ class StoreReader(BackupReader):
             index = source.index()
         except StoreError as exc:
             if data and exc.error in LOST:
-                file = source.about.index
+                # The index of a point is no object of its own.
+                file = FileDigest("", 0, sha256(name)) if source.about.point else source.about.index
                 self._record(source, (file,), CHECKED, vars(FullCheck("", now(), False, (_DIFFERS,))), file)
             raise
         self._sets[path] = source, index.streams

@@ -2,18 +2,16 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The backups in the sets at a place, and the sets that show an account at a moment."""
+"""Finds the sets in a store that show an account at a point in time. The rules are those for a directory."""
 
 from __future__ import annotations
 
-import dataclasses
 import typing as t
 
 from ..._store.store import Store
-from ..checks.backup import Backup
 from ..errors import PathError
 from ..local.as_of import held_backups
-from ..local.set_file import SetFile, parse
+from ..local.set_file import parse
 from ..local.sets import BackupSet, parse_moment
 from ..manifest import Manifest
 from . import layout
@@ -21,43 +19,6 @@ from .sets import Source, choose, documents, set_heads
 
 #: A set, and the streams that it is needed for. `None`: all.
 Part = tuple[Source, t.Optional[t.AbstractSet[str]]]
-
-
-# ------------------------------------------------------------
-# The backups in a set at a place, as its manifests describe them.
-
-
-@dataclasses.dataclass(frozen=True)
-class Contents:
-    """A set that was opened: its file, and its backups."""
-
-    about: SetFile
-    backups: tuple[Backup, ...]
-
-
-def contents(source: Source, only: t.Container[str] | None = None) -> Contents:
-    """The backups in a set, or `only` those of some streams, from their manifests. Reads no data of streams.
-
-    Raises StoreError, InvalidBackupError.
-    """
-    about, manifests = documents(source, only)
-    backups = tuple(
-        Backup(
-            path=path,
-            level="none",
-            stream=manifest.stream,
-            config=manifest.config,
-            state=manifest.state,
-            manifest=manifest,
-            size=max((file.size for file in manifest.files if not file.name.endswith(".json")), default=0),
-        )
-        for path, manifest in manifests.items()
-    )
-    return Contents(about, backups)
-
-
-# ------------------------------------------------------------
-# Finds the sets at a place that show an account as it was at a moment. The rules are those for a directory.
 
 
 def needed(store: Store, account: str, wanted: str, before: str, identities: list[t.Any]) -> list[Part]:
@@ -76,8 +37,8 @@ def needed(store: Store, account: str, wanted: str, before: str, identities: lis
         return BackupSet(name, path, parse(sources[name].index().set_file.encode(), f"{path}.json"))
 
     def manifests(one: BackupSet, names: t.AbstractSet[str]) -> dict[str, Manifest]:
-        backups = contents(sources[one.name], names).backups if names else ()
-        return {each.path.rpartition("/")[2]: each.manifest for each in backups if each.manifest}
+        found = documents(sources[one.name], names).manifests if names else {}
+        return {path.rpartition("/")[2]: manifest for path, manifest in found.items()}
 
     earlier = [one.name for one in heads if parse_moment(one.finished_at) <= moment]
     chosen = opened(earlier[-1]) if earlier else None

@@ -51,19 +51,10 @@ def draft_of(decision: BaseDecision) -> Draft:
     }
 
 
-class FetchedCopy(t.TypedDict, total=False):
-    """Sets of an object store on the host."""
-
-    path: str
-    bytes: int
-
-
 class BaseFacts(t.TypedDict, total=False):
     accounts: list[str]
     repository: str
-    #: The directory that stands for the repository, and what this run has fetched.
-    on_disk: str
-    copy: FetchedCopy
+    #: Where the backups from an object store were, one stream at a time.
     fetched_into: str
     #: The engine adds these for the report. `acted`: whether the tasks of the role ran.
     decision: ReadOnly[BaseDecision]

@@ -2,11 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The repository as runbooks see it: its accounts, its newest backups, and copies from an object store.
-
-What a check or a drill needs is copied to the host first, and removed at the end. The restore of an account fetches by
-itself, stream by stream.
-"""
+"""The repository as runbooks see it: its accounts, and its newest backups."""
 
 from __future__ import annotations
 
@@ -14,12 +10,12 @@ import typing as t
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._base import text
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
-from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import account_directory_name, is_address
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import is_address
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import listing
 
-from ..report import Json, Report, add_warnings, sentence_of
-from .facts import BaseFacts, ClusterFacts, FetchedCopy
-from .modules import BACKUP_FETCH, BACKUP_INFO, FILE, INFO, Ask, checked, has_failed, path_exists, ran
+from ..report import Json
+from .facts import ClusterFacts
+from .modules import BACKUP_INFO, INFO, Ask, checked, ran
 from .results import Backup, Backups, BackupSet, OfAccount, Transfer
 from .variables import BaseVariables
 
@@ -62,49 +58,6 @@ def check_repository(verb: str, own: BaseVariables) -> None:
         )
     if "identity_file" not in own and address:
         raise InputError(f"{verb}_repository must be a directory. Addresses of object stores go into jetstream_copies.")
-
-
-def fetch(ask: Ask, own: BaseVariables, facts: BaseFacts, sets: t.Iterable[tuple[str, str]]) -> None:
-    """Copy sets to the host, each given by its account's directory and its name. Raises InputError.
-
-    Adds `on_disk`, the directory that stands for the repository, and `copy`, what is in it. For a repository in a
-    directory, that is `on_disk`, and nothing is copied.
-    """
-    facts["on_disk"] = own["repository"]
-    if not is_address(own["repository"]):
-        return
-    # Each run removes its copy at its end, so another runbook, or one for another account, has its own.
-    # So has another moment: an attacker can have put other data under the name of a set.
-    name = "-".join(filter(None, (own["verb"], own.get("account"), own.get("as_of"), own["repository"])))
-    facts["on_disk"] = f"{own['fetch_path']}/{account_directory_name(name)}"
-    facts["copy"] = {"path": facts["on_disk"], "bytes": 0}
-    # For a moment, the module finds all sets of an account that it needs.
-    for directory, name in dict(sets).items():
-        options = {
-            "source": f"{own['repository']}/{directory}",
-            "path": f"{facts['on_disk']}/{directory}",
-            **({"before": own["before"]} if own.get("before") else {"set": name}),
-            "streams": own.get("streams") or ["*"],
-            "exclude": own.get("exclude") or [],
-            **store_options(own),
-        }
-        facts["copy"]["bytes"] += int(checked(ask(BACKUP_FETCH, options, real=True))["size"])
-
-
-def remove_copy(ask: Ask, copy: FetchedCopy, report: Report) -> None:
-    """Remove the copy if no run needs it any more. The report gets a sentence about it."""
-    size = text.size(copy["bytes"]) if copy["bytes"] else "unfinished"
-    if not copy["bytes"] and not path_exists(ask, copy["path"]):
-        return
-    what = f"a copy of the backups ({size}) in {copy['path']}"
-    if report["outcome"] not in ("done", "nothing_to_do"):
-        add_warnings(report, [f"There is {what}. The next run uses it, and removes it when all is done."])
-        return
-    removed = ask(FILE, {"path": copy["path"], "state": "absent"}, real=True)
-    if has_failed(removed):
-        add_warnings(report, [f"There is {what}. It could not be removed: {sentence_of(removed)}"])
-    else:
-        report["evidence"].append(f"This run used {what}, and removed it.")
 
 
 def damaged_newer_sets(info: Backups) -> list[str]:

@@ -357,10 +357,6 @@ class Overview(Result, total=False):
     problems: list[RepositoryProblem]
 
 
-class Fetch(Result, total=False):
-    size: int
-
-
 Moment = t.TypedDict("Moment", {"from": str, "to": str, "exact": bool}, total=False)
 
 
