@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 import collections
 import contextlib
+import datetime
 
 import nats
 import pytest
@@ -61,6 +62,22 @@ def test_the_application_declares_its_streams_and_buckets_again(scene):
         scene.purge(name)
         scene.merge(name)
     assert with_client(scene, read) == (b"message", b"value", b"object")
+
+
+@pytest.mark.parametrize("increments", [0, 1])
+def test_losses_are_named_if_backups_went_on_after_the_purge(scene, increments):
+    scene.create()
+    for _backup in range(1 + increments):
+        scene.send(10)
+        scene.back_up(mode="incremental")
+    scene.send(3, word="never backed up")
+    moment = datetime.datetime.now(datetime.UTC).isoformat()
+    scene.send(2, word="never backed up")
+    scene.purge()
+    scene.send(5, word="new")
+    scene.back_up(mode="incremental")
+    end = 10 * (1 + increments)
+    assert scene.merge(until=moment)["merge"]["lost_sequences"] == [[end + 1, end + 5]]
 
 
 @pytest.mark.parametrize("before_backup", [60, 20])

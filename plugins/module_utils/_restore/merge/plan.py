@@ -27,7 +27,7 @@ from ..._repository.errors import RestoreError
 from ..._repository.local.chain import chained, summed
 from ..._repository.local.merge_log import MergeRecord
 from ..._repository.manifest import ConsumerRecord, SourceRecord, sequences
-from ..._snapshot.ranges import HIGHEST, Ranges
+from ..._snapshot.ranges import Ranges
 from ..._snapshot.reader import Consumer
 from ..._snapshot.report import SnapshotConsumer, SnapshotReport
 from ..._snapshot.states import time_ns
@@ -111,10 +111,10 @@ class MergePlan:
         """The sequences after the backup that the stream has used, and that the accident may have removed too."""
         if not self.returning or self.consumers.recreated:
             return Ranges()
-        live, end = self.live, self.question.stored.snapshot.state.last_seq
+        live = self.live
         # Where messages go away by themselves, only the gap before the first live one points to a purge.
         last = live.held.first - 1 if live.held and removes_messages(self.config) else live.last_seq
-        return Ranges(((1, HIGHEST),)).between(max(end, self.choice.held.last) + 1, last).without(live.held)
+        return self.question.stored.uncovered(self.choice.held, last).without(live.held)
 
     def record(self, target: str) -> MergeRecord:
         """For the merge log. It has no time yet."""

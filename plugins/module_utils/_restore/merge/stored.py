@@ -47,9 +47,12 @@ class Stored:
         self._given, self._renaming = selection, renaming
         self.stated: Ranges | None = None
         self.snapshot: Snapshot
+        #: For a time between two increments: the last sequence of the earlier one, and the last one up to that time.
+        self._between: tuple[int, int] | None = None
         if chained(backup):
             chain = self.snapshot = open_backup(backup, data, selection.until_ns, stop)
             self.stated = chain.before.held if chain.exact and chain.before else None
+            self._between = None if chain.exact else (chain.end_for_consumers, chain.least)
         else:
             self.snapshot = open_snapshot(data, stop, backup.known_bytes)
             # Without a manifest, nobody has compared the state with the messages.
@@ -101,6 +104,14 @@ class Stored:
         made.selection = dataclasses.replace(self.selection, since_seq=since, until_seq=until)
         made.consumers = tuple(map(consumer, self.consumers))
         return made
+
+    def uncovered(self, held: Ranges, last: int) -> Ranges:
+        """The sequences up to `last` that came after the backup. `held`: those of its messages."""
+        end = reached = max(self.snapshot.state.last_seq, held.last)
+        if self._between:
+            # The state is that of the later increment, which lacks what was removed before it was taken.
+            end, reached = (one + self.shift for one in self._between)
+        return Ranges(((end + 1, last),) if end < last else ()).without(held.between(1, reached))
 
     def selected(self, among: Ranges, stop: Stop) -> Ranges:
         """Those of these sequences that the options select."""
