@@ -37,6 +37,7 @@ from .module import Context, Outcome
 from .shared.backup import chain_limits
 from .shared.lock import LOCK, lock_streams, under_lock
 from .shared.repository import in_repository
+from .tuning import share_heap
 
 ARCHIVE = ArgumentSpec(
     {
@@ -65,6 +66,7 @@ _RENEW = 15.0
 async def account_archive(context: Context) -> Outcome:
     """The work of jetstream_account_archive."""
     params = context.params
+    share_heap()
     positive(params, "parallel")
     if not _LEAST <= params["interval"] <= _MOST:
         raise OptionsError(f"interval must be from {_LEAST:g} to {_MOST:g} seconds, not {params['interval']:g}.")

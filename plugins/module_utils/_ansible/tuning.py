@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Settings for the short life of a module's process. They change its speed only.
+"""Settings for the short life of a module's process. They change only its speed and memory.
 
 The importer saves most in a small backup, and the other two in a full check.
 """
@@ -18,7 +18,7 @@ import zipimport
 
 _UTILS = os.path.dirname(os.path.dirname(__file__))
 # Parameters of mallopt(3).
-_TRIM_THRESHOLD, _MMAP_THRESHOLD = -1, -3
+_TRIM_THRESHOLD, _MMAP_THRESHOLD, _ARENA_MAX = -1, -3, -8
 
 
 class _Packed(zipimport.zipimporter):
@@ -46,7 +46,16 @@ def tune() -> None:
     # Python would search all objects for garbage before it ends.
     atexit.register(gc.freeze)
     # The C library would give the memory of each chunk back to the system, and ask for it again for the next one.
+    _mallopt(_MMAP_THRESHOLD, 8 << 20)
+    _mallopt(_TRIM_THRESHOLD, 16 << 20)
+
+
+def share_heap() -> None:
+    """For a long run with many short threads. Each would get a heap of its own, and keep its peak size."""
+    _mallopt(_ARENA_MAX, 1)
+
+
+def _mallopt(parameter: int, value: int) -> None:
     mallopt = getattr(ctypes.CDLL(None), "mallopt", None)
     if mallopt is not None:
-        mallopt(_MMAP_THRESHOLD, 8 << 20)
-        mallopt(_TRIM_THRESHOLD, 16 << 20)
+        mallopt(parameter, value)

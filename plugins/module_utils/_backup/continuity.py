@@ -72,12 +72,13 @@ async def merged_since(session: Session, manifest: Manifest, info: StreamInfo, p
     `path`: the directory of the backup. An ordinary stream costs no request and no file access.
     """
     before, now = (of_backup("", "", one.state, {}) for one in (manifest, info))
-    taken, intact = time_ns(manifest.started_at), not went_back(manifest, info.state, info.config)
-    if merged_at(info.config) > merged_at(manifest.config):
-        return intact
-    gained = gained_older(now, before, taken)
-    if not gained and (manifest.created == info.created or not intact):
+    gained = gained_older(now, before, time_ns(manifest.started_at))
+    noted = merged_at(info.config) > merged_at(manifest.config)
+    if not (noted or gained) and manifest.created == info.created:
         return False
+    intact = not went_back(manifest, info.state, info.config)
+    if noted or not (gained or intact):
+        return intact
     if intact and (gained or logged_since(session, manifest, info, path)):
         return True
     if not gained and not (now.messages and now.first_ts <= before.last_ts < now.last_ts):

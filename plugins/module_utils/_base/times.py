@@ -42,6 +42,7 @@ def _parse(text: str, *, strict: bool) -> tuple[datetime.datetime, str]:
     return datetime.datetime.fromisoformat(whole + ("+00:00" if zone == "Z" else zone)), fraction
 
 
+@functools.lru_cache(maxsize=64)  # the checks of one stream read the same few times again and again
 def parse_ns(text: str) -> int:
     """Read a time as servers write it. Go's zero time is 0. Raises ValueError."""
     moment, fraction = _parse(text, strict=True)

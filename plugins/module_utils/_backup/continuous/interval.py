@@ -60,6 +60,7 @@ class Interval(SetBackup):
         self._known, self._pool = known, pool
         #: Whether the repository is as the last interval left it.
         self._same = False
+        self._glances = False
         self._brief = bool(known.set)
         #: When the server listed the streams.
         self.listed = 0.0
@@ -102,10 +103,11 @@ class Interval(SetBackup):
         listing, notes = await super()._look()
         await self._pool.listed(listing.items, self._moment)
         self._same = self._writer.unchanged and self._known.newest is not None
-        self._glances = not self._same
         if not self._same:
             self._known.forget()
         self._known.newest = self._writer.newest()
+        if not self._same:
+            await in_thread(lambda _stop: self._known.load(self._backups, self._selected))
         tracks = self._known.tracks
         if not self._same or any(tracks[info.name].is_rewritten(info) for info in listing.items if info.name in tracks):
             await in_thread(lambda _stop: self._writer.refresh_merge_logs())
@@ -113,8 +115,7 @@ class Interval(SetBackup):
         return await self._without_kept(listing), tuple(note for note in notes if note.kind != "origin_elsewhere")
 
     async def _require_own_history(self, listing: Listing[StreamInfo]) -> None:
-        newest_set = self._known.newest
-        if newest_set is None or newest_set.name != self._known.set:
+        if _name(self._known.newest) != self._known.set:
             await super()._require_own_history(listing)
 
     async def _release(self, about: SetFile) -> list[Note]:
@@ -166,8 +167,8 @@ class Interval(SetBackup):
         for info in listing.items:
             marked = MARKER in (info.config.get("metadata") or {})
             restoring |= marked
-            if info.name in held and self._selected(info.name) and known.went_back(info):
-                manifest = t.cast("Manifest", known.manifest(info.name))
+            if info.name in held and self._selected(info.name) and known.track(info.name).went_back(info):
+                manifest = t.cast("Manifest", known.track(info.name).manifest)
                 if await merged_since(self._session, manifest, info, os.path.join(self._path, LATEST, info.name)):
                     continue
                 found[info.name] = "it went back"
@@ -208,7 +209,7 @@ class Interval(SetBackup):
             reason = "it waits for its next full backup"
             return StreamResult(info.name, "unchanged", self._place(info.name), track.manifest, reason=reason)
         first = not track.looked
-        if self._same and track.manifest and track.manifest.state.last_seq != info.state.last_seq:
+        if track.manifest:
             # A thread costs more than this look. The manifest is parsed only if its file has other bytes now.
             self._glanced[info.name] = self._backups.glance(self._place(info.name), info.name, known=track.manifest)
         result = await super()._back_up(info, slots, staging, committer, writer)
@@ -226,10 +227,11 @@ class Interval(SetBackup):
         return result
 
     def _tidy(self) -> list[Note]:
-        if self._same and not self._writer.unchanged:
+        notes = super()._tidy()
+        if (self._same and not self._writer.unchanged) or _name(self._writer.newest()) != _name(self._known.newest):
             # It had the lock until now. What this interval has found out is older than its set.
             raise LockedError(f"Another run has just written a set into {self._path}.")
-        return super()._tidy()
+        return notes
 
     def _note_deleted(self, listing: Listing[StreamInfo], results: t.Sequence[StreamResult] = ()) -> list[Note]:
         about = self._previous.about if self._previous else None
@@ -237,7 +239,11 @@ class Interval(SetBackup):
         doubtful = set(self._known.missing) - set(self._kept) or any(
             r.changed and r.new_messages is None for r in results
         )
-        if self._same and about and not about.vanished and not doubtful:
+        if (
+            about
+            and not (about.vanished or doubtful)
+            and (self._same or about.streams.keys() <= self._existing(listing))
+        ):
             return []
         return super()._note_deleted(listing, results)
 
@@ -266,7 +272,13 @@ class Interval(SetBackup):
         if not was.digest or (member and member.digest == was.digest):
             return True
         result = self._results.get(stream)
-        return member is not None and result is not None and continues(self._known.manifest(stream), result.manifest)
+        return (
+            member is not None and result is not None and continues(self._known.track(stream).manifest, result.manifest)
+        )
+
+
+def _name(one: BackupSet | None) -> str | None:
+    return one.name if one else None
 
 
 def continues(before: Manifest | None, after: Manifest | None) -> bool:

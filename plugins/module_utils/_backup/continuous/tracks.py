@@ -6,8 +6,10 @@
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import time
+import typing as t
 import zlib
 
 from ..._nats.model import Json, StreamInfo, StreamState
@@ -16,6 +18,7 @@ from ..._repository.errors import InvalidBackupError
 from ..._repository.local.sets import BackupSet
 from ..._repository.local.stream_directory import directory_of
 from ..._repository.manifest import Manifest, load_manifest
+from ..._repository.writer import PreviousBackups
 from ..order import Count
 
 #: Consumers acknowledge messages without changing their stream. They are asked for after so many seconds.
@@ -60,6 +63,12 @@ class Track:
         was, now = Count.of(self.seen[0], self.seen[2]), Count.of(info.created, info.state)
         return now.created != was.created or now.first < was.first or now.removed < was.removed
 
+    def went_back(self, info: StreamInfo) -> bool:
+        """Whether the stream lacks messages that its newest backup has."""
+        if self.seen and self.seen[0] == info.created and info.state.last_seq >= self.seen[2].last_seq:
+            return False
+        return self.manifest is not None and went_back(self.manifest, info.state, info.config)
+
     def waits(self, now: float) -> bool:
         """Whether its next backup is put off."""
         return self.manifest is not None and now < self.rests
@@ -84,25 +93,14 @@ class Known:
         """What is known of a stream."""
         return self.tracks.setdefault(name, Track())
 
-    def manifest(self, name: str) -> Manifest | None:
-        """The manifest of a stream in the newest set; `None` if it cannot be read."""
-        track = self.track(name)
-        if track.manifest is None and self.newest is not None:
-            try:
-                track.manifest = load_manifest(directory_of(self.newest.path, name))
-            except InvalidBackupError:
-                return None
-            if track.manifest is not None:
-                track.last_seq = track.manifest.state.last_seq
-        return track.manifest
-
-    def went_back(self, info: StreamInfo) -> bool:
-        """Whether a stream lacks messages that the archive has."""
-        track = self.track(info.name)
-        if track.seen and track.seen[0] == info.created and info.state.last_seq >= track.seen[2].last_seq:
-            return False
-        manifest = self.manifest(info.name)
-        return manifest is not None and went_back(manifest, info.state, info.config)
+    def load(self, backups: PreviousBackups, selected: t.Callable[[str], bool]) -> None:
+        """Take the manifests of the newest set, as far as they can be read."""
+        for name, member in self.newest.streams.items() if self.newest else ():
+            if member.digest and selected(name):
+                path, track = directory_of(t.cast("BackupSet", self.newest).path, name), self.track(name)
+                with contextlib.suppress(InvalidBackupError):
+                    track.manifest = backups.glance(path, name) or load_manifest(path)
+                track.last_seq = track.manifest.state.last_seq if track.manifest else None
 
     def forget(self) -> None:
         """Another run may have changed the repository: read everything again."""
