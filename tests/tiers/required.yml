@@ -80,6 +80,9 @@ quick:
   - integration/restore/test_deferred_digest.py::test_a_live_stream_is_not_touched[merge-purge]
 
 ci:
+  - integration/archive/test_into_stores.py::test_beside_a_merge_and_a_restore
+  - integration/archive/test_open_readers.py::test_a_restored_stream_with_the_same_sequences
+  - integration/archive/test_open_readers.py::test_an_interval_costs_one_request[2.15.3]
   # A user who is not root, the newest ansible-core, and runs that must not succeed.
   - integration/runbooks/test_as_a_user.py::test_backups_with_relative_paths_outlive_an_upgrade
   - integration/versions/test_secrets_on_cores.py::test_modules[2.22-installed]

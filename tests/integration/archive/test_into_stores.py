@@ -160,9 +160,26 @@ def test_beside_a_merge_and_a_restore(jobs: Jobs) -> None:
     jobs.run("account_restore", streams=["IDLE"])
     for name in ("ORDERS", "IDLE"):
         publish(jobs.server, f"{name}.a", b"last")
-    ended(run)
+    assert ended(run)["failures"] == []
     jobs.restores()
     assert [rounds.messages(jobs.server, name) for name in ("ORDERS", "IDLE")] == [5, 3]
+
+
+def test_a_prune_keeps_what_a_rollback_has_lost(jobs: Jobs) -> None:
+    run = jobs.start()
+    jobs.settle()
+    early = datetime.datetime.now(datetime.timezone.utc).isoformat()
+    publish(jobs.server, "ORDERS.a", b"3", b"4", b"5")
+    jobs.settle()
+    complete = oracle.picture(jobs.server)
+    jobs.run("account_restore", streams=["ORDERS"], before=early, on_conflict="replace")
+    jobs.settle()
+    publish(jobs.server, "ORDERS.a", b"new")
+    assert any("went back" in text for text in rounds.warnings(ended(run)))
+    (lost,) = jobs.run("account_backup", sets=True, recipients=jobs.recipients)["vanished"]
+    assert not run_module("jetstream_backup_prune", {"path": jobs.where["path"], "keep_last": 1}).get("failed")
+    jobs.restores()
+    jobs.restores(complete, set=lost["set"])
 
 
 def test_long_chains_end_in_different_intervals(jobs: Jobs) -> None:

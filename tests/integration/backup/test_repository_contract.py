@@ -15,6 +15,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._repository.erro
 
 from chaos.places import messages
 from integration import rounds
+from integration.archive.kit import Following
 from servers import oracle
 from servers.ansible import run_module
 from servers.object_store import ObjectStore
@@ -238,3 +239,15 @@ def test_an_emptied_account_is_refused(subject):
     rounds.delete_all(subject.server)
     assert subject.backup(fails=True)["error"] == "account_emptied"
     assert subject.prune() == [good]
+
+
+def test_continuous_and_nightly_backups_continue_each_other(subject):
+    subject.backup()
+    subject.publish("A")
+    assert subject.run("account_archive", check=True, recipients=subject.recipients)["changed"]
+    for new in (1, 0):
+        done = Following(subject.server, **subject.where, recipients=subject.recipients, duration=0.5).wait()
+        assert (done.get("error"), done["messages"], done["changed"]) == (None, new, bool(new)), done
+    subject.publish("B")
+    assert plans(subject.backup()) == {"A": "unchanged", "B": "incremental"}
+    assert messages(subject.server) == subject.restored()

@@ -423,10 +423,9 @@ def test_a_backup_fails_if_a_copy_or_a_prune_does(results: dict[str, Any], words
         ),
         ({"account": "AP"}, {}, "archive_account is 'AP'; it must be one of: APP."),
         ({"accounts": []}, {"account": ""}, "archive_accounts is empty, and the server does not say which account"),
-        ({"repository": FAR}, {}, "archive_repository must be a directory."),
     ],
 )
-def test_an_archive_follows_one_account_into_a_directory(own: Any, info: dict[str, Any], sentence: str) -> None:
+def test_an_archive_follows_one_account(own: Any, info: dict[str, Any], sentence: str) -> None:
     report = play("archive", Host(info=info), **own)
     assert (report["outcome"], report["sentence"][: len(sentence)]) == ("refused", sentence)
 

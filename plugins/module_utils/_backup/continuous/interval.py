@@ -245,6 +245,12 @@ class Interval(SetBackup):
             and (self._same or about.streams.keys() <= self._existing(listing))
         ):
             return []
+        # An increment proves that its stream has not gone back. So one loss does not cost the manifests of all others.
+        noted = {*self._known.missing, *(about.vanished if about else ())}
+        results = [
+            one if one.new_messages is None or one.stream in noted else StreamResult(one.stream, "unchanged")
+            for one in results
+        ]
         return super()._note_deleted(listing, results)
 
     async def _confirm(self, previous: BackupSet, results: list[StreamResult]) -> None:

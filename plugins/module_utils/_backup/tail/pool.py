@@ -21,7 +21,7 @@ from .model import Before, Head, Sink
 from .readers import LASTING_SILENT, Buffer, Intake, PushReader
 
 # Bytes that all readers together hold between two intervals.
-_BUFFER = 24 << 20
+_BUFFER = 12 << 20
 # Beside an increment of more bytes, a new consumer costs nothing.
 _LARGE = 512 << 10
 # Seconds after which an unused reader is closed.

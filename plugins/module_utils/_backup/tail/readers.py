@@ -264,8 +264,8 @@ class PushReader:
 
     @property
     def is_open(self) -> bool:
-        """Whether it has a consumer, and has lost none of its messages."""
-        return self._inbox is not None and not self._broken
+        """Whether it has a consumer that goes on by itself, and has lost none of its messages."""
+        return self._inbox is not None and not (self._broken or self._flow)
 
     async def reach(self, sequence: int, _head: Head | None = None) -> None:
         """Read until everything up to this sequence has come, or does not exist. The stream must have reached it.
@@ -289,7 +289,7 @@ class PushReader:
 
     async def _begin(self, sequence: int) -> Inbox:
         self._count, self._broken, self._flow = 0, False, ""
-        inbox = self._inbox = Inbox(self._js.connection, self._take, "$js.fc.")
+        inbox = self._inbox = Inbox(self._js.connection, self._take, "" if self.lasting else "$js.fc.")
         await inbox.open()
         name = self._info.name
         request = {"stream_name": name, "config": self._config(inbox.subject)}
@@ -330,7 +330,8 @@ class PushReader:
         finally:
             self._draining = False
             self._room.set()
-        if self._broken:
+        # A lasting reader ends at its first flow control. So it needs no such permission, and its window stays small.
+        if self._broken or (self._flow and self.lasting):
             await self.close()
         elif self._flow:
             flow, self._flow = self._flow, ""
@@ -534,6 +535,7 @@ class Inbox:
         subscription, self._subscription = self._subscription, None
         if subscription is not None:
             self._unwatch()
+            self._unwatch = lambda: None  # a reference cycle would keep the messages in memory
             await self._connection.unsubscribe(subscription)
 
     async def wait(self, timeout: float) -> bool:
@@ -548,7 +550,7 @@ class Inbox:
         return True
 
     def _on_connection(self, error: NatsError) -> None:
-        if not isinstance(error, PermissionDeniedError) or self._needs in error.subject:
+        if not isinstance(error, PermissionDeniedError) or (self._needs and self._needs in error.subject):
             self._error = error
             self._arrived.set()
 
