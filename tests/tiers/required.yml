@@ -107,6 +107,7 @@ ci:
   - integration/backup/test_retention_contract.py::test_damage_is_replaced_and_pushes_out_no_intact_set[drill-1-encrypted]
   - integration/backup/test_retention_contract.py::test_a_key_that_opens_no_data_is_no_damage
   - integration/backup/test_went_back.py
+  - integration/backup/test_store_format.py::test_the_metadata_key_backs_up_and_opens_no_message
   - integration/backup/test_consistent.py::test_no_work_is_lost
   - integration/cluster/test_moves_by_steps.py::test_nothing_is_lost_on_the_way
   - integration/restore/test_missing_messages.py::test_a_purge_is_a_conflict_and_replace_undoes_it
@@ -141,5 +142,8 @@ ci:
   - unit/test_documentation.py::test_nothing_names_an_address_that_the_project_does_not_have
 
 full:
+  # Many intervals, or much data.
+  - unit/repository/test_journal.py::test_failures_other_writers_and_prunes
+  - unit/repository/test_journal.py::test_the_memory_of_a_restore_is_bounded
   # It compiles with numba many times.
   - unit/archive/test_compiled.py

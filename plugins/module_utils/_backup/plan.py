@@ -277,7 +277,7 @@ def why_full(
 
 def _ends_chain(manifest: Manifest, options: BackupOptions, previous: PreviousBackups) -> bool:
     """Whether a chain can take no further increment."""
-    if manifest.chain and manifest.chain["moments"] >= MOST_MOMENTS:
+    if manifest.chain and (manifest.chain["moments"] >= MOST_MOMENTS or previous.is_scattered(manifest)):
         return True
     return not previous.can_merge and (
         len(tails_of(manifest)) >= len(TAILS) * options.chain_share or is_too_long(manifest, options, more=1)

@@ -72,6 +72,10 @@ class PreviousBackups(abc.ABC):
     def has_increments(self, path: str) -> bool:
         """Whether the backup has incremental backups."""
 
+    def is_scattered(self, manifest: Manifest) -> bool:  # noqa: ARG002 - a directory joins its files
+        """Whether a chain lies in so many objects that a full backup should end it."""
+        return False
+
     def chain_end(self, backup: Backup) -> ChainEnd:
         """Where the next incremental backup begins. Raises FormatError and OSError."""
         manifest = t.cast("Manifest", backup.manifest)

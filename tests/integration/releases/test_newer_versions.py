@@ -23,11 +23,11 @@ SENTENCE = "has version 2 of its format, and this version of the collection read
 
 
 def make_newer(file):
-    """Make it version 2, which has a field that nobody knows yet."""
+    """Give it the next version, which has a field that nobody knows yet."""
     body = json.loads(file.read_text())
     key = next(one for one in ("version", "schema", "manifest", "set", "place") if one in body)
     assert body[key] == 1 or body[key].endswith("/1")
-    body[key] = body[key].replace("/1", "/2") if key == "schema" else 2
+    body[key] = body[key].replace("/1", "/2") if key == "schema" else 3 if key == "place" else 2
     file.unlink()  # sets share their files
     file.write_text(json.dumps({"next": [], **body}))
 
@@ -112,12 +112,13 @@ def test_places(account, tmp_path, name):
     works("jetstream_backup_copy", copy)
     (file,) = (tmp_path / "place" / "APP").glob(name)
     make_newer(file)
+    sentence = SENTENCE.replace("2", "3").replace("1", "2") if "sets" in name else SENTENCE
     before = file.read_bytes()
-    fails("jetstream_backup_copy", copy, "newer_version", SENTENCE)
+    fails("jetstream_backup_copy", copy, "newer_version", sentence)
     if not shared:
-        fails("jetstream_backup_prune", {"path": f"{copy['dest']}/APP", "keep_last": 1}, "newer_version", SENTENCE)
+        fails("jetstream_backup_prune", {"path": f"{copy['dest']}/APP", "keep_last": 1}, "newer_version", sentence)
     if "sets" in name:
-        fails("jetstream_backup_info", {"path": copy["dest"]}, "newer_version", SENTENCE)
+        fails("jetstream_backup_info", {"path": copy["dest"]}, "newer_version", sentence)
     assert file.read_bytes() == before
 
 

@@ -127,6 +127,8 @@ def held_backups(
     `manifests` reads those of some streams. `ends`: as `ends_at`.
     """
     known = {name: member.digest for name, member in chosen.streams.items()} if chosen else {}
+    if chosen and chosen.complete and known and all(_current(one, moment) for one in chosen.streams.values()):
+        return {}  # Nothing had changed by then, so damage in later sets does not matter.
     held: dict[str, BackupSet] = {}
     settled: set[str] = set()
     for one in later:

@@ -110,7 +110,8 @@ class Batch:
         joined = itertools.chain.from_iterable
         members = self._members()
         return compressed(
-            joined(pieces(name, file.offset, joined(map(self._spool.read, file.spans))) for _, file, name in members)
+            joined(pieces(name, file.offset, joined(map(self._spool.read, file.spans))) for _, file, name in members),
+            fast=bool(self.folder),
         )
 
     def stored_in(self, source: str, number: int | None = None) -> None:

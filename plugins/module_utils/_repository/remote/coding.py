@@ -17,7 +17,6 @@ from ..._store.store import MIB
 
 GZIP = b"\x1f\x8b"
 _GZIP_WINDOW = 31
-_LEVEL = 3
 
 
 @functools.lru_cache(maxsize=8)
@@ -37,9 +36,9 @@ def sealed(chunks: t.Iterable[bytes], recipients: t.Sequence[str]) -> t.Iterable
     return encrypted(chunks, recipients_of(recipients)) if recipients else chunks
 
 
-def compressed(chunks: t.Iterable[bytes]) -> t.Iterator[bytes]:
+def compressed(chunks: t.Iterable[bytes], *, fast: bool = False) -> t.Iterator[bytes]:
     """The chunks in gzip format. None of the results is empty, which encryption would take for the end."""
-    coder = zlib.compressobj(_LEVEL, wbits=_GZIP_WINDOW)
+    coder = zlib.compressobj(2 if fast else 6, wbits=_GZIP_WINDOW)
     yield from filter(None, map(coder.compress, chunks))
     yield coder.flush()
 

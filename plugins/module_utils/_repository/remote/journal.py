@@ -149,7 +149,7 @@ class Journal:
 
     def close(self) -> None:
         """End the journal at its last intact point, after a `fence`."""
-        last = dataclasses.replace(self).last_where(lambda _public: True)
+        last = next((one for one in self.backwards() if any(self.intact([one.public["base"]]))), None)
         self.updated(known=last.number if last else 0, last=last.public["name"] if last else self.first)
 
     def ends_before(self, number: int) -> bool:
@@ -203,6 +203,10 @@ class Journal:
                 if exc.error != "backup_invalid":
                     raise
 
+    def backwards(self) -> t.Iterator[Entry]:
+        """The intact entries at the end, the last one first. Damage to one reaches no further than its segment."""
+        return self.intact(range(self.end, -1, -1)[: 2 * SEGMENT])
+
     def last_where(self, holds: t.Callable[[Json], bool]) -> Entry | None:
         """Bisect for the last intact entry of which something `holds`. Most callers want the very last one."""
         low, high, middle, found = 0, self.end, self.end, None
@@ -221,7 +225,7 @@ class Journal:
         """The last point. A damaged one is listed after the last intact one, which must not pass for the newest."""
         if self.last:
             return [self.last]
-        entry = self.last_where(lambda _public: True)
+        entry = next(self.backwards(), None)
         if entry is None:
             return [self.first]
         name = entry.public["name"]
@@ -233,7 +237,9 @@ class Journal:
         if entry and entry.public["name"] == name:
             return entry
         if name in self.listed():
-            self.entry(self.end)  # raises the error that names the object
+            hint = f" To give up all its points, delete {set_key(self.account, self.first)}." if self.last else ""
+            text = damaged(f"{self.store.place}: the end of a continuous backup, {self.key(self.end)},").message
+            raise StoreError(text + hint, error="backup_invalid")
         return None
 
     def around(self, moment: datetime.datetime) -> t.Iterator[Entry]:

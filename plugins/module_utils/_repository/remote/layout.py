@@ -392,6 +392,19 @@ def set_names(store: Store, account: str) -> list[str]:
     return Catalog(store, account).names()
 
 
+def newest_first(store: Store, account: str) -> t.Iterator[str]:
+    """The sets to try in turn. The last point of a journal is followed by those at its recent checkpoints."""
+    catalog = Catalog(store, account)
+    for name in reversed(catalog.names()):
+        yield name
+        journal = catalog.journals.get(max(one for one in catalog.objects if one <= name))
+        tried = None
+        for entry in journal.backwards() if journal else ():
+            if entry.public["name"] < name and (tried is None or entry.number <= tried):
+                yield entry.public["name"]
+                tried = entry.public["checkpoint"]
+
+
 def stop_journal(store: Store, account: str) -> int:
     """Send a continuous backup to wait for the lock that the caller holds. Returns the number of the next entry."""
     journal = Catalog(store, account).newest_journal()

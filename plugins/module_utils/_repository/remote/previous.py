@@ -9,6 +9,7 @@ from __future__ import annotations
 import itertools
 import os
 import typing as t
+import zlib
 
 from ..._base.directories import remove_path
 from ..._base.files import DATA, read_pieces
@@ -23,13 +24,16 @@ from ..manifest import FileDigest, Manifest, in_chain, tails_of
 from ..writer import Increment, PreviousBackups
 from .batch import Batch
 
+# A slow stream would otherwise keep the packs of all streams for weeks, and its restore would download them.
+_MOST_PACKS = 40_000
+
 
 class StoredBackups(PreviousBackups):
     """The backups of the newest set. Increments of up to `batched` bytes go into `batch`."""
 
     can_merge = False
     # An upload costs more than a local write, so the limit is lower than in a directory.
-    small_stream = 64 << 10
+    small_stream = 8 << 10
 
     def __init__(self, batch: Batch, batched: int) -> None:
         self._batch, self._batched = batch, batched
@@ -74,6 +78,11 @@ class StoredBackups(PreviousBackups):
     def has_increments(self, path: str) -> bool:
         manifest = self.manifests.get(os.path.basename(path))
         return bool(manifest and manifest.chain)
+
+    def is_scattered(self, manifest: Manifest) -> bool:
+        packs = sum(where.numbers.count for one in manifest.files if (where := self._batch.packed.get(one.sha256)))
+        # The streams of an account must not all be due in one interval.
+        return packs > _MOST_PACKS - zlib.crc32(manifest.stream.encode()) % (_MOST_PACKS // 2)
 
     def extend(
         self, backup: Backup, increment: Increment, stage: str, describe: t.Callable[[tuple[FileDigest, ...]], Manifest]

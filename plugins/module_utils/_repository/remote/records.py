@@ -112,6 +112,8 @@ class PrivateRecords(Records):
 def rekey_records(store: Store, account: str, recipients: t.Sequence[str], identities: list[t.Any]) -> None:
     """Encrypt for `recipients` those private records of an account and of its cluster that `identities` open."""
     _rekey(store, account, recipients, identities)
+    if "/" in account:
+        return  # Safety backups have no metadata recipients, and the cluster state must keep its own.
     try:
         _rekey(store, CLUSTER_RECORDS, recipients, identities)
     except StoreError as exc:

@@ -247,10 +247,15 @@ def set_heads(store: Store, account: str, around: datetime.datetime | None = Non
     near = list(journals)[max(earlier - 2, 0) : earlier + 1]
 
     def points(journal: Journal) -> list[layout.SetHead]:
-        # Damage at the end must not keep a restore from the points before it.
-        last = journal.last_where(lambda _public: True) if around else journal.entry(journal.end)
+        last = next(journal.backwards(), None)
         entries = filter(None, [*(journal.around(around) if around and journal.first in near else ()), last])
-        return [layout.head_of(journal, one) for one in entries]
+        found = [layout.head_of(journal, one) for one in entries]
+        if last is None or last.number != journal.end:
+            # Only opening a damaged point fails, so that those before it can be chosen.
+            known = found[-1] if found else layout.head_of(journal, journal.entry(journal.end))
+            after = max(known.finished_at, known.checked or known.finished_at, key=parse_moment)
+            found.append(dataclasses.replace(known, name=journal.listed()[-1], finished_at=after, complete=False))
+        return found
 
     def head(item: tuple[str, Stored]) -> layout.SetHead | None:
         name, one = item

@@ -38,7 +38,7 @@ from .inherited import CLOSED, Heir
 from .listing import StoredData
 from .marks import Mark, using, writing
 from .outline import Outlines
-from .ownership import moment_after, require_unused
+from .ownership import moment_after, readable_set, require_unused
 from .packs import Packed, Spool
 from .points import Points
 from .previous import StoredBackups
@@ -128,6 +128,10 @@ class StoreWriter(SetWriter):
             self._sets[last.name] = last
             merge_log.copy_all(PublicRecords(store, account), path)
             protected = {name for one in last.about.vanished.values() for name in one.sets}
+            # After damage at the end of a journal, an unlisted point can be the last one with a stream.
+            unlisted = (name for name in protected - self._sets.keys() if readable_set(store, account, name))
+            self._sets.update({name: BackupSet(name, os.path.join(path, name)) for name in unlisted})
+            self._sets = dict(sorted(self._sets.items()))
             for name in protected.intersection(self._sets) - {last.name}:
                 # If it cannot be opened, nobody learns that its streams are back. So it stays.
                 with contextlib.suppress(StoreError, InvalidBackupError):
@@ -139,7 +143,7 @@ class StoreWriter(SetWriter):
 
     def _open_newest(self) -> BackupSet | None:
         """The set to compare with. Notes which of its backups the next set can share."""
-        for name in reversed(self._sets):
+        for name in layout.newest_first(self._store, self._account):
             try:
                 about = layout.read_set(self._store, self._account, name)
                 if about.recipients and not self._copies.recipients:
@@ -253,7 +257,7 @@ class StoreWriter(SetWriter):
     def _packs(self, file: Content, manifest: Manifest) -> bool:
         """Take a file unless it is stored as it is. A full backup is, so that other tools can restore it."""
         if file.digest.name in TAILS:
-            self._batch.packed[file.digest.sha256] = Packed(self._send_pack(compressed(file.chunks())))
+            self._batch.packed[file.digest.sha256] = Packed(self._send_pack(compressed(file.chunks(), fast=True)))
         elif manifest.chain and layout.is_document(file.digest):
             self._batch.add_inline(file.digest.name, b"".join(file.chunks()))
         else:
