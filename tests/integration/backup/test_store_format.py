@@ -220,7 +220,7 @@ def test_every_reader_takes_a_journal_and_a_lost_pack_spares_earlier_points(job)
     job.archive()
     for which in ({}, {"set": point}):
         assert len(job.run("backup_info", verify="full", **which)["backups"]) == 2
-        job.run("backup_drill", **which)
+        assert job.run("backup_drill", server_binary=str(job.server.program), **which)["passed"]
     job.run("backup_fetch", source=job.where["path"], path=str(job.home / "back"))
     assert rounds.info(job.home / "back", "full")["valid"]
     for path in job.objects().keys() - before.keys():

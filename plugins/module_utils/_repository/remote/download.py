@@ -141,6 +141,7 @@ class _Done(t.NamedTuple):
 def _fetch(source: Source, index: layout.Index, path: str, parallel: int, *, check: bool) -> _Done:
     """Fetch the streams of `index` that are missing here, or damaged."""
     store, account, about = source.store, source.account, source.about
+    source.require_data_key()
     source.sizes = layout.stored_data(store, account)
     final = os.path.join(path, about.name)
     arriving, local = parse(index.set_file.encode(), set_path(final)), listed_sets(path)
