@@ -31,10 +31,10 @@ from .._restore.model import RestoreOptions
 from .._restore.send import Upload
 from .._sandbox.drill import Drill, DrillOptions, DrillRun
 from .argspec import OPENS, PROGRESS, ArgumentSpec, named, positive
-from .backup_info import all_backups, real_directory
+from .backup_info import all_backups, real_directory, select
 from .module import Context, Outcome
 from .shared import sentences
-from .shared.sets import Selection, account_directories, chosen_backups, membership, select
+from .shared.sets import Selection, account_directories, chosen_backups, membership
 
 DRILL = ArgumentSpec(
     {

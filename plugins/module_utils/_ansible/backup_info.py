@@ -12,6 +12,7 @@ import typing as t
 
 from .._base.lookup import is_dir
 from .._base.notes import Note
+from .._base.paths import is_address
 from .._base.text import count
 from .._base.threads import in_thread
 from .._nats.errors import OptionsError
@@ -37,7 +38,6 @@ from .shared.sets import (
     describe,
     membership,
     newest_backups,
-    select,
     sets_json,
 )
 
@@ -94,6 +94,19 @@ def _info(context: Context, stop: t.Callable[[], bool]) -> Outcome:
     if closed := [one for one in found.lost if one.cause == "set_unusable"]:
         sentence = f"{count(len(closed), 'set')} in {path} cannot be opened. {closed[0]}"
     return Outcome(False, values, warnings=tuple(warnings), sentence=sentence)
+
+
+def select(params: t.Mapping[str, t.Any], in_directory: t.Callable[..., Selection], *, write: bool) -> Selection:
+    """What info or a drill is to read. `write`: results are recorded. Raises OptionsError, PathError, StoreError."""
+    if params["set"] and params["before"]:
+        raise OptionsError("set and before exclude each other: name a set, or a moment.")
+    if is_address(params["path"]):
+        from .shared.place_info import in_store  # noqa: PLC0415  only stores need its libraries, which load slowly
+
+        return in_store(params, write=write and not params["as_of"])
+    if params["as_of"]:
+        raise OptionsError("as_of needs the address of an S3 bucket that keeps versions. For a directory, use before.")
+    return in_directory(params, write=write)
 
 
 def _in_directory(params: t.Mapping[str, t.Any], *, write: bool) -> Selection:

@@ -37,7 +37,7 @@ from .sets import Selection, member_json, set_json
 
 
 def in_store(params: t.Mapping[str, t.Any], *, write: bool) -> Selection:
-    """See `select`. Only `set`, `before` and `verify` open sets."""
+    """See `backup_info.select`. Only `set`, `before` and `verify` open sets."""
     store, accounts = accounts_at(params["path"], params)
     reader, data = StoreReader(store, write=write), params["verify"] != "none"
     found = Selection(params["path"].rstrip("/"), reader, opened=bool(data or params["set"] or params["before"]))

@@ -14,9 +14,8 @@ import typing as t
 from ..._base.files import UnreadableError
 from ..._base.lookup import names_in, subdirectories
 from ..._base.notes import Note
-from ..._base.paths import account_of, is_address
+from ..._base.paths import account_of
 from ..._base.times import with_both_names
-from ..._nats.errors import OptionsError
 from ..._nats.model import Json
 from ..._repository.checks.backup import Backup, problems_json
 from ..._repository.checks.reader import BackupReader
@@ -57,19 +56,6 @@ class Selection:
     lost: list[Note] = dataclasses.field(default_factory=list)
     warnings: list[Note] = dataclasses.field(default_factory=list)
     opened: bool = True
-
-
-def select(params: t.Mapping[str, t.Any], in_directory: t.Callable[..., Selection], *, write: bool) -> Selection:
-    """What info or a drill is to read. `write`: results are recorded. Raises OptionsError, PathError, StoreError."""
-    if params["set"] and params["before"]:
-        raise OptionsError("set and before exclude each other: name a set, or a moment.")
-    if is_address(params["path"]):
-        from .place_info import in_store  # noqa: PLC0415  only stores need its libraries, which load slowly
-
-        return in_store(params, write=write and not params["as_of"])
-    if params["as_of"]:
-        raise OptionsError("as_of needs the address of an S3 bucket that keeps versions. For a directory, use before.")
-    return in_directory(params, write=write)
 
 
 def account_directories(path: str, *, skip_unreadable: bool = False) -> list[str]:
