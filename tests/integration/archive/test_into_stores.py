@@ -105,23 +105,28 @@ def test_a_killed_job_is_continued_and_each_point_in_time_restores(jobs: Jobs) -
         jobs.restores(picture, before=moment)
 
 
-def test_the_playbook_finds_its_entry(jobs: Jobs) -> None:
+def test_the_playbook_finds_its_entry_and_needs_only_a_metadata_key(jobs: Jobs) -> None:
     repository = jobs.where["path"].removesuffix("/APP")
+    key = pyrage.x25519.Identity.generate()
+    (jobs.home / "metadata-key").write_text(str(key))
+    keys = {"recipients": jobs.recipients, "metadata_recipients": [str(key.to_public())]}
+    jobs.run("account_backup", sets=True, **keys)
+    publish(jobs.server, "ORDERS.a", b"3")
     variables = {
         "jetstream_accounts": [{"name": "APP", **jobs.server.connection()}],
         "jetstream_repository": repository,
         "jetstream_copies": [
             {"dest": f"{repository}-other"},
-            {"dest": f"{repository}/", "recipients": jobs.recipients},
+            {"dest": f"{repository}/", **keys},
         ],
-        "jetstream_identity_file": jobs.where["identity_file"],
+        "jetstream_identity_file": str(jobs.home / "metadata-key"),
         "jetstream_reports": str(jobs.home / "reports"),
         "archive_duration": 0.01,
     }
     played = play(
         [{"ansible.builtin.include_role": {"name": "natsops.jetstream.archive"}}], "-e", json.dumps(variables)
     )
-    assert "Followed 2 streams" in played.output, played.output
+    assert "1 increment, 1 message" in played.output, played.output
     assert not any(b"ORDERS" in one.read_bytes() for one in (jobs.home / "store").rglob("*") if one.is_file())
     jobs.restores()
 
