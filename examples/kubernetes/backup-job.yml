@@ -8,16 +8,6 @@ items:
     metadata:
       name: nats-backup
     automountServiceAccountToken: false
-  # The newest sets, so that a run transfers only what has changed, and the last picture.
-  - apiVersion: v1
-    kind: PersistentVolumeClaim
-    metadata:
-      name: nats-backup
-    spec:
-      accessModes: [ReadWriteOnce]
-      resources:
-        requests:
-          storage: 50Gi
   - apiVersion: batch/v1
     kind: CronJob
     metadata:
@@ -37,13 +27,12 @@ items:
                 runAsNonRoot: true
                 runAsUser: 1000
                 fsGroup: 1000
-                fsGroupChangePolicy: OnRootMismatch
                 seccompProfile:
                   type: RuntimeDefault
               containers:
                 - name: backup
                   image: registry.example.net/jetstream-ee:1
-                  # The picture that assess takes shows later what a lost disk held.
+                  # The cluster state that assess saves shows later what a lost disk held.
                   args: [ansible-playbook, -i, /etc/natsops/inventory.yml, natsops.jetstream.backup, natsops.jetstream.assess]
                   env:
                     - name: NATS_URL
@@ -63,12 +52,11 @@ items:
                   volumeMounts:
                     - name: inventory
                       mountPath: /etc/natsops
-                    - name: backups
-                      mountPath: /var/backups/nats
+                    - name: staging
+                      mountPath: /tmp
               volumes:
                 - name: inventory
                   configMap:
                     name: nats-backup
-                - name: backups
-                  persistentVolumeClaim:
-                    claimName: nats-backup
+                - name: staging
+                  emptyDir: {}

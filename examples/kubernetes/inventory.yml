@@ -5,8 +5,6 @@ all:
       ansible_connection: local
       ansible_python_interpreter: "{{ ansible_playbook_python }}"
   vars:
-    jetstream_repository: /var/backups/nats/sets
-    jetstream_reports: /var/backups/nats/reports
     jetstream_system:
       servers: ["{{ lookup('ansible.builtin.env', 'NATS_URL') }}"]
       user: sys
@@ -16,10 +14,13 @@ all:
       - name: $G
         servers: "{{ jetstream_system.servers }}"
     # The keys are in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
-    jetstream_copies:
-      - dest: s3://backups/nats
-        store:
-          endpoint: https://s3.example.net:9000
+    jetstream_repository: s3://backups/nats
+    jetstream_store:
+      endpoint: https://s3.example.net:9000
+    # No later run needs these. Each report is also in the log of its pod.
+    jetstream_reports: /tmp/natsops/reports
+    jetstream_fetch_path: /tmp/natsops/fetched
+    backup_mode: auto
     backup_keep:
       last: 24
       days: 14

@@ -107,3 +107,14 @@ options:
         description: Seconds to wait for the answer to one request.
         type: float
 """
+
+    SAFETY = r"""
+options:
+  repository:
+    description:
+      - Address of the account's backups in an object store, such as V(s3://bucket/prefix/APP).
+      - It takes the backups of replaced streams unless a directory is set for them, so any host can finish a killed run.
+        With read-only credentials, they go to the default directory, with a warning.
+    type: str
+    version_added: 1.2.0
+"""

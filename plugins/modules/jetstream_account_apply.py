@@ -59,6 +59,7 @@ options:
     description:
       - Directory for backups of streams before they are deleted, on the host that runs the module. With O(prune), streams
         are backed up only if this is set.
+      - It can also be an address, like O(repository).
       - With O(recreate=backup), the default is that of M(natsops.jetstream.jetstream_stream).
     type: path
   force:
@@ -79,6 +80,9 @@ extends_documentation_fragment:
   - natsops.jetstream.progress
   - natsops.jetstream.result
   - natsops.jetstream.connection
+  - natsops.jetstream.store
+  - natsops.jetstream.store.safety
+  - natsops.jetstream.identity
   - natsops.jetstream.attributes
   - natsops.jetstream.attributes.actiongroup
 attributes:

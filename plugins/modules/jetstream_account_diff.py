@@ -20,7 +20,7 @@ options:
   backup:
     description:
       - A backup of the account instead of the live one. It is a directory with sets, one set, or a directory with backups
-        of streams.
+        of streams. It can also be an address such as V(s3://bucket/prefix/APP).
     type: path
   set:
     description: The set in O(backup), by name. By default it is the newest one.
@@ -35,6 +35,8 @@ extends_documentation_fragment:
   - natsops.jetstream.result
   - natsops.jetstream.declared
   - natsops.jetstream.connection
+  - natsops.jetstream.store
+  - natsops.jetstream.identity
   - natsops.jetstream.attributes
   - natsops.jetstream.attributes.actiongroup
 attributes:

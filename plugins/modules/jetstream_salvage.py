@@ -26,7 +26,10 @@ options:
     type: path
     required: true
   path:
-    description: Directory for the backups. It gets one directory for each account.
+    description:
+      - Directory for the backups. It gets one directory for each account.
+      - In an object store, give C(<repository>/.salvage/<name>). Each account gets a backup set there, encrypted like
+        the repository. The temporary directory needs twice the size of the streams.
     type: path
     required: true
   server_binary:
@@ -71,6 +74,8 @@ options:
     default: false
 extends_documentation_fragment:
   - natsops.jetstream.progress
+  - natsops.jetstream.store
+  - natsops.jetstream.identity
   - natsops.jetstream.result
   - natsops.jetstream.attributes
 attributes:

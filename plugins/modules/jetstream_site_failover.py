@@ -50,6 +50,9 @@ extends_documentation_fragment:
   - natsops.jetstream.progress
   - natsops.jetstream.result
   - natsops.jetstream.connection
+  - natsops.jetstream.store
+  - natsops.jetstream.store.safety
+  - natsops.jetstream.identity
   - natsops.jetstream.attributes
   - natsops.jetstream.attributes.actiongroup
 attributes:

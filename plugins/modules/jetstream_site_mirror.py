@@ -54,6 +54,7 @@ options:
     description:
       - Directory of a backup, on the host that runs the module. It can have sets of an account, one set, or one stream.
         New mirrors begin with this backup, and copy only newer messages over the link.
+      - It can also be an address such as V(s3://bucket/prefix/APP). Then the newest set counts.
       - The module uses a backup only if its last message is still the origin's. Otherwise the mirror copies everything,
         and a warning says why.
     type: path
@@ -69,6 +70,8 @@ extends_documentation_fragment:
   - natsops.jetstream.progress
   - natsops.jetstream.result
   - natsops.jetstream.connection
+  - natsops.jetstream.store
+  - natsops.jetstream.identity
   - natsops.jetstream.attributes
   - natsops.jetstream.attributes.actiongroup
 attributes:

@@ -28,6 +28,8 @@ options:
     description:
       - Directory of the backup. The module creates it if needed, with mode 0700. Files in it have mode 0600.
       - It must be empty, or contain a backup of the same stream. It must not be a symbolic link.
+      - An address such as V(s3://bucket/prefix/APP/safety) adds a safety backup to the repository of that account. It is
+        in no backup set, and each run adds one.
     type: path
     required: true
 extends_documentation_fragment:
@@ -35,6 +37,8 @@ extends_documentation_fragment:
   - natsops.jetstream.warnings
   - natsops.jetstream.backup
   - natsops.jetstream.connection
+  - natsops.jetstream.store
+  - natsops.jetstream.identity
   - natsops.jetstream.attributes
   - natsops.jetstream.attributes.actiongroup
 attributes:

@@ -40,7 +40,7 @@ def test_the_example(install, plane, tmp_path):
         login, folder = store.options, shutil.copytree(EXAMPLE, tmp_path / "example")
         here = {
             "https://s3.example.net:9000": login["endpoint"],
-            "/var/backups/nats/": f"{tmp_path}/backups/",
+            "/tmp/natsops/": f"{tmp_path}/staging/",
             "-n nats ": f"-n {pods.namespace} ",
             "namespace: nats": f"namespace: {pods.namespace}",
             "{{ ansible_playbook_python }}": str(programs.VENV / "bin" / "python"),
@@ -66,9 +66,10 @@ def test_the_example(install, plane, tmp_path):
         (job,) = wait_for(lambda: [one for name, one in pods.objects("pods").items() if "backup" in name], 60, "a job")
         assert not [one for one in job["spec"]["volumes"] if "projected" in one], "it has a token"
         command = " ".join(job["spec"]["containers"][0]["args"]).replace("/etc/natsops/", "")
-        # The job's image has the libraries for S3, as the environment of the tests has.
-        assert "All is well" in shell(f"{command} -e ansible_python_interpreter={sys.executable}")
+        assert "All is well" in shell(command)
         assert store.client().list_objects_v2(Bucket="backups")["KeyCount"] > 0
+        shutil.rmtree(tmp_path / "staging")
+        shell(commands("kubectl -n nats apply -f repair-pod.yml"))
         assert "All is well" in shell(commands("ansible-playbook -i inventory.yml -e @repair.yml"))
         plane.kubectl("-n", pods.namespace, "create", "deployment", "nack", "--image=nack")
         assert app.api("STREAM.DELETE.A")["success"]

@@ -32,7 +32,7 @@ def sources() -> dict[Path, tuple[str, str]]:
     demo = f"ansible-core=={cores.CORES[DEMO].version}\n-r {RUNTIME}\nobstore\npyrage\n"
     locks[LOCKS / "demo.txt"] = (demo, "3.11")
     # The package ansible is here for its collection kubernetes.core.
-    locks[LOCKS / "kubernetes.txt"] = (f"ansible=={ANSIBLE}\nkubernetes\n-r {RUNTIME}\n", "3.11")
+    locks[LOCKS / "kubernetes.txt"] = (f"ansible=={ANSIBLE}\nkubernetes\nobstore\n-r {RUNTIME}\n", "3.11")
     newest = cores.CORES[cores.OLDEST_AND_NEWEST[1]]
     image = f"ansible-core=={newest.version}\n-r {RUNTIME.with_name('ee-requirements.txt')}\n"
     locks[LOCKS / "ee.txt"] = (image, newest.oldest_python)

@@ -11,6 +11,7 @@ import json
 import typing as t
 
 from .._base.notes import Note
+from .._base.paths import is_address
 from .._base.text import and_more, count, listing
 from .._declared.apply.account import AccountPlan, Done, carry_out, plan_account
 from .._declared.apply.model import ApplyError, ConsumerPlan, StreamPlan, lost_json
@@ -20,11 +21,13 @@ from .._declared.export import FoundStream, consumer_words, exported_stream
 from .._nats.model import Json
 from .._nats.normal import difference
 from .._nats.session import Session
+from .._restore.safety_root import SafetyRoot
 from .account_diff import DECLARED, declared_account
 from .account_export import CHOSEN, chooser, chosen_account
 from .argspec import PROGRESS, ArgumentSpec, named
 from .module import Context, Outcome
 from .shared.declared import DESIRED, rules_of
+from .shared.safety import SAFETY, with_safety
 
 ACCOUNT_APPLY = ArgumentSpec(
     {
@@ -34,6 +37,7 @@ ACCOUNT_APPLY = ArgumentSpec(
         "prune_confirm": {"type": "str"},
         "plan_ids": {"type": "list", "elements": "str"},
         **{name: DESIRED[name] for name in ("allow_data_loss", "recreate", "backup_path", "force", "wait_timeout")},
+        **SAFETY,
         **PROGRESS,
     },
     mutually_exclusive=(("path", "declared"),),
@@ -44,10 +48,17 @@ _MOST = 10
 
 async def account_apply(context: Context) -> Outcome:
     """The work of jetstream_account_apply."""
+    params, path = context.params, context.params["backup_path"]
+    if path and is_address(path):
+        params, path = {**params, "repository": path}, None
+    return await with_safety(params, path, lambda root: _apply(context, root))
+
+
+async def _apply(context: Context, root: SafetyRoot) -> Outcome:
     params = context.params
     named(params)
     declared = declared_account(params["path"], params["declared"])
-    rules = rules_of({**params, "purge_unset": False})
+    rules = rules_of({**params, "purge_unset": False}, root)
     async with Session(context.connection) as session:
         selector, live = await chosen_account(session, params, declared.streams)
         declared = declared.only(chooser(selector))

@@ -19,7 +19,7 @@ from .._nats.session import Session
 from .._repository.errors import BackupError
 from .._repository.local.directory import normal_path
 from .account_export import CHOSEN, chooser, chosen_account
-from .argspec import ArgumentSpec, named
+from .argspec import OPENS, ArgumentSpec, named
 from .module import Context, Outcome
 
 #: Where the declared account is.
@@ -32,6 +32,7 @@ ACCOUNT_DIFF = ArgumentSpec(
         "set": {"type": "str"},
         "fail_on": {"type": "list", "elements": "str", "choices": list(KINDS), "default": []},
         **CHOSEN,
+        **OPENS,
     },
     mutually_exclusive=(("path", "declared"),),
     required_one_of=(("path", "declared"),),
@@ -60,7 +61,7 @@ async def account_diff(context: Context) -> Outcome:
         from .shared.backup_account import backup_account  # noqa: PLC0415  it loads slowly
 
         backup = await asyncio.get_running_loop().run_in_executor(
-            None, backup_account, params["backup"], params["set"] or "", streams, params["exclude"], declared.streams
+            None, backup_account, params, streams, declared.streams
         )
         selector = backup.selector
         declared = declared.only(chooser(selector))

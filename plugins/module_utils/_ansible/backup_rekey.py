@@ -16,7 +16,7 @@ from .._repository.remote.safety import safety_prefixes
 from .._store.place import StoreError
 from .argspec import OPENS, PROGRESS, ArgumentSpec
 from .module import Context, Outcome
-from .shared.places import account_at, keys, parallel_of, public_keys
+from .shared.places import account_at, keys, parallel_of, public_keys, salvage_prefixes
 from .shared.sentences import rekey_sentence
 
 BACKUP_REKEY = ArgumentSpec(
@@ -53,11 +53,11 @@ def _rekey(context: Context) -> Outcome:
         return done
 
     done = [rekey_sets(account, **recipients)]
-    for prefix in sorted(safety_prefixes(store, account)):
+    for prefix in sorted(safety_prefixes(store, account) | salvage_prefixes(store, account)):
         try:
             done.append(rekey_sets(prefix, recipients=recipients["recipients"]))
         except StoreError as exc:
-            text = f"The safety backups in {store.place}/{prefix} keep their old keys. {exc.message}"
+            text = f"The backups in {store.place}/{prefix} keep their old keys. {exc.message}"
             done.append(Rekeyed((), 0, 0, StoreError(text, error=exc.error)))
     removed, postponed = any(one[0] for one in removals), any(one[1] for one in removals)
     values: Json = {"path": path, "sets": list(done[0].sets)}

@@ -10,6 +10,7 @@ import asyncio
 import dataclasses
 import typing as t
 
+from .._base.paths import SALVAGED, is_address, main_repository
 from .._base.text import listing
 from .._nats.errors import OptionsError
 from .._repository.errors import BackupError
@@ -17,6 +18,8 @@ from .._repository.local.directory import normal_path
 from .._repository.results import result_json
 from .._repository.selection import Selector
 from .._sandbox.salvage import (
+    Destination,
+    RepositoryDestination,
     Salvaged,
     SalvageOptions,
     Stored,
@@ -29,8 +32,9 @@ from .._sandbox.salvage import (
     with_replicas_known,
 )
 from .._sandbox.server import ServerError, find_program, program_version
-from .argspec import PROGRESS, ArgumentSpec, named, positive
+from .argspec import OPENS, PROGRESS, ArgumentSpec, named, positive
 from .module import Context, Outcome
+from .shared.repository import open_repository
 from .shared.sentences import backup_sentence
 
 SALVAGE = ArgumentSpec(
@@ -44,6 +48,7 @@ SALVAGE = ArgumentSpec(
         "cipher": {"type": "str", "choices": ["chachapoly", "aes"], "default": "chachapoly"},
         "start_timeout": {"type": "float", "default": 120.0},
         "replicated": {"type": "bool", "default": False},
+        **OPENS,
         **PROGRESS,
     }
 )
@@ -51,6 +56,22 @@ SALVAGE = ArgumentSpec(
 
 async def salvage_store(context: Context) -> Outcome:
     """The work of jetstream_salvage."""
+    params, path = context.params, context.params["path"]
+    if not is_address(path):
+        return await _salvage(context, Destination(normal_path(path)))
+    from .._repository.remote.outline import scratch_account  # noqa: PLC0415  it loads slowly
+
+    if main_repository(path) == path.rstrip("/"):
+        raise OptionsError(
+            f"In an object store, path must be <repository>/{SALVAGED}/<name>. Elsewhere, the salvaged streams would"
+            " count as the newest backup of their account."
+        )
+    with scratch_account("", "salvage") as scratch:
+        into = RepositoryDestination(path.rstrip("/"), f"{scratch}/store", lambda one: open_repository(one, params))
+        return await _salvage(context, into)
+
+
+async def _salvage(context: Context, into: Destination) -> Outcome:
     params = context.params
     positive(params, "start_timeout")
     names = {str(key): str(value) for key, value in params["account_names"].items()}
@@ -65,7 +86,7 @@ async def salvage_store(context: Context) -> Outcome:
         start_timeout=params["start_timeout"],
         replicated=params["replicated"],
     )
-    root, path = store_root(normal_path(params["store_dir"])), normal_path(params["path"])
+    root, path = store_root(normal_path(params["store_dir"])), into.path
     if (path + "/").startswith(root + "/"):
         raise OptionsError(f"path {path} is inside of the store, which is not to be written to. Give another one.")
     try:
@@ -80,7 +101,7 @@ async def salvage_store(context: Context) -> Outcome:
         if not stored:
             raise BackupError(f"There is no stream in {root}.", error="store_invalid")
         _require_key(root, wanted, options)
-        results = await (plan_salvage if context.check_mode else salvage)(root, path, wanted, options)
+        results = await (plan_salvage if context.check_mode else salvage)(root, into, wanted, options)
     except ServerError as exc:
         raise BackupError(exc.message, error=exc.error) from exc
     streams = _planned(wanted, results, options) if context.check_mode else [_done(one) for one in results]

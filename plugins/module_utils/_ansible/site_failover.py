@@ -13,7 +13,7 @@ from .._base.text import count, duration, is_or_are, moment
 from .._nats.errors import ApiError, NatsError
 from .._nats.options import Options
 from .._nats.session import Session
-from .._repository.local.directory import normal_path
+from .._restore.safety_root import SafetyRoot
 from .._sites.errors import PromotionError, SiteError
 from .._sites.liveness import OtherSite, ways_to
 from .._sites.members import SiteBucket, domain_apart, find_members
@@ -22,6 +22,7 @@ from .._sites.promotion.result import Promoted, all_warnings
 from .argspec import PROGRESS, ArgumentSpec, positive
 from .module import Context, Outcome
 from .shared.restore import RESTORE
+from .shared.safety import SAFETY, with_safety
 from .shared.site import ORIGIN, origin_connection
 
 _RESCUE = (
@@ -35,6 +36,7 @@ FAILOVER = ORIGIN.merge(
             "wait": {"type": "float", "default": 10.0},
             "catch_up_timeout": {"type": "float", "default": 60.0},
             "safety_path": RESTORE["safety_path"],
+            **SAFETY,
             **PROGRESS,
         }
     )
@@ -43,13 +45,17 @@ FAILOVER = ORIGIN.merge(
 
 async def failover(context: Context) -> Outcome:
     """`jetstream_site_failover`."""
+    return await with_safety(context.params, context.params["safety_path"], lambda root: _failover(context, root))
+
+
+async def _failover(context: Context, root: SafetyRoot) -> Outcome:
     params = context.params
     positive(params, "wait", "catch_up_timeout")
     options = FailoverOptions(
         confirm=params["confirm"] or "",
         wait=params["wait"],
         catch_up=params["catch_up_timeout"],
-        root=normal_path(params["safety_path"]) if params["safety_path"] else "",
+        root=root,
     )
     origin = origin_connection(params)
     async with _this_site(context.connection) as session:

@@ -11,20 +11,23 @@ import dataclasses
 import typing as t
 
 from .._base.notes import Note
+from .._base.paths import is_address
 from .._base.text import count
 from .._nats.errors import OptionsError
 from .._nats.session import Session
 from .._repository.local.directory import normal_path
+from .._repository.repository import Repository
 from .._repository.selection import Selector
 from .._sites.errors import SiteError
 from .._sites.members import SiteBucket
 from .._sites.mirrors.config import NOT_COPIED, Choices, Link
-from .._sites.mirrors.create import Mirrored, Mirroring, Seeds, Wanted, wait_until_heard
+from .._sites.mirrors.create import Mirrored, Mirroring, RepositorySeeds, Seeds, Wanted, wait_until_heard
 from .._sites.mirrors.reach import Reach, unreachable
 from .._sites.mirrors.sync import Carried, carry_first
 from .._sites.mirrors.unmirrored import remember_choice
-from .argspec import PLACEMENT, PROGRESS, ArgumentSpec, positive
+from .argspec import OPENS, PLACEMENT, PROGRESS, ArgumentSpec, positive
 from .module import Context, Outcome
+from .shared.repository import in_repository
 from .shared.sentences import stream_count
 from .shared.site import SITE, link_of, origin_connection, own_streams
 
@@ -36,6 +39,7 @@ MIRROR = SITE.merge(
             "config": {"type": "dict", "default": {}},
             "seed": {"type": "path"},
             "wait_timeout": {"type": "float", "default": 30.0},
+            **OPENS,
             **PROGRESS,
         }
     )
@@ -65,6 +69,12 @@ def _require_other_names(link: Link, name_format: str) -> None:
 
 async def mirror(context: Context) -> Outcome:
     """`jetstream_site_mirror`."""
+    if is_address(seed := context.params["seed"] or ""):
+        return await in_repository(seed, context.params, lambda repository: _mirror(context, repository))
+    return await _mirror(context, None)
+
+
+async def _mirror(context: Context, repository: Repository | None) -> Outcome:
     params = context.params
     positive(params, "wait_timeout")
     link, choices, origin = link_of(params), _choices(params), origin_connection(params)
@@ -77,9 +87,14 @@ async def mirror(context: Context) -> Outcome:
             choices = dataclasses.replace(choices, placement={"cluster": js.connection.info.get("cluster")})
         wanted = Wanted(params["streams"], params["exclude"], params["name_format"], link, choices, ignored)
         bucket = SiteBucket(js, params["bucket"])
-        seeds = None
-        if params["seed"]:
-            seeds = Seeds(normal_path(params["seed"]), parallel=js.line.parallel_restores(js.clustered))
+        seeds: Seeds | None = None
+        parallel = js.line.parallel_restores(js.clustered)
+        if repository:
+            seeds = RepositorySeeds(
+                repository, await asyncio.to_thread(repository.open_set, "latest"), parallel=parallel
+            )
+        elif params["seed"]:
+            seeds = Seeds(normal_path(params["seed"]), parallel=parallel)
         async with Reach(js, origin, link.api) as reach:
             there = reach.require()
             mirroring = Mirroring(session, there, wanted, seeds)

@@ -11,12 +11,14 @@ import typing as t
 from .._base.notes import Note
 from .._base.text import count, duration, listing
 from .._nats.errors import OptionsError
+from .._restore.safety_root import SafetyRoot
 from .._sites.errors import PromotionError
 from .._sites.notes import about
 from .._sites.promotion.rejoin import Rejoin, Rejoined, check_target
 from .argspec import ArgumentSpec
 from .module import Context, Outcome
 from .shared.demotion import DEMOTION, both_sites
+from .shared.safety import with_safety
 from .shared.site import ORIGIN
 
 REJOIN = ORIGIN.merge(ArgumentSpec({"republish_to": {"type": "str"}, **DEMOTION}))
@@ -24,10 +26,14 @@ REJOIN = ORIGIN.merge(ArgumentSpec({"republish_to": {"type": "str"}, **DEMOTION}
 
 async def rejoin(context: Context) -> Outcome:
     """`jetstream_site_rejoin`."""
+    return await with_safety(context.params, context.params["safety_path"], lambda root: _rejoin(context, root))
+
+
+async def _rejoin(context: Context, root: SafetyRoot) -> Outcome:
     target = context.params["republish_to"] or ""
     if target:
         check_target(target)
-    async with both_sites(context) as both:
+    async with both_sites(context, root) as both:
         members = [one for one in both.members if one.promoted or one.handed_back]
         work = Rejoin(both.here, both.there, both.demotion, target)
         results = await work.run(members, check=context.check_mode)

@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import contextlib
 import dataclasses
 import functools
@@ -14,9 +15,10 @@ import os
 import typing as t
 
 from .._backup.account import AccountBackup, AccountOptions
+from .._backup.sets import SetBackup
 from .._base.directories import copy_tree, lacking_room, remove_path, temporary_directory
 from .._base.files import STORE_FILE, copy_file, make_directories, read_bytes, read_optional, replace_file
-from .._base.lookup import entries, exists, files_below, is_dir, is_regular
+from .._base.lookup import entries, exists, files_below, is_dir, is_regular, names_in
 from .._base.notes import Note
 from .._base.paths import account_directory_name
 from .._base.progress import meter
@@ -27,7 +29,9 @@ from .._nats.release_lines import ServerText
 from .._nats.session import Session
 from .._repository.errors import BackupError, PathError
 from .._repository.local.directory import Staging, os_errors
+from .._repository.local.sets import LATEST
 from .._repository.local.stream_directory import directory_of
+from .._repository.repository import Repository
 from .._repository.results import StreamResult, failed
 from .._repository.selection import selected
 from .._snapshot.v1.encode import meta_members
@@ -79,6 +83,46 @@ class Salvaged:
     result: StreamResult
 
 
+class Destination:
+    """A directory for the backups, as `<path>/<account>/<stream>`. The store is copied beside `scratch`."""
+
+    def __init__(self, path: str) -> None:
+        self.path = self.scratch = path
+
+    def place(self, account: str) -> str:
+        return directory_of(self.path, account_directory_name(account))
+
+    def saved(self, account: str) -> t.Container[str]:
+        """The streams that an earlier run has saved."""
+        return names_in(self.place(account))
+
+    async def back_up(
+        self, session: Session, account: str, options: AccountOptions, *, check: bool
+    ) -> list[StreamResult]:
+        return (await AccountBackup(session, self.place(account), options, check=check).run())[0]
+
+
+class RepositoryDestination(Destination):
+    """A backup set in the repository `<path>/<account>`, which `opened` opens."""
+
+    def __init__(self, path: str, scratch: str, opened: t.Callable[[str], t.ContextManager[Repository]]) -> None:
+        super().__init__(path)
+        self.scratch, self._opened = scratch, opened
+
+    def saved(self, account: str) -> t.Container[str]:
+        with self._opened(self.place(account)) as repository:
+            return repository.open_set(LATEST, ()).streams if repository.set_names() else ()
+
+    async def back_up(
+        self, session: Session, account: str, options: AccountOptions, *, check: bool
+    ) -> list[StreamResult]:
+        with contextlib.ExitStack() as stack:
+            repository = await in_thread(lambda _stop: stack.enter_context(self._opened(self.place(account))))
+            # An earlier disk of this server had other streams. Its set stays.
+            done, _notes = await SetBackup(session, repository, options, check=check, given_up=("*",)).run()
+        return [dataclasses.replace(one, path=one.path.replace(repository.path, repository.address)) for one in done]
+
+
 def account_name(options: SalvageOptions, directory: str) -> str:
     """Return the account's name for a directory of the store."""
     return options.names.get(directory, directory)
@@ -94,36 +138,41 @@ def check_room(path: str, streams: t.Sequence[Stored]) -> None:
     make_directories(os.path.dirname(path))
     lacking = lacking_room(os.path.dirname(path), 2 * sum(one.size for one in streams))
     if lacking:
-        raise PathError(f"{lacking} Free space, or choose another path.", error="no_space")
+        raise PathError(
+            f"{lacking} Free space, or choose another path (for an object store: TMPDIR).", error="no_space"
+        )
 
 
-async def salvage(root: str, path: str, streams: t.Sequence[Stored], options: SalvageOptions) -> list[Salvaged]:
-    """Back up the streams into `<path>/<account>/<stream>`. Nothing is written below `root`.
+async def salvage(root: str, into: Destination, streams: t.Sequence[Stored], options: SalvageOptions) -> list[Salvaged]:
+    """Back up the streams. Nothing is written below `root`.
 
     The failure of one stream is in its result. Errors that concern all streams are raised.
     """
-    check_room(path, streams)
+    check_room(into.scratch, streams)
     results: list[Salvaged] = []
-    with os_errors(path), Staging(path) as staging:
+    with os_errors(into.scratch), Staging(into.scratch) as staging:
         for directory in sorted({one.account for one in streams}):
             own = [one for one in streams if one.account == directory]
             copy = os.path.join(staging.stage, directory)
             await in_thread(functools.partial(_copy, root, copy, own))
             name = account_name(options, directory)
-            results += [Salvaged(name, one) for one in await _serve(copy, directory, name, own, path, options)]
+            results += [Salvaged(name, one) for one in await _serve(copy, directory, name, own, into, options)]
             remove_path(copy)
     return results
 
 
-async def plan_salvage(root: str, path: str, streams: t.Sequence[Stored], options: SalvageOptions) -> list[Salvaged]:
+async def plan_salvage(
+    root: str, into: Destination, streams: t.Sequence[Stored], options: SalvageOptions
+) -> list[Salvaged]:
     """Return what `salvage` would do. Existing backups are compared with the streams by a private server.
 
-    Its copy of the store is in the system's temporary directory, because check mode writes nothing to `path`.
+    Its copy of the store is in the system's temporary directory, because check mode writes nothing to the destination.
     """
     results: list[Salvaged] = []
     for directory in sorted({one.account for one in streams}):
         name = account_name(options, directory)
-        own = [one for one in streams if one.account == directory and _is_saved(_place(path, name), one)]
+        saved = await asyncio.to_thread(into.saved, name)
+        own = [one for one in streams if one.account == directory and one.stream in saved]
         if not own:
             continue
         if lacking_room(temporary_directory(), sum(one.size for one in own)):
@@ -147,19 +196,11 @@ async def plan_salvage(root: str, path: str, streams: t.Sequence[Stored], option
             copy = os.path.join(scratch.path, directory)
             await in_thread(functools.partial(_copy, root, copy, own))
             results += [
-                Salvaged(name, one) for one in await _serve(copy, directory, name, own, path, options, check=True)
+                Salvaged(name, one) for one in await _serve(copy, directory, name, own, into, options, check=True)
             ]
         finally:
             scratch.remove()
     return results
-
-
-def _place(path: str, account: str) -> str:
-    return directory_of(path, account_directory_name(account))
-
-
-def _is_saved(target: str, one: Stored) -> bool:
-    return exists(directory_of(target, one.stream))
 
 
 def _copy(root: str, copy: str, streams: t.Sequence[Stored], stop: t.Callable[[], bool]) -> None:
@@ -178,7 +219,7 @@ async def _serve(
     directory: str,
     name: str,
     streams: t.Sequence[Stored],
-    path: str,
+    into: Destination,
     options: SalvageOptions,
     *,
     check: bool = False,
@@ -187,7 +228,7 @@ async def _serve(
     jetstream: dict[str, t.Any] = {"store_dir": copy}
     if options.key:
         jetstream.update(key=options.key, cipher=options.cipher or "chachapoly")
-    target = _place(path, name)
+    target = into.place(name)
     async with (
         LocalServer(
             options.binary,
@@ -211,7 +252,7 @@ async def _serve(
         ]
         if not wanted:
             return absent
-        done, _warnings = await AccountBackup(session, target, AccountOptions(streams=wanted), check=check).run()
+        done = await into.back_up(session, name, AccountOptions(streams=wanted), check=check)
     stored = {one.stream: one for one in streams}
     return [*(without_index(result, stored[result.stream]) for result in done), *absent]
 

@@ -82,6 +82,8 @@ class Decision(BaseDecision, total=False):
     findings: list[Finding]
     status: str
     why_not_kept: str
+    #: The value of `last_picture` for the next node of a workflow.
+    picture: str
 
 
 class Facts(ClusterFacts, total=False):
@@ -154,7 +156,8 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
             facts["lag"] = site_status.proven_lag(ask, own)
         except InputError as exc:
             facts["lag_trouble"] = str(exc)
-    return decide(facts)
+    # The next node of a workflow may not have this disk.
+    return {**decide(facts), "picture": (facts["pictured"] or "") if facts["in_store"] else facts["picture"]}
 
 
 def _holds_nothing(ask: Ask, own: Variables, backups: Backups) -> bool:

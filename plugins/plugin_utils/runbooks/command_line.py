@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import json
 import os
@@ -16,6 +17,7 @@ import typing as t
 from ansible import constants, context
 from ansible.parsing.splitter import parse_kv
 from ansible.parsing.yaml.loader import AnsibleLoader
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import is_address
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import each_text, secrets_in
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.commands import PLAYBOOK, words_for
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.relative_paths import is_relative
@@ -56,7 +58,14 @@ _DEFAULTS = {
 _SSHPASS = re.compile(r"(sshpass\s+-p\s*)\S+")
 _WORD = r"""(?:'[^']*'|"[^"]*"|[^\s'"])+"""
 _COMMAND = re.compile(rf"{re.escape(PLAYBOOK)}(?P<verb>[a-z_]+)(?P<given>(?: -e {_WORD})*)")
-_AD_HOC = re.compile(r"ansible localhost (-m natsops\.jetstream\.\w+)(?= -a )")
+_AD_HOC = re.compile(r"""ansible localhost (-m natsops\.jetstream\.\w+) -a ('(?:[^']|'"'"'|'\\'')*')?""")
+# The options with which such a command opens an object store. Ansible fills them in, so no report has a secret.
+_OPENS = {
+    "store": "{{ jetstream_store | default(none) or jetstream_copies | default([])"
+    " | natsops.jetstream.runbook_store(jetstream_repository | default(none)) or omit }}",
+    "identity_file": "{{ jetstream_identity_file | default(omit, true) }}",
+    "identity_command": "{{ jetstream_identity_command | default(omit, true) }}",
+}
 # The end of a sentence, after a command.
 _PUNCTUATION = ".,;:)"
 # The address of a webhook is its secret. client_key is a path, and lock_key a name.
@@ -161,7 +170,7 @@ def complete(report: Report, call: Call) -> Report:
 
     def completed(text: str) -> str:
         text = _COMMAND.sub(lambda match: _completed(match, call), text)
-        return text if call.controller else _AD_HOC.sub(lambda match: _ad_hoc(match[1], call), text)
+        return text if call.controller else _AD_HOC.sub(lambda match: _ad_hoc(match[1], match[2] or "", call), text)
 
     found: Report = each_text(report, completed)
     if any(HIDDEN in command for command in found["next"]):
@@ -169,10 +178,18 @@ def complete(report: Report, call: Call) -> Report:
     return found
 
 
-def _ad_hoc(module: str, call: Call) -> str:
-    """The start of a command that runs one module on the same host, as the same user."""
-    kept = {name: without_logins(name, one) for name, one in call.variables.items() if name.startswith("ansible_")}
-    return shlex.join(["ansible", call.host, *module.split(), *call.words, *words_for(kept)])
+def _ad_hoc(module: str, quoted: str, call: Call) -> str:
+    """A command that runs one module on the same host, as the same user. `quoted`: its options."""
+    wanted = []
+    with contextlib.suppress(ValueError, LookupError, TypeError):  # somebody else wrote this text
+        options = json.loads(shlex.split(quoted)[0])
+        if is_address(options["path"]):
+            quoted = shlex.quote(json.dumps({**options, **_OPENS}))
+            wanted = [f"jetstream_{name}" for name in (*_OPENS, "copies", "repository")]
+    shared = {_name_for("jetstream", name, call): without_logins(name, one) for name, one in call.variables.items()}
+    kept = {name: one for name, one in shared.items() if name.startswith("ansible_") or name in wanted}
+    start = shlex.join(["ansible", call.host, *module.split(), *call.words, *words_for(kept), "-a"])
+    return f"{start} {quoted}"
 
 
 def _completed(match: re.Match[str], call: Call) -> str:

@@ -49,20 +49,22 @@ def from_user_directory(verb: str, own: t.Mapping[str, t.Any]) -> tuple[dict[str
 
 
 def usable_defaults(verb: str, own: Json, unset: t.Container[str], ask: Ask) -> dict[str, str]:
-    """The directory for each of the `unset` variables: its default, or one of this user. Raises InputError."""
+    """For each `unset` variable: the object store, its default, or a directory of this user. Raises InputError."""
     names = {name: fallback for name, fallback in _FALLBACKS.items() if own.get(name) and name in unset}
     if verb == "salvage" and "path" in unset:
         names["path"] = "salvage"
     elif own.get("path"):
         names.pop("repository", None)
+    stored = {}
     if is_address(str(own.get("repository"))):
-        own, names = {**own, "strays_path": strays.DEFAULT_PATH}, {**names, "strays_path": "salvage"}
+        own_places = {"path": strays.place({"repository": own["repository"]}), "save_path": own["repository"]}
+        stored = {name: address for name, address in own_places.items() if names.pop(name, None)}
     else:
         names.pop("fetch_path", None)
     # Only the reports can have an address here: their default follows `<verb>_path`.
     defaults = {fallback: _REPORTS if is_address(own[name]) else own[name] for name, fallback in names.items()}
     chosen = checked(ask(WRITE, {"defaults": defaults}))["defaults"] if defaults else {}
-    return {name: chosen[fallback] for name, fallback in names.items()}
+    return {**stored, **{name: chosen[fallback] for name, fallback in names.items()}}
 
 
 def check_writable(ask: Ask, own: BaseVariables, outputs: t.Iterable[Output], *, reports: bool, acts: bool) -> None:
@@ -84,9 +86,10 @@ def check_writable(ask: Ask, own: BaseVariables, outputs: t.Iterable[Output], *,
         if (output.variable, one["cause"]) == ("reports", "full") or (output.if_exists and not one["exists"]):
             continue
         if is_address(output.directory):
+            instead = "" if output.variable == "repository" else f", or set {own['verb']}_{output.variable}"
             raise InputError(
                 f"Nothing was touched. The run has to write to {output.directory}, so that the next one can finish it"
-                f" after a failure. Use credentials that may write there. {one['reason']}"
+                f" after a failure. Use credentials that may write there{instead}. {one['reason']}"
             )
         raise InputError(
             f"Nothing was touched. The run has to write to {output.directory}, but {one['reason']}. Correct that, or"

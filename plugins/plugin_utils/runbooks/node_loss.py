@@ -123,13 +123,13 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
     if removal.get("lost"):
         facts["backups"] = stored_backups(ask, own)
     if needed is False:
-        facts["earlier"] = records.has_repair(ask, own, server) or loss.has_report(
+        facts["earlier"] = records.has_repair(ask, own, "node_loss", server) or loss.has_report(
             ask, own, "node_loss", f'.*"server": "{re.escape(str(server))}"'
         )
     decision = decide(facts)
     if decision["confirmed"] and decision["action"] in ("remove", "restore"):
         # Now, because a killed run writes no report.
-        records.note_repair(ask, own, server)
+        records.note_repair(ask, own, "node_loss", server)
     return decision
 
 

@@ -633,7 +633,7 @@ def _results(facts: Facts) -> list[ResultEntry]:
     for item in ran(facts.get("saved")).get("results") or ():
         target: StreamName = loop_item(item, "__quorum_loss_stream")
         status = "failed" if has_failed(item) else str(item.get("status") or status_of(item))
-        detail = str(item.get("msg") or item.get("path") or "")
+        detail = sentence_of(item) if has_failed(item) else f"{item.get('msg', '')} {item.get('path')}".strip()
         found.append(result_entry("save", f"{target.get('account')} > {target.get('stream')}", status, detail, item))
     rescued = ran(facts.get("rescued"))
     if rescued:

@@ -19,7 +19,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.text impor
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 
 from .report import Draft, Json, ResultEntry, Step, result_entry
-from .shared import cluster, comparison, given_up, loss, verdict
+from .shared import cluster, comparison, given_up, loss, records, verdict
 from .shared.facts import BaseDecision, Output, draft_of
 from .shared.loss import LossFacts
 from .shared.modules import (
@@ -34,6 +34,7 @@ from .shared.modules import (
     ran,
     refusal_words,
 )
+from .shared.repository import store_login
 from .shared.results import Holding, Picture, Recovery, Removal, Salvage, SalvagedStream
 from .shared.runbook import Runbook
 from .shared.supervisors import Commands
@@ -86,6 +87,7 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
         {"server": server, "confirm": own["confirm_dead"], "store": own["store"], "path": place, "accounts": names}
     )
     facts["fence"] = "stop" in commands
+    loss.need_store(ask, own)
     facts["cluster"] = checked(ask(CLUSTER_INFO, {"streams": False, "sample_interval": 0, "given_up": own["given_up"]}))
     options = {"peer": server, "accept_data_loss": True, "accounts": own["accounts"]}
     facts["removal"] = ask(PEER_REMOVE, options, check=True)
@@ -97,14 +99,20 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
     facts["account_names"] = called
     disk = {"store_dir": own["store"], "path": place, "server_binary": own["server_binary"], "account_names": called}
     key = {"encryption_key": own["encryption_key"] or None, "cipher": own["cipher"]}
-    facts["disk"] = ask(SALVAGE, {**disk, **key}, check=True)
+    facts["disk"] = ask(SALVAGE, {**disk, **key, **store_login(own)}, check=True)
     if facts["removal"].get("needed") is False:
 
         def saved(name: str) -> Json:
-            return {"path": f"{place}/{account_directory_name(name)}", "placement": own["placement"] or None}
+            return {
+                "path": f"{place}/{account_directory_name(name)}",
+                "placement": own["placement"] or None,
+                **store_login(own),
+            }
 
         facts["previews"] = each_account(ask, own, ACCOUNT_RECOVER, saved, check=True)
-        facts["earlier"] = loss.has_report(ask, own, "salvage", '.*"outcome": "(done|failed)"')
+        facts["earlier"] = records.has_repair(ask, own, "salvage", server) or loss.has_report(
+            ask, own, "salvage", '.*"outcome": "(done|failed)"'
+        )
     return decide(facts)
 
 
@@ -206,6 +214,8 @@ def _check(facts: Facts, picture: Picture, removal: Removal, server: str) -> Non
 
 def look_again(ask: Ask, own: Variables, facts: Facts) -> None:
     """Add the comparison with what was known."""
+    if facts["acted"]:
+        records.note_repair(ask, own, "salvage", own["server"])
     comparison.compare(ask, own, facts)
 
 
@@ -276,7 +286,7 @@ def _done(facts: Facts, server: str, decision: Decision, recovered: t.Sequence[R
     good = [key for key, one in streams.items() if one["status"] == "restored"]
     ids = ran(facts.get("cluster")).get("account_ids") or {}
     saved = {
-        (ids.get(one["account"], one["account"]), one["stream"]): one["account"]
+        (ids.get(one["account"], one["account"]), one["stream"]): one
         for one in ran(facts.get("saved")).get("streams") or ()
     }
     lost = [
@@ -287,15 +297,12 @@ def _done(facts: Facts, server: str, decision: Decision, recovered: t.Sequence[R
     text = f"{number} of {server} back, with everything that its disk had: {listing(whole)}."
     if lost:
         text += f" Not on it: {listing(map(loss.name_of, lost))}."
-    left = [(saved[key], key[1]) for key, one in streams.items() if one["status"] == "behind" and key in saved]
+    left = [saved[key] for key, one in streams.items() if one["status"] == "behind" and key in saved]
     return {
         "outcome": "done",
         "sentence": text,
         "lost": lost,
-        "next": [
-            commands.restore_beside(f"{facts.get('path')}/{account_directory_name(account)}/{stream}", account)
-            for account, stream in left
-        ],
+        "next": [commands.restore_beside(one["path"], one["account"]) for one in left],
     }
 
 

@@ -15,7 +15,6 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import 
 
 from .report import Draft, Json, ResultEntry, module_warnings, result_entry, sentence_of
 from .shared import cluster, sites
-from .shared.facts import BaseDecision
 from .shared.modules import SITE_REJOIN, Ask, has_failed, ran
 from .shared.results import Rejoin, Takeover
 from .shared.runbook import Runbook
@@ -35,7 +34,7 @@ class Variables(DemotionVariables, total=False):
     republish_to: str
 
 
-class Decision(BaseDecision, total=False):
+class Decision(sites.SafetyDecision, total=False):
     rejoin: list[str]
     streams: list[str]
 
@@ -54,10 +53,10 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
     sites.need_origin(own)
     sites.name_sites(ask, own, facts)
     facts.update({"confirm": own["confirm"], "switch": own["switch"]})
-    options = {**own["options"], **sites.shared_options(own), "safety_path": own["safety_path"] or None}
+    options = {**own["options"], **sites.shared_options(own), **sites.safety_options(ask, own, facts)}
     options["republish_to"] = own["republish_to"] or None
     facts["preview"] = ask(SITE_REJOIN, options, own["site"], check=True)
-    return decide(facts)
+    return {**decide(facts), "safety_repository": facts["safety_repository"]}
 
 
 def decide(facts: Facts) -> Decision:

@@ -14,6 +14,7 @@ from .report import Draft, ResultEntry, Step, module_warnings, result_entry, sen
 from .shared import sites, verdict
 from .shared.facts import BaseDecision
 from .shared.modules import SITE_MIRROR, Ask, has_failed, ran
+from .shared.repository import store_login
 from .shared.results import NewMirror, SiteMirror
 from .shared.runbook import Runbook
 from .shared.sites import SiteFacts, SiteVariables
@@ -35,7 +36,7 @@ def look(ask: Ask, own: Variables, facts: Facts) -> BaseDecision:
     """Gather the facts, and decide."""
     sites.name_sites(ask, own, facts)
     options = {**own["options"], **sites.shared_options(own), "origin_domain": own["origin_domain"] or None}
-    options["seed"] = own["seed"] or None
+    options.update(seed=own["seed"] or None, **store_login(own))
     facts["preview"] = ask(SITE_MIRROR, options, own["site"], check=True)
     return decide(facts)
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 import typing as t
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError, one_of
-from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import account_directory_name
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import account_directory_name, is_address
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import count, is_or_are, listing
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 from ansible_collections.natsops.jetstream.plugins.module_utils._declared.files import SUFFIXES
@@ -24,9 +24,9 @@ from .report import (
     sentence_of,
 )
 from .shared import files, verdict
-from .shared.facts import BaseDecision, BaseFacts
+from .shared.facts import BaseDecision, BaseFacts, Output
 from .shared.modules import ACCOUNT_APPLY, ACCOUNT_DIFF, STAT, Ask, checked, has_failed
-from .shared.repository import account_names
+from .shared.repository import account_names, store_login, store_options
 from .shared.results import AppliedStep, Apply, Diff, Difference
 from .shared.runbook import Runbook
 from .shared.variables import BaseVariables, connection_of
@@ -55,6 +55,8 @@ class AccountDifference(Difference, total=False):
 class ApplyCall(t.TypedDict, total=False):
     account: str
     options: Json
+    #: What is done to its streams.
+    actions: list[str]
 
 
 class ApplyRun(t.TypedDict, total=False):
@@ -159,12 +161,17 @@ def _compare(ask: Ask, own: Variables, account: str, path: str) -> Compared:
     chosen = {"path": path, "streams": own["streams"], "exclude": own["exclude"]}
     if own["against"] == "backup":
         backup = f"{own['repository']}/{account_directory_name(account)}"
-        found = checked(ask(ACCOUNT_DIFF, {**chosen, "backup": backup}, login))
+        found = checked(ask(ACCOUNT_DIFF, {**chosen, "backup": backup, **store_options(own)}, login))
         return {"account": account, "found": found, "planned": {}}
     found = checked(ask(ACCOUNT_DIFF, chosen, login))
     allowed = {key: own[key] for key in ("prune", "allow_data_loss", "recreate", "backup_path", "wait_timeout")}
     options = {**chosen, **{key: value for key, value in allowed.items() if value not in ("", None)}}
-    planned: Apply = {} if found["as_declared"] else ask(ACCOUNT_APPLY, options, login, check=True)
+    for name in ("repository", "backup_path"):
+        if is_address(str(own[name])):
+            options[name] = f"{own[name].rstrip('/')}/{account_directory_name(account)}"
+    planned: Apply = (
+        {} if found["as_declared"] else ask(ACCOUNT_APPLY, {**options, **store_login(own)}, login, check=True)
+    )
     if planned.get("error") == "prune_not_confirmed":
         # The plan is there, and this run decides what is confirmed.
         kept = ("steps", "confirm", "plan_ids", "warning_details")
@@ -197,7 +204,8 @@ def decide(facts: Facts) -> Decision:
             missing.append(needed)
             continue
         allowed = {"prune_confirm": planned["confirm"] or None, "plan_ids": planned["plan_ids"]}
-        applies.append({"account": account, "options": {**one["options"], **allowed}})
+        actions = sorted({step["action"] for step in steps if not step.get("consumer")})
+        applies.append({"account": account, "options": {**one["options"], **allowed}, "actions": actions})
     return {
         "plan": plan,
         "confirmed": bool(applies),
@@ -296,4 +304,16 @@ def _sentence(facts: Facts, left: t.Sequence[AccountDifference], runs: t.Sequenc
     return f"{text} To make it as declared, run the command under next." if more else text
 
 
-RUNBOOK = Runbook(look, conclude, take_results=take_results, stats={"accounts": []})
+def outputs(_own: Variables, decision: Decision) -> list[Output]:
+    """The object store, for accounts with a step that needs a backup there. The module checks directories."""
+    found = []
+    for one in decision["applies"]:
+        options = one["options"]
+        path = options.get("backup_path") or options.get("repository", "")
+        saving = ("recreate", "delete") if options.get("backup_path") else ("recreate",)
+        if is_address(path) and any(action in saving for action in one["actions"]):
+            found.append(Output(path, "backup_path"))
+    return found
+
+
+RUNBOOK = Runbook(look, conclude, outputs=outputs, take_results=take_results, stats={"accounts": []})

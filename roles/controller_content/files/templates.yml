@@ -313,8 +313,8 @@ controller_templates:
           max: 2147483647
           default: 3540.0
         - question_name: Chain max
-          question_description: The maximum number of increments behind a full backup. Then the run merges them. 0 means 10000. Or their maximum size, with
-            a unit, such as 2GiB.
+          question_description: The maximum number of increments behind a full backup. Then a new full backup ends the chain. 0 means 10000. Or their maximum
+            size, with a unit, such as 2GiB.
           variable: archive_chain_max_text
           required: false
           type: text
@@ -1999,7 +1999,8 @@ controller_templates:
             - backup
           default: never
         - question_name: Backup path
-          question_description: Directory for backups of streams before they are deleted, as in natsops.jetstream.jetstream_account_apply.
+          question_description: Directory for backups of streams before they are deleted, as in natsops.jetstream.jetstream_account_apply. It can also be
+            the address in state_repository.
           variable: state_backup_path_text
           required: false
           type: text
@@ -2129,7 +2130,8 @@ controller_templates:
             - backup
           default: never
         - question_name: Backup path
-          question_description: Directory for backups of streams before they are deleted, as in natsops.jetstream.jetstream_account_apply.
+          question_description: Directory for backups of streams before they are deleted, as in natsops.jetstream.jetstream_account_apply. It can also be
+            the address in state_repository.
           variable: state_backup_path_text
           required: false
           type: text
@@ -2599,7 +2601,7 @@ controller_templates:
       site_switch_streams: !unsafe "{{ site_switch_streams_text | default('') | natsops.jetstream.survey_list(['*']) }}"
       site_switch_exclude: !unsafe "{{ site_switch_exclude_text | default('') | natsops.jetstream.survey_list }}"
       site_switch_confirm: !unsafe "{{ site_switch_confirm_text | default('') | natsops.jetstream.survey_text }}"
-      site_switch_safety_path: !unsafe "{{ jetstream_repository }}-old-streams"
+      site_switch_safety_path: !unsafe "{{ '' if '://' in jetstream_repository else jetstream_repository ~ '-old-streams' }}"
       jetstream_accounts: !unsafe "{{ common_credential_accounts }}"
     survey_enabled: true
     survey_spec:
@@ -2653,7 +2655,7 @@ controller_templates:
       site_switch_streams: !unsafe "{{ site_switch_streams_text | default('') | natsops.jetstream.survey_list(['*']) }}"
       site_switch_exclude: !unsafe "{{ site_switch_exclude_text | default('') | natsops.jetstream.survey_list }}"
       site_switch_confirm: !unsafe "{{ site_switch_confirm_text | default('') | natsops.jetstream.survey_text }}"
-      site_switch_safety_path: !unsafe "{{ jetstream_repository }}-old-streams"
+      site_switch_safety_path: !unsafe "{{ '' if '://' in jetstream_repository else jetstream_repository ~ '-old-streams' }}"
       jetstream_accounts: !unsafe "{{ common_credential_accounts }}"
     survey_enabled: true
     survey_spec:
@@ -2712,7 +2714,7 @@ controller_templates:
       site_failback_confirm: !unsafe "{{ site_failback_confirm_text | default('') | natsops.jetstream.survey_text }}"
       site_failback_switch: !unsafe "{{ site_failback_switch_text | bool }}"
       site_failback_republish_to: !unsafe "{{ site_failback_republish_to_text | default('') | natsops.jetstream.survey_text }}"
-      site_failback_safety_path: !unsafe "{{ jetstream_repository }}-old-streams"
+      site_failback_safety_path: !unsafe "{{ '' if '://' in jetstream_repository else jetstream_repository ~ '-old-streams' }}"
       jetstream_accounts: !unsafe "{{ common_credential_accounts }}"
     survey_enabled: true
     survey_spec:
@@ -2794,7 +2796,7 @@ controller_templates:
       site_failback_confirm: !unsafe "{{ site_failback_confirm_text | default('') | natsops.jetstream.survey_text }}"
       site_failback_switch: !unsafe "{{ site_failback_switch_text | bool }}"
       site_failback_republish_to: !unsafe "{{ site_failback_republish_to_text | default('') | natsops.jetstream.survey_text }}"
-      site_failback_safety_path: !unsafe "{{ jetstream_repository }}-old-streams"
+      site_failback_safety_path: !unsafe "{{ '' if '://' in jetstream_repository else jetstream_repository ~ '-old-streams' }}"
       jetstream_accounts: !unsafe "{{ common_credential_accounts }}"
     survey_enabled: true
     survey_spec:

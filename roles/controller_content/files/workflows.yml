@@ -1304,7 +1304,8 @@ controller_workflows:
             - backup
           default: never
         - question_name: Backup path
-          question_description: Directory for backups of streams before they are deleted, as in natsops.jetstream.jetstream_account_apply.
+          question_description: Directory for backups of streams before they are deleted, as in natsops.jetstream.jetstream_account_apply. It can also be
+            the address in state_repository.
           variable: state_backup_path_text
           required: false
           type: text

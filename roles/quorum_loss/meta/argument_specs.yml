@@ -56,7 +56,7 @@ argument_specs:
       quorum_loss_save_path:
         description:
           - Directory for the backups of streams that only a survivor holds. The run makes them before it changes
-            anything.
+            anything. If it is not set, a repository in an object store takes them.
         type: path
         default: "{{ jetstream_save_path | default('/var/backups/nats-survivors') }}"
       quorum_loss_system:
@@ -71,6 +71,7 @@ argument_specs:
         description:
           - Path of an earlier result of M(natsops.jetstream.jetstream_cluster_info), such as the one that the role
             assess writes. It shows whether the survivors are stale. Empty means none.
+          - The address of a repository in an object store means the state that assess saved there.
         type: str
         default: "{{ jetstream_last_picture | default('') }}"
       quorum_loss_repository:

@@ -27,7 +27,7 @@ argument_specs:
         type: str
         default: ""
       salvage_path:
-        description: Directory for the backups from the disk.
+        description: Directory for the backups from the disk. If it is not set, a repository in an object store takes them.
         type: path
         default: "{{ jetstream_salvage_path | default('/var/backups/nats-salvage') }}"
       salvage_server_binary:

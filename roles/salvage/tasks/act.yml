@@ -24,12 +24,18 @@
     account_names: "{{ __common_plan.facts.account_names }}"
     encryption_key: "{{ salvage_encryption_key or omit }}"
     cipher: "{{ salvage_cipher }}"
+    store: "{{ salvage_repository_store or omit }}"
+    identity_file: "{{ salvage_identity_file or omit }}"
+    identity_command: "{{ salvage_identity_command or omit }}"
   register: __salvage_saved
 
 - name: Keep publishers away from streams that need a restore
   natsops.jetstream.jetstream_account_hold:
     path: "{{ __common_plan.facts.path }}/{{ item | natsops.jetstream.directory }}"
     placement: "{{ salvage_placement or omit }}"
+    store: "{{ salvage_repository_store or omit }}"
+    identity_file: "{{ salvage_identity_file or omit }}"
+    identity_command: "{{ salvage_identity_command or omit }}"
   module_defaults:
     group/natsops.jetstream.jetstream: "{{ salvage_accounts | natsops.jetstream.account(item, salvage_system) }}"
   register: __salvage_held
@@ -52,6 +58,9 @@
   natsops.jetstream.jetstream_account_recover:
     path: "{{ __common_plan.facts.path }}/{{ item | natsops.jetstream.directory }}"
     placement: "{{ salvage_placement or omit }}"
+    store: "{{ salvage_repository_store or omit }}"
+    identity_file: "{{ salvage_identity_file or omit }}"
+    identity_command: "{{ salvage_identity_command or omit }}"
   module_defaults:
     group/natsops.jetstream.jetstream: "{{ salvage_accounts | natsops.jetstream.account(item, salvage_system) }}"
   register: __salvage_recovered

@@ -54,10 +54,26 @@ argument_specs:
         default: 3600
       site_failback_safety_path:
         description:
-          - Directory for the backups of the old streams. The run never removes them. Empty means the default of
+          - Directory for the backups of the old streams. The run never removes them. Empty means the object store, or else the default of
             M(natsops.jetstream.jetstream_stream_restore).
         type: str
         default: "{{ jetstream_safety_path | default('') }}"
+      site_failback_repository:
+        description: The repository of the backups. If it is an object store, it takes the safety backups, unless O(site_failback_safety_path) is set.
+        type: str
+        default: "{{ jetstream_repository | default('') }}"
+      site_failback_store:
+        description: How to reach the object store of O(site_failback_repository), as C(store) of M(natsops.jetstream.jetstream_backup_fetch).
+        type: raw
+        default: "{{ jetstream_store | default({}) or jetstream_copies | default([]) | natsops.jetstream.runbook_store(site_failback_repository) }}"
+      site_failback_identity_file:
+        description: File with a secret key of age or SSH, for an encrypted repository.
+        type: path
+        default: "{{ jetstream_identity_file | default('') }}"
+      site_failback_identity_command:
+        description: A command that prints this key.
+        type: str
+        default: "{{ jetstream_identity_command | default('') }}"
       site_failback_options:
         description:
           - More options of M(natsops.jetstream.jetstream_site_rejoin), such as C(copy_over_link).

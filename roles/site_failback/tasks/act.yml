@@ -5,6 +5,10 @@
     streams: "{{ __common_plan.decision.rejoin }}"
     safety_path: "{{ site_failback_safety_path or omit }}"
     republish_to: "{{ site_failback_republish_to or omit }}"
+    repository: "{{ __common_plan.facts.safety_repository or omit }}"
+    store: "{{ site_failback_store or omit }}"
+    identity_file: "{{ site_failback_identity_file or omit }}"
+    identity_command: "{{ site_failback_identity_command or omit }}"
   module_defaults:
     group/natsops.jetstream.jetstream: "{{ site_failback_site }}"
     natsops.jetstream.jetstream_site_rejoin: "{{ site_failback_options }}"
@@ -22,6 +26,10 @@
     safety_path: "{{ site_failback_safety_path or omit }}"
     bucket: "{{ site_failback_options.bucket | default(omit) }}"
     copy_over_link: "{{ site_failback_options.copy_over_link | default(omit) }}"
+    repository: "{{ __common_plan.facts.safety_repository or omit }}"
+    store: "{{ site_failback_store or omit }}"
+    identity_file: "{{ site_failback_identity_file or omit }}"
+    identity_command: "{{ site_failback_identity_command or omit }}"
   module_defaults:
     group/natsops.jetstream.jetstream: "{{ site_failback_origin }}"
   register: __site_failback_switched

@@ -41,6 +41,26 @@ argument_specs:
           - Seconds for which the lost site must be silent.
         type: raw
         default: 10.0
+      site_failover_safety_path:
+        description: Directory for the backups that some promotions need. Empty means the object store, or else the default of the module.
+        type: str
+        default: "{{ jetstream_safety_path | default('') }}"
+      site_failover_repository:
+        description: The repository of the backups. If it is an object store, it takes the safety backups, unless O(site_failover_safety_path) is set.
+        type: str
+        default: "{{ jetstream_repository | default('') }}"
+      site_failover_store:
+        description: How to reach the object store of O(site_failover_repository), as C(store) of M(natsops.jetstream.jetstream_backup_fetch).
+        type: raw
+        default: "{{ jetstream_store | default({}) or jetstream_copies | default([]) | natsops.jetstream.runbook_store(site_failover_repository) }}"
+      site_failover_identity_file:
+        description: File with a secret key of age or SSH, for an encrypted repository.
+        type: path
+        default: "{{ jetstream_identity_file | default('') }}"
+      site_failover_identity_command:
+        description: A command that prints this key.
+        type: str
+        default: "{{ jetstream_identity_command | default('') }}"
       site_failover_options:
         description:
           - More options of M(natsops.jetstream.jetstream_site_failover), such as C(catch_up_timeout).

@@ -38,9 +38,26 @@ argument_specs:
         default: []
       site_setup_seed:
         description:
-          - Directory of a backup. New mirrors begin with it, and copy only newer messages over the link.
+          - Directory of a backup, or an address such as V(s3://bucket/prefix/APP).
+          - New mirrors begin with it, and copy only newer messages over the link.
         type: str
         default: ""
+      site_setup_repository:
+        description: The repository of the backups. Its login also opens O(site_setup_seed).
+        type: str
+        default: "{{ jetstream_repository | default('') }}"
+      site_setup_store:
+        description: How to reach the object store of O(site_setup_repository), as C(store) of M(natsops.jetstream.jetstream_backup_fetch).
+        type: raw
+        default: "{{ jetstream_store | default({}) or jetstream_copies | default([]) | natsops.jetstream.runbook_store(site_setup_repository) }}"
+      site_setup_identity_file:
+        description: File with a secret key of age or SSH, for an encrypted repository.
+        type: path
+        default: "{{ jetstream_identity_file | default('') }}"
+      site_setup_identity_command:
+        description: A command that prints this key.
+        type: str
+        default: "{{ jetstream_identity_command | default('') }}"
       site_setup_options:
         description:
           - More options of M(natsops.jetstream.jetstream_site_mirror), such as C(replicas), C(placement) or

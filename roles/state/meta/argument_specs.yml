@@ -34,9 +34,22 @@ argument_specs:
         default: live
       state_repository:
         description:
-          - Directory of the backups, for O(state_against=backup).
+          - Directory or object store address of the backups, for O(state_against=backup).
+          - An object store also takes the backups of O(state_recreate=backup), unless O(state_backup_path) is set.
         type: path
         default: "{{ jetstream_repository | default('/var/backups/nats') }}"
+      state_store:
+        description: How to reach the object store of O(state_repository), as C(store) of M(natsops.jetstream.jetstream_backup_fetch).
+        type: raw
+        default: "{{ jetstream_store | default({}) or jetstream_copies | default([]) | natsops.jetstream.runbook_store(state_repository) }}"
+      state_identity_file:
+        description: File with a secret key of age or SSH, for an encrypted repository.
+        type: path
+        default: "{{ jetstream_identity_file | default('') }}"
+      state_identity_command:
+        description: A command that prints this key.
+        type: str
+        default: "{{ jetstream_identity_command | default('') }}"
       state_streams:
         description:
           - Names of the streams that count, or globs.
@@ -84,6 +97,7 @@ argument_specs:
       state_backup_path:
         description:
           - Directory for backups of streams before they are deleted, as in M(natsops.jetstream.jetstream_account_apply).
+          - It can also be the address in O(state_repository).
         type: path
         default: ""
       state_wait_timeout:

@@ -2,6 +2,9 @@
 - name: Make the confirmed accounts as declared
   natsops.jetstream.jetstream_account_apply:
     path: "{{ state_apply.options.path }}"
+    store: "{{ state_store or omit }}"
+    identity_file: "{{ state_identity_file or omit }}"
+    identity_command: "{{ state_identity_command or omit }}"
   module_defaults:
     group/natsops.jetstream.jetstream: "{{ (state_accounts | natsops.jetstream.account(state_apply.account)) if state_accounts else {} }}"
     natsops.jetstream.jetstream_account_apply: "{{ state_apply.options }}"

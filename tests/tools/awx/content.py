@@ -67,8 +67,8 @@ class Workflow:
 ALL = (ACCOUNT, SYSTEM, REPOSITORY)
 # The credential of the account also has the addresses of both sites.
 SITES = (ACCOUNT, REPOSITORY)
-# A directory that outlives the job, and is outside of the repository.
-OLD_STREAMS = "{{ jetstream_repository }}-old-streams"
+# A directory that outlives the job, and is outside of the repository. An object store takes them itself.
+OLD_STREAMS = "{{ '' if '://' in jetstream_repository else jetstream_repository ~ '-old-streams' }}"
 # What assess has kept; launched by itself, what the inventory names.
 PICTURE = (
     "{{ natsops_assess.picture if (natsops_assess | default({})).outcome | default('') in ['done', 'nothing_to_do']"

@@ -66,11 +66,11 @@ def test_only_an_unusable_default_is_replaced(tmp_path, blocked, monkeypatch):
     assert found == {"repository": "/state/natsops/backups", "reports": str(tmp_path / "new")}
 
 
-def test_stray_copies_of_an_object_store_go_where_the_user_can_write(blocked, monkeypatch):
-    monkeypatch.setenv("XDG_STATE_HOME", "/state")
-    monkeypatch.setattr(strays, "DEFAULT_PATH", blocked)
-    own = {"repository": "s3://bucket"}
-    assert strays.place({**own, **directories.usable_defaults("assess", own, [], HOST)}) == "/state/natsops/salvage"
+def test_saved_streams_go_into_an_object_store_unless_a_path_is_set():
+    own = {"repository": "s3://bucket/", "path": "/default"}
+    assert strays.place(own) == "s3://bucket/.salvage"
+    assert directories.usable_defaults("salvage", own, ["path"], HOST) == {"path": "s3://bucket/.salvage"}
+    assert directories.usable_defaults("salvage", own, [], HOST) == {}
 
 
 def test_an_existing_repository_is_never_replaced(tmp_path, monkeypatch):

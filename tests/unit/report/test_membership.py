@@ -708,7 +708,12 @@ DISK: dict[str, Any] = {"server": "n2", "store": "/mnt", "path": "/s", "confirm_
 
 def test_a_salvage_names_what_came_back_and_what_did_not() -> None:
     host = without_n2(only("ONE"), only("MEMORY"), salvage=ON_DISK, command={"rc": 0})
-    saved = {"streams": [{**one, "status": "transferred", "messages": 30} for one in ON_DISK["streams"]]}
+    saved = {
+        "streams": [
+            {**one, "status": "transferred", "messages": 30, "path": "/s/n2/APP/" + one["stream"]}
+            for one in ON_DISK["streams"]
+        ]
+    }
     done = {"saved": saved, "removed": REMOVED}
     done["recovered"] = {"results": [recovery("ONE", "restored"), recovery("BUSY", "behind")]}
     report = play("salvage", host, done, commands={"n2": {"fetch": ["rsync"]}}, **DISK)

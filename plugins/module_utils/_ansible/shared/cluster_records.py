@@ -12,27 +12,18 @@ import json
 import typing as t
 
 from ..._base import shapes as s
-from ..._base.paths import CLUSTER_RECORDS, wrong_in_name
+from ..._base.paths import CLUSTER_RECORDS
 from ..._cluster.errors import LastPictureError
 from ..._cluster.picture.holdings import LastPicture
 from ..._nats.model import Json
 from ..._repository import formats
-from ..._repository.remote import layout
 from ..._repository.remote.records import PrivateRecords
 from ..._store.place import StoreError
-from ..._store.store import Store
-from .places import keys, store_at
+from .places import keys, newest_set, store_at
 
 _STATE = ("state", "latest")
 _LOSSES, _REPAIRS = "accepted-losses", "repairs"
 _ACCEPTED = s.record({"given_up": s.listed(s.text)})
-
-
-def newest_set(store: Store) -> layout.StoredSet | None:
-    """The set whose recipients also get what belongs to no account. An encrypted one is preferred."""
-    names = {one: layout.set_names(store, one) for one in sorted(store.folders()) if not wrong_in_name(one)}
-    newest = (layout.read_set(store, account, sets[-1]) for account, sets in names.items() if sets)
-    return max(newest, key=lambda one: (bool(one.recipients), one.name), default=None)
 
 
 class ClusterRecords:

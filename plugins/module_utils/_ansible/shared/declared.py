@@ -11,6 +11,7 @@ import typing as t
 from ..._declared.apply.model import Rules
 from ..._nats.fields import Field
 from ..._repository.local.directory import normal_path
+from ..._restore.safety_root import SafetyRoot
 from ..argspec import Spec
 
 _TYPES = {
@@ -52,13 +53,14 @@ def options_of(fields: t.Iterable[Field]) -> Spec:
     return found
 
 
-def rules_of(params: t.Mapping[str, t.Any]) -> Rules:
+def rules_of(params: t.Mapping[str, t.Any], root: SafetyRoot | None = None) -> Rules:
     """What the options of `DESIRED` allow."""
     return Rules(
         complete=params["purge_unset"],
         allow_data_loss=params["allow_data_loss"],
         recreate=params["recreate"],
-        backup_path=normal_path(params["backup_path"]) if params["backup_path"] else "",
+        safety=root or SafetyRoot(normal_path(params["backup_path"]) if params["backup_path"] else ""),
+        saves_deleted=bool(params["backup_path"]),
         force=params["force"],
         wait_timeout=params["wait_timeout"],
     )

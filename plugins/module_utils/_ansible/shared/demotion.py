@@ -14,7 +14,7 @@ from ..._nats.errors import OptionsError
 from ..._nats.options import Options
 from ..._nats.session import Session
 from ..._nats.subscriptions import TO_CHANGE_STREAMS
-from ..._repository.local.directory import normal_path
+from ..._restore.safety_root import SafetyRoot
 from ..._sites.members import Member, SiteBucket, find_members
 from ..._sites.mirrors.config import Link
 from ..._sites.promotion.candidates import require_other_site
@@ -22,6 +22,7 @@ from ..._sites.promotion.demote import Demotion
 from ..argspec import PROGRESS
 from ..module import Context
 from .restore import RESTORE
+from .safety import SAFETY
 from .site import origin_connection
 
 #: Options about the new mirrors; documented in the fragment `site.demotion`.
@@ -30,28 +31,27 @@ DEMOTION: dict[str, t.Any] = {
     "safety_path": RESTORE["safety_path"],
     "this_api_prefix": {"type": "str"},
     "this_deliver_prefix": {"type": "str"},
+    **SAFETY,
     **PROGRESS,
 }
 
 
 @dataclasses.dataclass(frozen=True)
 class Both:
-    """Connections to both sites, and the chosen streams. `root`: the directory for backups, or empty."""
+    """Connections to both sites, and the chosen streams."""
 
     here: Session
     there: Session
     bucket: SiteBucket
     members: list[Member]
     demotion: Demotion
-    root: str
     warnings: tuple[str, ...]
 
 
 @contextlib.asynccontextmanager
-async def both_sites(context: Context) -> t.AsyncIterator[Both]:
+async def both_sites(context: Context, root: SafetyRoot) -> t.AsyncIterator[Both]:
     """Connect to both sites. Raises OptionsError, SiteError, and the errors of connections."""
     params = context.params
-    root = normal_path(params["safety_path"]) if params["safety_path"] else ""
     async with Session(context.connection) as here:
         bucket = SiteBucket(here.js, params["bucket"])
         members, selector = await find_members(here.js, bucket, params["streams"], params["exclude"])
@@ -61,7 +61,7 @@ async def both_sites(context: Context) -> t.AsyncIterator[Both]:
                 await site.js.connection.subscriptions.require(TO_CHANGE_STREAMS)
             link = _link_back(params, here.js.domain)
             demotion = Demotion(here.js, there, link, root, params["bucket"], copy=params["copy_over_link"])
-            yield Both(here, there, bucket, members, demotion, root, selector.warnings("mirror"))
+            yield Both(here, there, bucket, members, demotion, selector.warnings("mirror"))
 
 
 def _other(context: Context, members: t.Iterable[Member]) -> Options:

@@ -9,11 +9,11 @@ from __future__ import annotations
 import dataclasses
 import typing as t
 
-from ..._base.paths import is_address, wrong_in_name
+from ..._base.paths import SALVAGED, is_address, wrong_in_name
 from ..._repository.errors import PathError
 from ..._repository.local.sets import parse_moment
-from ..._repository.remote.layout import SetHead
-from ..._repository.remote.sets import set_heads
+from ..._repository.remote.layout import SetHead, StoredSet
+from ..._repository.remote.sets import newest_readable, set_heads
 from ..._store.age import identities_of, one_key_each, recipients_of
 from ..._store.opening import open_store
 from ..._store.place import Login, Place, StoreError
@@ -66,6 +66,25 @@ def accounts_at(address: str, params: t.Mapping[str, t.Any]) -> tuple[Store, lis
             f"There are no sets in {address}. Correct the address, or copy backups there first.", error="set_not_found"
         )
     return store, accounts
+
+
+def newest_set(store: Store, account: str = "") -> StoredSet | None:
+    """The set that shows how to encrypt: the account's newest, or else that of any, preferably an encrypted one."""
+    if account and (own := newest_readable(store, account)):
+        return own
+    newest = (newest_readable(store, one) for one in sorted(store.folders()) if not wrong_in_name(one))
+    return max(filter(None, newest), key=lambda one: (bool(one.recipients), one.name), default=None)
+
+
+def salvage_prefixes(store: Store, account: str) -> set[str]:
+    """Where the sets with an account's salvaged streams are."""
+    try:
+        parts = [one.key.split("/") for one in store.list(SALVAGED)]
+    except StoreError as exc:
+        if exc.error != "store_denied":  # a user can be confined to one account
+            raise
+        return set()
+    return {"/".join(one[:3]) for one in parts if one[2:4] == [account, "sets"]}
 
 
 def keys(params: t.Mapping[str, t.Any]) -> list[t.Any]:

@@ -9,11 +9,13 @@ from __future__ import annotations
 import contextlib
 import typing as t
 
+from ..._base.paths import main_repository
 from ..._repository.local.sets import parse_moment
 from ..._repository.remote.outline import scratch_account
 from ..._repository.remote.repository import StoreRepository
 from ..._repository.remote.upload import CopyOptions
-from .places import account_at, keys, locks_of, login_of, public_keys
+from ..._store.place import StoreError
+from .places import account_at, keys, locks_of, login_of, newest_set, public_keys, store_at
 
 
 @contextlib.contextmanager
@@ -34,4 +36,18 @@ def store_repository(
             take_over=params["take_over"],
         )
     with scratch_account(params.get("temp_path") or "", account) as path:
-        yield StoreRepository(store, path, lambda: keys(params), options, login_of(params))
+        yield StoreRepository(
+            store, path, lambda: keys(params), options, login_of(params), lambda: _inherited(address, params)
+        )
+
+
+def _inherited(address: str, params: t.Mapping[str, t.Any]) -> CopyOptions:
+    """How to encrypt safety backups and salvaged streams: like the backups, or without any for the key of the run."""
+    above, _slash, account = address.rstrip("/").rpartition("/")
+    if newest := newest_set(store_at(main_repository(above), params), account):
+        return CopyOptions(recipients=newest.recipients, metadata_recipients=newest.metadata_recipients, parallel=1)
+    identities = keys(params)
+    if not all(hasattr(one, "to_public") for one in identities):
+        text = f"{main_repository(above)} has no backups yet, so its recipients are not known. Take a backup first."
+        raise StoreError(text, error="set_not_found")
+    return CopyOptions(recipients=[str(one.to_public()) for one in identities], parallel=1)

@@ -15,6 +15,7 @@ from ..._base.text import count
 from ..._nats.model import ConsumerInfo, Json, StreamInfo
 from ..._nats.normal import Change
 from ..._repository.errors import BackupError
+from ..._restore.safety_root import SafetyRoot
 from .claims import may_have_given_up
 from .consumer_record import Record
 
@@ -38,15 +39,17 @@ UNKNOWN: t.Final = Unknown.LIVE
 class Rules:
     """What the user allows.
 
-    `complete`: what is not declared gets its default. `recreate`: `never` or `backup`. `backup_path`: where
-    backups go before a stream is deleted. `force`: delete also what has messages or consumers. `wait_timeout`:
+    `complete`: what is not declared gets its default. `recreate`: `never` or `backup`. `safety`: where
+    backups go before a stream is deleted; with `saves_deleted` also if it is not created again.
+    `force`: delete also what has messages or consumers. `wait_timeout`:
     seconds until changed replicas have their data. `bucket`: the user declared options of a bucket, not its fields.
     """
 
     complete: bool = False
     allow_data_loss: bool = False
     recreate: str = "never"
-    backup_path: str = ""
+    safety: SafetyRoot = dataclasses.field(default_factory=SafetyRoot)
+    saves_deleted: bool = False
     force: bool = False
     wait_timeout: float = 600.0
     bucket: bool = False

@@ -43,6 +43,7 @@ from ..._restore.preflight import checks
 from ..._restore.preflight.capacity import Capacity, NoSpaceError
 from ..._restore.preflight.permissions import require_rights
 from ..._restore.preflight.trial import ask_once, try_with_probe
+from ..._restore.safety_root import SafetyRoot, fetched
 from ..._restore.stream import restore_stream
 from ..._snapshot.errors import FormatError
 from ..declaration import request
@@ -64,14 +65,14 @@ DELETED = "deleted"
 # puts the old stream back if the new one fails. So a run that is killed after the deletion is simply continued.
 
 
-async def unfinished(js: JetStream, name: str, root: str) -> Backup | None:
+async def unfinished(js: JetStream, name: str, root: SafetyRoot) -> Backup | None:
     """The backup of a stream that a killed run deleted and did not create again."""
-    if not is_dir(root or safety.default_root()):
+    if root.repository is None and not is_dir(root.path or safety.default_root()):
         return None  # most accounts need no further request
     account = str((await js.user_info()).get("account", ""))
-    directory, cluster = safety_directory(js, account, name, root)
+    directory, cluster = await safety_directory(js, account, name, root)
     note = directory.unfinished(cluster)
-    return await in_thread(lambda stop: inspect(note.path, "digest", stop)) if note else None
+    return await fetched(directory, note.path, "digest") if note else None
 
 
 async def brings_back(js: JetStream, state: StreamState, wanted: Json, changes: tuple[Change, ...]) -> bool:
@@ -104,7 +105,7 @@ def _waits_for_none(live: StreamInfo) -> bool:
 
 
 async def check_recreation(
-    js: JetStream, live: StreamInfo, wanted: Json, changes: tuple[Change, ...] | None, root: str
+    js: JetStream, live: StreamInfo, wanted: Json, changes: tuple[Change, ...] | None, root: SafetyRoot
 ) -> None:
     """Refuse what would fail after the old stream is deleted. Changes nothing. Raises RestoreError, BackupError.
 
@@ -112,7 +113,7 @@ async def check_recreation(
     """
     await js.connection.subscriptions.require(TO_CHANGE_STREAMS)
     check_memory(js, live)
-    check_safety_root(root or safety.default_root())
+    check_safety_root(root)
     checks.check_storage(wanted, js)
     checks.require_removable(live, js)
     require_rights(js, live.name, replaces=True, keeps=True)
@@ -155,7 +156,7 @@ async def recreate(js: JetStream, plan: StreamPlan, rules: Rules) -> Applied:
         backup.require_valid()
     else:
         async with RestoreLock(js, plan.name):
-            backup = await _delete(session, plan.live, plan.wanted, rules.backup_path)
+            backup = await _delete(session, plan.live, plan.wanted, rules.safety)
     if not plan.brings_back:
         await _begin_empty(session, backup, plan.wanted, rules)
         return Applied(None, backup.path)
@@ -168,7 +169,11 @@ async def recreate(js: JetStream, plan: StreamPlan, rules: Rules) -> Applied:
 async def _restore(session: Session, backup: Backup, rules: Rules, config: Json) -> RestoreResult:
     """Restore the deleted stream. If that fails, it comes back as it was."""
     options = RestoreOptions(
-        stream=backup.stream, on_conflict="replace_empty", config=config, safety_path=rules.backup_path
+        stream=backup.stream,
+        on_conflict="replace_empty",
+        config=config,
+        safety_path=rules.safety.path,
+        repository=rules.safety.repository,
     )
     return await restore_stream(session, backup, options)
 
@@ -182,15 +187,15 @@ async def _begin_empty(session: Session, backup: Backup, wanted: Json, rules: Ru
         await asyncio.shield(_restore(session, backup, rules, {}))
         raise
     await end_reservation(js, backup.stream)
-    directory, cluster = safety_directory(js, session.account, backup.stream, rules.backup_path)
-    directory.note(backup.path, safety.REPLACED, "", cluster, {})
+    directory, cluster = await safety_directory(js, session.account, backup.stream, rules.safety)
+    await asyncio.to_thread(directory.note, backup.path, safety.REPLACED, "", cluster, {})
 
 
-async def _delete(session: Session, live: StreamInfo, wanted: Json, root: str) -> Backup:
+async def _delete(session: Session, live: StreamInfo, wanted: Json, root: SafetyRoot) -> Backup:
     """Let the server try an empty stream with the new configuration, then delete the old one."""
     await end_reservation(session.js, live.name)  # that of a killed run can have the name of the trial stream
     await try_with_probe(session.js, (), request(wanted), live)
-    return await back_up_and_delete(session, live, root or safety.default_root(), safety.DELETING)
+    return await back_up_and_delete(session, live, root, safety.DELETING)
 
 
 def _laid_over(old: Json, wanted: Json, changes: tuple[Change, ...]) -> Json:
@@ -228,25 +233,25 @@ async def _replace_empty(js: JetStream, live: StreamInfo, config: Json) -> None:
 # Deletes a stream: what speaks against it, and a backup that has everything up to the last acknowledged message.
 
 
-def safety_directory(js: JetStream, account: str, name: str, root: str) -> tuple[SafetyDirectory, str]:
+async def safety_directory(js: JetStream, account: str, name: str, root: SafetyRoot) -> tuple[SafetyDirectory, str]:
     """Where the backups of a stream go before it is deleted, and the name of its cluster there."""
     info = js.connection.info
-    return SafetyDirectory(root or safety.default_root(), account, name), str(
-        info.get("cluster") or info.get("server_name") or ""
-    )
+    return await root.directory(account, name), str(info.get("cluster") or info.get("server_name") or "")
 
 
-def check_safety_root(root: str) -> None:
+def check_safety_root(root: SafetyRoot) -> None:
     """Refuse a directory inside a repository, where the backup would look like a part of it. Raises PathError."""
-    safety.check_root(root, os.path.join(root, "none"), "backup_path")
+    if root.repository is None:
+        path = root.path or safety.default_root()
+        safety.check_root(path, os.path.join(path, "none"), "backup_path")
 
 
 async def check_removal(js: JetStream, live: StreamInfo, rules: Rules) -> tuple[Loss, ...]:
     """Raise ApplyError if the stream may not be deleted. Returns what goes with it."""
     messages, consumers = live.state.messages, live.state.consumer_count
-    if rules.backup_path and live.state.last_seq:
+    if rules.saves_deleted and live.state.last_seq:
         check_memory(js, live)
-        check_safety_root(rules.backup_path)
+        check_safety_root(rules.safety)
     if not rules.force:
         require_whole(live)
         _need_empty(live)
@@ -285,8 +290,8 @@ async def remove_stream(js: JetStream, live: StreamInfo, rules: Rules) -> str:
     async with RestoreLock(js, live.name):
         if with_own_subjects(live.config) is not None:
             await end_reservation(js, live.name)
-        if rules.backup_path and live.state.last_seq:
-            return (await back_up_and_delete(await Session.over(js), live, rules.backup_path, DELETED)).path
+        if rules.saves_deleted and live.state.last_seq:
+            return (await back_up_and_delete(await Session.over(js), live, rules.safety, DELETED)).path
         async with _without_publishers(js, live) as fenced:
             now = await wait_until_quiet(js, live.name, fenced=fenced)
             if now is not None:
@@ -346,14 +351,14 @@ async def _without_publishers(js: JetStream, live: StreamInfo, *, reserve: bool 
         raise
 
 
-async def back_up_and_delete(session: Session, live: StreamInfo, root: str, phase: str) -> Backup:
+async def back_up_and_delete(session: Session, live: StreamInfo, root: SafetyRoot, phase: str) -> Backup:
     """Back the stream up, first while publishers go on, and again without them if it changed. Then delete it.
 
     `phase`: what is noted beside the backup before the deletion. Raises BackupError, ApplyError; then the stream is
     as it was. After an error of the connection, it can be deleted.
     """
     js = session.js
-    directory, cluster = safety_directory(js, session.account, live.name, root)
+    directory, cluster = await safety_directory(js, session.account, live.name, root)
     backup = await _back_up(session, live, directory)
     async with _without_publishers(js, live, reserve=phase == safety.DELETING) as fenced:
         for look in range(_LOOKS):
@@ -369,14 +374,16 @@ async def back_up_and_delete(session: Session, live: StreamInfo, root: str, phas
             # Otherwise it copies from its origins, which still have these messages.
         lost: Json = {"messages": now.state.messages, "last_seq": now.last_seq}
         lost["consumers"] = [consumer.name for consumer in consumers.items]
-        directory.note(backup.path, phase, live.created, cluster, lost)
+        await asyncio.to_thread(directory.note, backup.path, phase, live.created, cluster, lost)
         try:
             await delete_if_there(js, live.name)
         except (ApiError, PermissionDeniedError):
             # Only a refusal proves that the stream is still there. Otherwise the next run needs the note.
             with contextlib.suppress(BackupError):
-                directory.note(backup.path, safety.KEPT, live.created, cluster, lost)
+                await asyncio.to_thread(directory.note, backup.path, safety.KEPT, live.created, cluster, lost)
             raise
+    if phase == DELETED:
+        directory.release()
     return backup
 
 
@@ -398,11 +405,12 @@ def _with_own_config(info: StreamInfo) -> StreamInfo:
 async def _back_up(session: Session, live: StreamInfo, directory: SafetyDirectory) -> Backup:
     """A verified backup of the stream. Raises ApplyError; the stream is then untouched."""
     try:
-        directory.prepare()
+        await asyncio.to_thread(directory.prepare)
         path = directory.new()
         await backup_stream(session, live.name, path, BackupOptions(config=live.config), check=False)
         found = await in_thread(lambda stop: inspect(path, "digest", stop))
         found.require_valid()
+        await asyncio.to_thread(directory.save, path)
     except ConnectionLostError:
         raise
     except (NatsError, FormatError, OSError) as exc:

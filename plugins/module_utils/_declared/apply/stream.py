@@ -85,7 +85,7 @@ async def plan_stream(
     if declared is None:
         gone = await check_removal(js, found, rules) if found else ()
         return StreamPlan(name, "delete" if found else "none", found, None, losses=gone)
-    backup = await unfinished(js, name, rules.backup_path) if found is None or marker_of(found) else None
+    backup = await unfinished(js, name, rules.safety) if found is None or marker_of(found) else None
     if backup is not None and not (found is None and rules.force):
         return await _plan_return(js, name, declared, rules, backup)
     if found is None:
@@ -162,7 +162,7 @@ async def _plan_again(
     held = live.state.messages
     comes = await brings_back(js, live.state, wanted, tuple(impossible))
     if live.last_seq:
-        await check_recreation(js, live, wanted, plan.changes if comes else None, rules.backup_path)
+        await check_recreation(js, live, wanted, plan.changes if comes else None, rules.safety)
     lost: tuple[Loss, ...] = ()
     if not comes and held:
         all_of = f"all {count(held, 'message')} and {count(live.state.consumer_count, 'consumer')}"

@@ -24,6 +24,7 @@ import typing as t
 from concurrent.futures import ThreadPoolExecutor
 
 from ..._base import shapes as s
+from ..._base.paths import SALVAGED
 from ..._nats.model import Json
 from ..._snapshot.ranges import Ranges
 from ..._store.place import StoreError
@@ -197,7 +198,7 @@ def is_document(file: FileDigest) -> bool:
 
 def is_own(key: str) -> bool:
     """Whether a copy gives such a name to an object of an account. No run removes other objects."""
-    name = re.sub(r"^safety/[0-9a-f]{32}/", "", key.partition("/")[2])
+    name = re.sub(r"^safety/[0-9a-f]{32}/", "", re.sub(rf"^{re.escape(SALVAGED)}/[^/]+/", "", key).partition("/")[2])
     return bool(_OWN.fullmatch(name.removesuffix(REPLACEMENT)))
 
 

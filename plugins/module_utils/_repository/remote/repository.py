@@ -11,7 +11,7 @@ import dataclasses
 import functools
 import typing as t
 
-from ..._store.place import Login, StoreError
+from ..._store.place import Login
 from ..._store.store import Store
 from ..._store.versions import Locks
 from ..local.as_of import AsOf, backups_at
@@ -20,14 +20,14 @@ from ..repository import Repository, Stop, never, store_errors
 from ..writer import SetWriter
 from . import layout
 from .contents import too_early
-from .inherited import CLOSED, Heir
+from .inherited import Heir
 from .journal_writer import JournalWriter
 from .marks import Turns, using, writing
 from .outline import Outlines
 from .prune import StoreRetention
 from .records import PrivateRecords, PublicRecords
 from .safety import SafetyArea, StoredSafety, safety_prefixes
-from .sets import Source, choose, set_heads
+from .sets import Source, choose, newest_readable, set_heads
 from .upload import CopyOptions
 from .writer import StoreWriter
 
@@ -39,7 +39,7 @@ class StoreRepository(Repository):
     """`path`: an empty temporary directory with the name that the account has in `store`.
 
     `keys` reads the secret keys; most runs need none. `options`: how sets are written, for the runs that do.
-    `login`: for a prune, which asks for object locks.
+    `login`: for a prune, which asks for object locks. `inherited`: stands in for missing `options`.
     """
 
     def __init__(
@@ -49,11 +49,12 @@ class StoreRepository(Repository):
         keys: t.Callable[[], list[t.Any]] = list,
         options: CopyOptions | None = None,
         login: Login | None = None,
+        inherited: t.Callable[[], CopyOptions] = lambda: CopyOptions(recipients=(), parallel=1),
     ) -> None:
         self._outlines = Outlines(store, path)
         self._store, self._account = store, self._outlines.account
         self._keys = functools.lru_cache(maxsize=1)(keys)
-        self._options = options or CopyOptions(recipients=(), parallel=1)
+        self._options, self._inherited = options, inherited
         self._turns: Turns | None = None
         self._safety: dict[tuple[str, str, str], StoredSafety] = {}
         self.address, self.path = f"{store.place}/{self._account}", path
@@ -71,15 +72,9 @@ class StoreRepository(Repository):
     @functools.cached_property
     def _encryption(self) -> CopyOptions | layout.StoredSet:
         """Runs without the option, such as restores, encrypt for the recipients of the newest set."""
-        names = [] if self._options.recipients else self.set_names()
-        for name in reversed(names):
-            try:
-                return layout.read_set(self._store, self._account, name)
-            except StoreError as exc:
-                # A damaged set is a common reason to restore an older one.
-                if exc.error not in CLOSED or name == names[0]:
-                    raise
-        return self._options
+        if self._options and self._options.recipients:
+            return self._options
+        return newest_readable(self._store, self._account) or self._options or self._inherited()
 
     def set_names(self) -> list[str]:
         return layout.set_names(self._store, self._account)
@@ -132,7 +127,7 @@ class StoreRepository(Repository):
             yield
 
     def writer(self, *, check: bool, given_up: t.Sequence[str] = (), continuous: bool = False) -> SetWriter:
-        options, heir = dataclasses.replace(self._options, check=check), Heir(self._keys, given_up)
+        options, heir = dataclasses.replace(self._options or self._inherited(), check=check), Heir(self._keys, given_up)
         if continuous:
             return JournalWriter(self._outlines, options, heir, self._turns or Turns(self._store, self._account, 0))
         return StoreWriter(self._outlines, options, heir)

@@ -286,3 +286,15 @@ def documents(source: Source, only: t.Container[str] | None = None) -> Documents
     with ThreadPoolExecutor(_PARALLEL) as pool:
         found = dict(pool.map(manifest, sorted(one for one in index.streams.items() if only is None or one[0] in only)))
     return Documents(parse(index.set_file.encode(), f"{path}.json"), found)
+
+
+def newest_readable(store: Store, account: str) -> layout.StoredSet | None:
+    """The newest set that is not damaged; `None` without sets. Damage is a common reason to restore an older one."""
+    names = layout.set_names(store, account)
+    for name in reversed(names):
+        try:
+            return layout.read_set(store, account, name)
+        except StoreError as exc:
+            if exc.error not in ("backup_invalid", "store_object_missing") or name == names[0]:
+                raise
+    return None

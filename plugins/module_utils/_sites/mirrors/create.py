@@ -27,7 +27,8 @@ from ..._nats.session import Session
 from ..._repository.checks.backup import Backup, inspect
 from ..._repository.errors import BackupError, LockedError, PathError
 from ..._repository.local.directory import looks_like_backup
-from ..._repository.local.sets import choose, holds_sets, listed_sets
+from ..._repository.local.sets import BackupSet, choose, holds_sets, listed_sets
+from ..._repository.repository import Repository, Stop, store_errors
 from ..._repository.selection import Selector
 from ..._restore.live.marker import RestoreLock, marker_of, require_other_run_ended
 from ..._restore.model import RestoreOptions
@@ -326,11 +327,16 @@ class Seeds:
         self._path = path
         self._single = inspect(path, "none").stream if looks_like_backup(path) else ""
         self._slots = asyncio.Semaphore(parallel)
+        # Each download takes space until its restore has ended.
+        self._opened = asyncio.Semaphore(parallel + 2)
 
     def _directory(self, stream: str) -> str:
         """The backup of a stream; empty if there is none."""
         path = self._path if self._single == stream else os.path.join(self._path, stream)
         return path if looks_like_backup(path) else ""
+
+    def _data(self, stream: str, _stop: Stop) -> t.ContextManager[str]:
+        return contextlib.nullcontext(self._directory(stream))
 
     async def plant(
         self, session: Session, there: JetStream, origin: StreamInfo, config: Json, *, check: bool
@@ -340,7 +346,15 @@ class Seeds:
         The server does not compare. So this is done before the restore, and once more with the new mirror. If they
         differ, the new mirror is deleted.
         """
-        backup, why = await self._usable(there, origin, self._directory(origin.name))
+        async with self._opened:
+            with contextlib.ExitStack() as data, store_errors():
+                path = await in_thread(lambda stop: data.enter_context(self._data(origin.name, stop)))
+                return await self._plant(session, there, origin, config, path, check=check)
+
+    async def _plant(
+        self, session: Session, there: JetStream, origin: StreamInfo, config: Json, path: str, *, check: bool
+    ) -> Seeded:
+        backup, why = await self._usable(there, origin, path)
         if backup is None:
             return Seeded(why=why)
         count = backup.state.messages
@@ -403,3 +417,14 @@ class Seeds:
         """Delete the consumers that came with the backup. Their positions are old. A promotion creates new ones."""
         for consumer in (await js.consumers(name)).items:
             await js.delete_consumer(name, consumer.name)
+
+
+class RepositorySeeds(Seeds):
+    """The backups in an opened set of a repository."""
+
+    def __init__(self, repository: Repository, opened: BackupSet, *, parallel: int) -> None:
+        super().__init__(opened.path, parallel=parallel)
+        self._repository, self._set = repository, opened
+
+    def _data(self, stream: str, stop: Stop) -> t.ContextManager[str]:
+        return self._repository.data(self._set, stream, stop) if self._directory(stream) else contextlib.nullcontext("")

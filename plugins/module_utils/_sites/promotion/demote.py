@@ -15,7 +15,6 @@ import json
 import os
 import typing as t
 
-from ..._base import files
 from ..._base import shapes as s
 from ..._base.files import SIDE_FILE, read_optional
 from ..._base.notes import Note
@@ -28,13 +27,13 @@ from ..._nats.fence import unfenced_config
 from ..._nats.model import Json, StreamInfo, is_queue
 from ..._nats.session import Session
 from ..._repository.formats import read_note
-from ..._repository.local.directory import os_errors
-from ..._repository.local.safety import SafetyDirectory, default_root
+from ..._repository.local.safety import SafetyDirectory
 from ..._restore.live.configuration import without_marker
 from ..._restore.live.marker import marker_of
 from ..._restore.origins.followers import followers_of
 from ..._restore.origins.starts import needed_starts, note_on_start, skip_copied
 from ..._restore.plan import look_at_target
+from ..._restore.safety_root import SafetyRoot
 from ..._snapshot.ranges import Ranges
 from ..._snapshot.states import time_ns
 from ..content import SLACK_NS, Comparison, Content, content_of, delete
@@ -99,13 +98,15 @@ async def compare_old_stream(here: JetStream, there: JetStream, member: Member) 
 
 
 class Demotion:
-    """Makes old streams mirrors. `link`: how they reach this site. `root`: the directory for their backups.
+    """Makes old streams mirrors. `link`: how they reach this site. `root`: the location for their backups.
 
     `copy`: copy everything over the link, in place of a restore from the backup. `warnings`: what the new mirrors
     mean for sourcing streams and workers.
     """
 
-    def __init__(self, here: JetStream, there: Session, link: Link, root: str, bucket: str, *, copy: bool) -> None:
+    def __init__(
+        self, here: JetStream, there: Session, link: Link, root: SafetyRoot, bucket: str, *, copy: bool
+    ) -> None:
         self._here, self._there, self._link, self._root, self._copy = here, there, link, root, copy
         self._bucket = SiteBucket(there.js, bucket)
         self._slots = asyncio.Semaphore(_AT_ONCE)
@@ -145,12 +146,12 @@ class Demotion:
         info = await self._there.js.find_stream(member.origin_name)
         return info is None or not info.config.get("mirror")
 
-    def saved_earlier(self, demoted: Demoted) -> Saved | None:
+    async def saved_earlier(self, demoted: Demoted) -> Saved | None:
         """The backup of an old stream that a killed run has deleted, and what that run found in it."""
-        return noted_saved(self._directory(demoted), demoted.promotion)
+        return await asyncio.to_thread(noted_saved, await self._directory(demoted), demoted.promotion)
 
-    def _directory(self, demoted: Demoted) -> SafetyDirectory:
-        return SafetyDirectory(self._root or default_root(), self._there.account, demoted.member.origin_name)
+    async def _directory(self, demoted: Demoted) -> SafetyDirectory:
+        return await self._root.directory(self._there.account, demoted.member.origin_name)
 
     async def _finish(self, demoted: Demoted) -> None:
         """A run was killed after the restore. Remove its mark, and the consumers that are at work on this site now.
@@ -214,7 +215,7 @@ class Demotion:
         backup = await back_up(self._there, name, self._root) if self._needs_backup(demoted) else None
         if backup is not None:
             saved = Saved(backup.path, demoted.common_seq, demoted.diverged.count)
-            note_saved(self._directory(demoted), demoted.promotion, saved)
+            await asyncio.to_thread(note_saved, await self._directory(demoted), demoted.promotion, saved)
         # The jobs of a queue are few, and most of the old ones are finished.
         if backup is not None and demoted.usable and not is_queue(here.config) and not self._copy:
             changes = {**dict.fromkeys(before), **wanted}
@@ -229,6 +230,7 @@ class Demotion:
         else:
             await self._require_unchanged(old)
             await self._anew(wanted)
+        (await self._directory(demoted)).release()
         return backup.path if backup else ""
 
     def _needs_backup(self, demoted: Demoted) -> bool:
@@ -352,18 +354,18 @@ def note_saved(directory: SafetyDirectory, promotion: Promotion, saved: Saved) -
         "diverged": saved.diverged,
     }
     text = json.dumps(stamped(content), indent=1).encode()
-    with os_errors(directory.directory):
-        files.replace_file(os.path.join(directory.directory, _NAME), text + b"\n")
+    directory.write(_NAME, text + b"\n")
 
 
 def noted_saved(directory: SafetyDirectory, promotion: Promotion) -> Saved | None:
     """What a run has saved after this promotion; `None` without such a note, or without its backup."""
-    file = os.path.join(directory.directory, _NAME)
-    try:
-        content = read_note(read_optional(file, SIDE_FILE), _SHAPE, file)
-    except ValueError:
-        return None
-    path = os.path.join(directory.directory, content["backup"])
-    if content["promoted"] != promotion.at or path not in directory.paths():
-        return None
-    return Saved(path, content["common_seq"], content["diverged"])
+    for place in dict.fromkeys((directory.directory, directory.on_host)):
+        file = os.path.join(place, _NAME)
+        try:
+            content = read_note(read_optional(file, SIDE_FILE), _SHAPE, file)
+        except ValueError:
+            continue
+        path = os.path.join(place, content["backup"])
+        if content["promoted"] == promotion.at and path in directory.paths():
+            return Saved(path, content["common_seq"], content["diverged"])
+    return None

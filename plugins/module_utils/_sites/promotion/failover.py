@@ -15,6 +15,7 @@ from ..._base.waiting import retried
 from ..._nats.api import JetStream
 from ..._nats.errors import NatsError
 from ..._nats.session import Session
+from ..._restore.safety_root import SafetyRoot
 from ..errors import SiteError
 from ..liveness import OtherSite
 from ..members import Member, SiteBucket, site_of
@@ -49,13 +50,13 @@ class FailoverOptions:
     """`confirm`: the name of the other site, if it is silent. `wait`: seconds for which it must be silent.
 
     `catch_up`: the longest time in seconds to wait for messages that are still on their way from a living origin.
-    `root`: the directory for backups, which servers before 2.12 need.
+    `root`: the location for backups, which servers before 2.12 need.
     """
 
     confirm: str = ""
     wait: float = 10.0
     catch_up: float = 60.0
-    root: str = ""
+    root: SafetyRoot = dataclasses.field(default_factory=SafetyRoot)
 
 
 class Failover:
@@ -75,6 +76,7 @@ class Failover:
         self._session, self._bucket, self._members = session, bucket, members
         self._other, self._options = other, options
         self._work = TakeOver(session, bucket, members, options.root)
+        self._resumed = {one.name for one in members if one.half_restored}
         self._fenced: set[str] = set()
         self._leaks: dict[str, Note] = {}
         self.site = ""
@@ -147,7 +149,8 @@ class Failover:
             return Promoted(member.name, member.origin_name, "kept", kept) if kept else None
         if member.promotion is None:
             return refused(member, "it is not a mirror")
-        return unchanged(member)
+        result = unchanged(member)
+        return dataclasses.replace(result, action="promoted") if member.name in self._resumed else result
 
     async def _ready(self, there: JetStream | None, wanted: t.Sequence[Member]) -> list[Ready | Promoted]:
         if there is not None:

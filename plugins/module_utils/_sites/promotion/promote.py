@@ -11,17 +11,16 @@ import dataclasses
 import typing as t
 
 from ..._base.notes import Note
-from ..._base.threads import in_thread
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, NatsError
 from ..._nats.fence import unfenced_config
 from ..._nats.model import Json, Listing, StreamInfo, StreamState
 from ..._nats.session import Session
-from ..._repository.checks.backup import Backup, inspect
-from ..._repository.local.safety import SafetyDirectory, default_root
+from ..._repository.checks.backup import Backup
 from ..._repository.manifest import SourceRecord
 from ..._restore.live.configuration import before_sealing
 from ..._restore.preflight.relax import possible_config
+from ..._restore.safety_root import SafetyRoot, fetched
 from ..._snapshot.errors import FormatError
 from ..._snapshot.reader import Snapshot
 from ..._snapshot.rewrite.source_positions import set_back
@@ -58,11 +57,11 @@ async def promote(
     slots: asyncio.Semaphore,
     *,
     interest: bool,
-    root: str,
+    root: SafetyRoot,
 ) -> tuple[StreamInfo, list[Note]]:
     """Promote the mirror `info`; returns the stream, and warnings. Publishers can use it at once.
 
-    `interest`: it has consumers. `root`: the directory for its backup, if a restore has to promote it.
+    `interest`: it has consumers. `root`: the location for its backup, if a restore has to promote it.
     """
     js, taken = session.js, unfenced_config(origin.config)
     mirror = {**info.config, **await fitting_limits(js, info, taken)}
@@ -139,7 +138,7 @@ async def restore_promoted(
     backup: Backup,
     wanted: Json,
     sourcing: Sourcing,
-    root: str,
+    root: SafetyRoot,
     slots: asyncio.Semaphore,
     *,
     until: int | None,
@@ -190,7 +189,9 @@ def _hidden_notes(name: str, hidden: bool, why: str) -> list[Note]:
 # Finishes promotions by restore whose run was killed after the mirror was deleted. Its backup has everything.
 
 
-async def finish_restores(session: Session, bucket: SiteBucket, members: t.Sequence[Member], root: str) -> list[Member]:
+async def finish_restores(
+    session: Session, bucket: SiteBucket, members: t.Sequence[Member], root: SafetyRoot
+) -> list[Member]:
     """Restore the streams that are missing or have only a part of their messages; returns all members as they are now.
 
     Their origins must be fenced. Raises SiteError if this host has no backup of such a stream.
@@ -210,9 +211,9 @@ async def finish_restores(session: Session, bucket: SiteBucket, members: t.Seque
 
 
 async def _restore(
-    session: Session, name: str, promotion: Promotion, sourcing: Sourcing, root: str, slots: asyncio.Semaphore
+    session: Session, name: str, promotion: Promotion, sourcing: Sourcing, root: SafetyRoot, slots: asyncio.Semaphore
 ) -> None:
-    directory = SafetyDirectory(root or default_root(), session.account, name)
+    directory = await root.directory(session.account, name)
     paths = directory.paths()
     if not paths:
         raise SiteError(
@@ -220,7 +221,7 @@ async def _restore(
             " this on the host of that run, with the same safety_path.",
             error="path_not_found",
         )
-    backup = await in_thread(lambda stop: inspect(paths[-1], "quick", stop))
+    backup = await fetched(directory, paths[-1], "quick")
     backup.require_valid()
     taken = unfenced_config(promotion.origin.config)
     wanted = _wanted(session.js, backup.config, backup.state, taken, sourcing, interest=bool(backup.consumers))

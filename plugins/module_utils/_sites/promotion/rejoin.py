@@ -18,7 +18,6 @@ import typing as t
 
 from ..._base.notes import Note
 from ..._base.text import count, listing
-from ..._base.threads import in_thread
 from ..._nats.api import JetStream
 from ..._nats.errors import NatsError, OptionsError
 from ..._nats.model import Json, StoredMessage, is_queue
@@ -140,7 +139,7 @@ class Rejoin:
 
     async def _resume(self, demoted: Demoted, result: Rejoined, *, check: bool) -> Rejoined:
         """The old stream is gone. If a killed run has deleted it, its backup has the messages of its own."""
-        saved = await in_thread(lambda _stop: self._demotion.saved_earlier(demoted))
+        saved = await self._demotion.saved_earlier(demoted)
         if not check:
             await self._demotion.run(demoted)
         if saved is None:

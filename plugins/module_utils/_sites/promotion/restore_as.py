@@ -20,25 +20,23 @@ from ..._base.threads import in_thread
 from ..._nats.model import Json
 from ..._nats.session import Session
 from ..._repository.checks.backup import Backup, inspect
-from ..._repository.local.safety import SafetyDirectory, default_root
 from ..._repository.results import RestoreResult
 from ..._restore.model import RestoreOptions
+from ..._restore.safety_root import SafetyRoot
 from ..._restore.stream import restore_stream
 from ..._snapshot.reader import Snapshot
 from ..._snapshot.rewrite.selection import Selection
 
 
-async def back_up(session: Session, name: str, root: str) -> Backup:
-    """Back up a stream below the directory `root`, and check the backup. Raises BackupError and others.
-
-    An empty root is the usual place of safety backups. A backup of an earlier run is used again if it is current.
-    """
-    directory = SafetyDirectory(root or default_root(), session.account, name)
-    directory.prepare()
+async def back_up(session: Session, name: str, root: SafetyRoot) -> Backup:
+    """Back up a stream into `root`, and check the backup. Raises BackupError and others."""
+    directory = await root.directory(session.account, name)
+    await asyncio.to_thread(directory.prepare)
     path = directory.new()
     result = await backup_stream(session, name, path, BackupOptions(), check=False)
     backup = await in_thread(lambda stop: inspect(result.path or path, "quick", stop))
     backup.require_valid()
+    await asyncio.to_thread(directory.save, path)
     return backup
 
 
@@ -46,7 +44,7 @@ async def restore_as(
     session: Session,
     backup: Backup,
     changes: Json,
-    root: str,
+    root: SafetyRoot,
     slots: asyncio.Semaphore,
     *,
     until: int = 0,
@@ -61,7 +59,8 @@ async def restore_as(
         on_conflict="replace",
         config=changes,
         safety_backup=True,
-        safety_path=root,
+        safety_path=root.path,
+        repository=root.repository,
         origins=False,
         unseen_followers=False,
         consumers_ahead="leave_out",
@@ -78,7 +77,7 @@ def follower_notes(result: RestoreResult, name: str) -> list[Note]:
 
 
 async def restore_as_mirror(
-    session: Session, backup: Backup, changes: Json, root: str, slots: asyncio.Semaphore, *, until: int
+    session: Session, backup: Backup, changes: Json, root: SafetyRoot, slots: asyncio.Semaphore, *, until: int
 ) -> RestoreResult:
     """`restore_as` without the consumers, which are at work on the other site by now.
 

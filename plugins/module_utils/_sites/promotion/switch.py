@@ -24,6 +24,7 @@ from ..._repository.errors import RestoreError
 from ..._repository.manifest import source_key
 from ..._restore.origins.followers import Owner
 from ..._restore.preflight.consumers import ConsumerCheck, ask_limits
+from ..._restore.safety_root import SafetyRoot
 from ..._snapshot.errors import FormatError
 from ..content import Comparison, Content, content_of
 from ..errors import SiteError
@@ -48,7 +49,7 @@ class Switch:
     """One run. Use `run` once. `there`: the other site, which must answer."""
 
     def __init__(
-        self, here: Session, there: Session, bucket: SiteBucket, members: t.Sequence[Member], *, root: str
+        self, here: Session, there: Session, bucket: SiteBucket, members: t.Sequence[Member], *, root: SafetyRoot
     ) -> None:
         self._here, self._there, self._bucket, self._members = here, there, bucket, members
         self._root = root

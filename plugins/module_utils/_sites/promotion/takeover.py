@@ -29,6 +29,7 @@ from ..._nats.session import Session
 from ..._repository.errors import BackupError
 from ..._restore.finalize import interest_notes
 from ..._restore.origins.wait import reaches_origins
+from ..._restore.safety_root import SafetyRoot
 from ..._snapshot.errors import FormatError
 from ..._snapshot.ranges import Ranges
 from ..content import Content, content_of, delete, deleted_at, expired, surplus
@@ -61,12 +62,12 @@ _REACH = 10.0
 
 
 class TakeOver:
-    """Promotes mirrors of this site. `root`: the directory for backups, which servers before 2.12 need.
+    """Promotes mirrors of this site. `root`: the location for backups, which servers before 2.12 need.
 
     `early`: for each mirror, the deletions of its origin that were carried over before its promotion.
     """
 
-    def __init__(self, session: Session, bucket: SiteBucket, members: t.Sequence[Member], root: str) -> None:
+    def __init__(self, session: Session, bucket: SiteBucket, members: t.Sequence[Member], root: SafetyRoot) -> None:
         self._session = session
         self._bucket = bucket
         self._mirrors = {one.origin_name: one.name for one in members}
@@ -311,7 +312,9 @@ async def find_deletions(ready: Ready, here: Content, parted: int) -> Deletions:
     return Deletions(gone, kept, _staying(name, kept, f"{found.doubt}."))
 
 
-async def carry_over(session: Session, ready: Ready, here: Content, deletions: Deletions, root: str) -> Deletions:
+async def carry_over(
+    session: Session, ready: Ready, here: Content, deletions: Deletions, root: SafetyRoot
+) -> Deletions:
     """Delete them from the mirror `here`. Raises the errors of a backup, and NatsError.
 
     If most of its messages go, the origin may have been purged by mistake. Then it is backed up below `root` first.
@@ -328,7 +331,7 @@ async def carry_over(session: Session, ready: Ready, here: Content, deletions: D
 
 
 async def carry_over_or_warn(
-    session: Session, ready: Ready, here: Content, deletions: Deletions, root: str
+    session: Session, ready: Ready, here: Content, deletions: Deletions, root: SafetyRoot
 ) -> Deletions:
     """`carry_over`; returns what was done. A user who may not do that can still take over."""
     try:

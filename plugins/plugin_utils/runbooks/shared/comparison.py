@@ -163,7 +163,7 @@ def picture_of(ask: Ask, own: ClusterVariables) -> str | None:
     That of assess is left out if it is missing or damaged, so that it blocks no repair. `compare` warns of the damage.
     """
     path = picture_path(own)
-    if own.get("last_picture") and own["last_picture"] != path:
+    if own.get("last_picture") and own["last_picture"] not in (path, own.get("repository")):
         return str(own["last_picture"])
     file, stored = ask(STAT, {"path": path}).get("stat") or {}, StoredRecords()
     with contextlib.suppress(InputError):

@@ -11,6 +11,8 @@ from __future__ import annotations
 
 import json
 
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import main_repository
+
 from ..report import Json, Report, add_warnings, sentence_of
 from . import given_up
 from .modules import WRITE, Ask, StoredRecords, checked, has_failed
@@ -21,7 +23,7 @@ from .variables import BaseVariables
 def _options(own: BaseVariables) -> Json:
     # A run with as_of does not trust the present content of the bucket.
     options = {} if own.get("as_of") else store_options(own)
-    return {"repository": own["repository"], **options} if options else {}
+    return {"repository": main_repository(own["repository"]), **options} if options else {}
 
 
 def read(ask: Ask, own: BaseVariables) -> StoredRecords:
@@ -35,14 +37,14 @@ def _save(ask: Ask, own: BaseVariables, records: Json) -> str:
     return sentence_of(done) if has_failed(done) else ""
 
 
-def note_repair(ask: Ask, own: BaseVariables, server: str) -> None:
+def note_repair(ask: Ask, own: BaseVariables, verb: str, server: str) -> None:
     """Let later runs tell a removed server from a misspelt name. They finish a repair without this record too."""
-    _save(ask, own, {"repair": f"{own['verb']} {server}"})
+    _save(ask, own, {"repair": f"{verb} {server}"})
 
 
-def has_repair(ask: Ask, own: BaseVariables, server: str) -> bool:
-    """Whether an earlier run of this runbook has called `note_repair`. Raises InputError."""
-    return f"{own['verb']} {server}" in read(ask, own).get("repairs", ())
+def has_repair(ask: Ask, own: BaseVariables, verb: str, server: str) -> bool:
+    """Whether an earlier run of that runbook has called `note_repair`. Raises InputError."""
+    return f"{verb} {server}" in read(ask, own).get("repairs", ())
 
 
 def keep(ask: Ask, own: BaseVariables, report: Report, state: Json) -> None:

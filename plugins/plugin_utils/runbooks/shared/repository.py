@@ -49,15 +49,13 @@ def stored_backups(ask: Ask, own: BaseVariables) -> Backups:
 
 
 def check_repository(verb: str, own: BaseVariables) -> None:
-    """Raise InputError for an address if the runbook needs a directory, and the other way round."""
+    """Raise InputError for a variable that a directory cannot serve."""
     address = is_address(str(own.get("repository") or ""))
     if own.get("as_of") and not address:
         raise InputError(
             f"{verb}_as_of needs an S3 bucket that keeps versions, and {verb}_repository is a directory. Give the"
             f" address of the bucket, or leave {verb}_as_of out."
         )
-    if "identity_file" not in own and address:
-        raise InputError(f"{verb}_repository must be a directory. Addresses of object stores go into jetstream_copies.")
 
 
 def damaged_newer_sets(info: Backups) -> list[str]:

@@ -253,6 +253,7 @@ class SalvagedStream(t.TypedDict, total=False):
     account: str
     stream: str
     status: str
+    path: str
     reason: str
     messages: int
     consumers: int
@@ -670,6 +671,7 @@ class Diff(Result, total=False):
 class AppliedStep(t.TypedDict, total=False):
     object: str
     action: str
+    consumer: str
     status: str
     there: dict[str, t.Any]
     declared: dict[str, t.Any]

@@ -10,6 +10,7 @@ import glob
 import typing as t
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import account_directory_name
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import count, listing, sequences
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 from ansible_collections.natsops.jetstream.plugins.module_utils._render.report import MAYBE
@@ -26,7 +27,9 @@ from ..report import (
 )
 from . import verdict
 from .facts import BaseDecision, BaseFacts, Output
+from .loss import unreadable
 from .modules import INFO, Ask, checked, has_failed, ran
+from .repository import store_options, stored_backups
 from .results import Info, Missing, MovedStream, PromotedStream, Result, Takeover
 from .variables import BaseVariables
 
@@ -55,9 +58,15 @@ class SiteFacts(BaseFacts, total=False):
     account: str
     here: str
     there: str
+    #: The address that takes the safety backups, if any.
+    safety_repository: str
 
 
-class TakeoverDecision(BaseDecision, total=False):
+class SafetyDecision(BaseDecision, total=False):
+    safety_repository: str
+
+
+class TakeoverDecision(SafetyDecision, total=False):
     #: The option `streams` of the module. The user's patterns could match more by then.
     streams: list[str]
 
@@ -104,9 +113,30 @@ def _apart(one: Info, other: Info) -> bool:
     return bool(one["server"]["cluster"] != other["server"]["cluster"])
 
 
-def safety_output(own: DemotionVariables, _decision: BaseDecision) -> list[Output]:
-    """The directory of the safety backups, if the user has chosen one."""
-    return [Output(own["safety_path"], "safety_path")] if own["safety_path"] else []
+def safety_options(ask: Ask, own: DemotionVariables, facts: SiteFacts) -> Json:
+    """The options that say where safety backups go. Raises InputError for an object store that cannot be read."""
+    facts["safety_repository"] = ""
+    path = own["safety_path"] or own["options"].get("safety_path")
+    if path or not store_options(own):
+        return {"safety_path": path or None}
+    stored = stored_backups(ask, own)
+    if why := unreadable(stored):
+        raise InputError(
+            f"The repository cannot take the safety backups. {why} To do without, set {own['verb']}_safety_path."
+        )
+    # The servers may know the account by its id, and the repository by its name.
+    known = (
+        one["path"].split("/")[-2] for one in stored.get("sets") or () if one.get("account_id") == facts["account"]
+    )
+    name = next(known, account_directory_name(facts["account"] or "$G"))
+    facts["safety_repository"] = f"{own['repository'].rstrip('/')}/{name}"
+    return {"repository": facts["safety_repository"], **store_options(own)}
+
+
+def safety_output(own: DemotionVariables, decision: SafetyDecision) -> list[Output]:
+    """Where the safety backups go, unless that is the default directory."""
+    path = own["safety_path"] or decision.get("safety_repository")
+    return [Output(path, "safety_path")] if path else []
 
 
 def why_unseen(back: Result | None) -> str:

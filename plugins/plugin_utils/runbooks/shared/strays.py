@@ -11,7 +11,12 @@ import shlex
 import time
 import typing as t
 
-from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import account_directory_name
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import (
+    SALVAGED,
+    account_directory_name,
+    is_address,
+    main_repository,
+)
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 
 from .results import StrayCopy
@@ -19,12 +24,13 @@ from .variables import BaseVariables
 
 #: The findings about such copies.
 STRAYS = ("stream_copy_ahead", "stream_left_over")
-DEFAULT_PATH = "/var/backups/nats-salvage"
 
 
 def place(own: BaseVariables) -> str:
-    """Where copies are saved: beside the repository, because it holds only sets."""
-    return own.get("strays_path") or f"{own['repository'].rstrip('/')}-salvage"
+    """Where copies are saved: in an object store, or beside a directory, which holds only sets."""
+    if is_address(own["repository"]):
+        return f"{main_repository(own['repository'])}/{SALVAGED}"
+    return f"{own['repository'].rstrip('/')}-salvage"
 
 
 def steps(strays: t.Iterable[StrayCopy], saved_in: str) -> list[str]:

@@ -46,8 +46,6 @@ class BaseVariables(t.TypedDict, total=False):
     identity_command: str
     as_of: str
     fetch_path: str
-    #: The plan sets it if the repository is an object store.
-    strays_path: str
     #: The actions add these.
     verb: str
     kubernetes: Kubernetes
