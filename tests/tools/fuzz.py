@@ -43,6 +43,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._repository.chec
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.records import last_check, last_drill
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local import set_file as setfile
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.prune import facts_of
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.repository import DirectoryRepository
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.retention import Keep
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.sets import choose, sets_of
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.manifest import Manifest, digest_of
@@ -186,7 +187,7 @@ def look_at(root: Path, streams: list[Path]) -> None:
         with contextlib.suppress(NatsError):
             choose(sets, account, wanted, before)
     with contextlib.suppress(NatsError):
-        newest.manifests(newest.newest(account, ["*"]).path)
+        newest.manifests(newest.newest(DirectoryRepository(account), "", ["*"]).path)
 
 
 def _read(backup: Backup) -> None:

@@ -62,10 +62,8 @@ ALLOWED = {
     "It cleans up after this run.": (
         "_backup/continuous/follow.py:_close",
         "_repository/local/directory.py:__exit__",
-        "_repository/local/held.py:close",
         "_repository/records.py:delete",
         "_repository/local/lock_file.py:release",
-        "_repository/remote/download.py:fetched",
     ),
 }
 

@@ -17,7 +17,7 @@ from .._base.notes import Note
 from .._base.text import and_more, count, duration
 from .._nats.errors import NatsError, OptionsError
 from .._nats.kv import check_bucket_name, prefix_of, stream_of
-from .._nats.model import Json
+from .._nats.model import Json, StreamInfo
 from .._nats.session import Session
 from .._repository.errors import RestoreError
 from .._repository.local.directory import normal_path
@@ -52,27 +52,34 @@ _WOULD = {Status.RESTORED.value: "would_restore", Status.DELETED.value: "would_d
 
 async def kv_restore(context: Context) -> Outcome:
     """The work of jetstream_kv_restore."""
-    options, source = _options(context.params), bucket_source(context.params)
-    return await restoring(context, source.address, functools.partial(_restore, context, options, source))
+    options = _options(context.params)
+    async with Session(context.connection) as session:
+        info, source = await look(session, options), bucket_source(context.params)
+        work = functools.partial(_restore, context, session, info, options, source)
+        return await restoring(context, source.address, work)
 
 
 async def _restore(
-    context: Context, options: KeyOptions, source: AccountSource | StreamSource, repository: Repository
+    context: Context,
+    session: Session,
+    info: StreamInfo,
+    options: KeyOptions,
+    source: AccountSource | StreamSource,
+    repository: Repository,
 ) -> Outcome:
     check = context.check_mode
     with contextlib.closing(Spool(options.temp_path or temporary_directory())) as spool:
-        async with Session(context.connection) as session:
-            restore = KeyRestore(session, options, await look(session, options), spool, repository)
-            found = await read_backup(repository, source, options, restore.moment.read_backup)
-            restore.notes += found.warnings
-            await restore.read_bucket()
-            if found.later and not (restore.moment.exact or restore.moment.covered):
-                await _read_later(repository, found.later, options, restore)
-            failure: Exception | None = None
-            try:
-                await restore.finish(found.values["path"], check=check)
-            except NatsError as exc:
-                failure = exc
+        restore = KeyRestore(session, options, info, spool, repository)
+        found = await read_backup(repository, source, options, restore.moment.read_backup)
+        restore.notes += found.warnings
+        await restore.read_bucket()
+        if found.later and not (restore.moment.exact or restore.moment.covered):
+            await _read_later(repository, found.later, options, restore)
+        failure: Exception | None = None
+        try:
+            await restore.finish(found.values["path"], check=check)
+        except NatsError as exc:
+            failure = exc
     report = restore.report
     changes = sorted(report.listed, key=lambda one: one["key"])
     return Outcome(

@@ -285,7 +285,7 @@ class Found:
     selector: Selector
 
 
-def find_members(path: str, options: AccountRestoreOptions, downloads: Downloads) -> Found:
+def find_members(path: str, options: AccountRestoreOptions, downloads: Downloads | None = None) -> Found:
     """The streams to restore, and results for those that are left out. Raises PathError and OptionsError."""
     if not is_dir(path):
         raise no_account(path)
@@ -303,7 +303,8 @@ def find_members(path: str, options: AccountRestoreOptions, downloads: Downloads
     there = {name: os.path.join(path, name) for name in names_in(path) if not name.startswith(".")}
     places = {**listed, **{name: place for name, place in there.items() if is_dir(place)}, **held}
     selector = Selector({*places, *known}, options.streams, options.exclude)
-    downloads.require(place for name, place in {**listed, **held}.items() if name in selector)
+    if downloads:
+        downloads.require(place for name, place in {**listed, **held}.items() if name in selector)
     members, results = [], []
     for name, directory in sorted(places.items()):
         if name not in selector or not is_dir(directory):

@@ -21,7 +21,7 @@ import typing as t
 from ..._base import notes
 from ..._base.directories import remove_path
 from ..._base.files import SIDE_FILE, make_directories, read_optional, replace_file
-from ..._base.lookup import entries, names_in
+from ..._base.lookup import entries, names_in, subdirectories
 from ..._base.times import now
 from ..._nats.model import Json
 from ..._store.place import StoreError
@@ -207,8 +207,8 @@ class StoredSafety(SafetyDirectory):
 
     def release(self) -> None:
         self._saved.clear()
-        for backup in entries(self._staging):
-            for file in entries(backup.path) if backup.is_dir() else ():
+        for backup in subdirectories(self._staging):
+            for file in entries(backup):
                 if not file.name.endswith(".json"):
                     remove_path(file.path)
 
