@@ -155,7 +155,7 @@ def _listed(looked: t.Iterable[CheckResult], found: Selection) -> list[Json]:
         passed = one.backup if one.backup.stream else with_empty_warning(one.backup)
         rows.append(_Row(entry, entry if passed is one.backup else {**entry, **describe(passed)}))
     # An archive removes sets whose moments are all in a later one.
-    rows = [row for row in rows if found.reader.exists(row.entry["path"])]
+    rows = [row for row in rows if found.reader.remains(row.entry["path"])]
     # What the command line leaves for a stream in memory is passed over, unless it is all there is.
     named = any(row.entry["stream"] for row in rows)
     return [row.passed if named else row.entry for row in rows]

@@ -35,7 +35,7 @@ class BackupReader:
         """The bytes of a backup."""
         return bytes_in(path)
 
-    def exists(self, path: str) -> bool:
+    def remains(self, path: str) -> bool:
         """After the checks: whether retention has left the backup. What it has removed meanwhile is not damaged."""
         return is_dir(path)
 

@@ -20,7 +20,7 @@ from ..._base.times import now
 from ..._nats.model import Json
 from ..._snapshot.report import ERROR, Problem
 from .. import formats
-from ..errors import NewerVersionError, PathError
+from ..errors import NewerBackupError, NewerVersionError, PathError
 from ..local.directory import CHECKED, DATA_V1, DATA_V2, DRILLED, MANIFEST
 from ..local.sets import choose, is_set_name, listed_sets
 from ..manifest import FileDigest, in_chain
@@ -51,17 +51,19 @@ def write_note(backup: Backup, name: str, note: t.Mapping[str, t.Any], *, damage
         with contextlib.suppress(OSError):
             if not _newer(os.path.join(path, name)):
                 replace_file(os.path.join(path, name), content, same=place)
-    if damage and (later := _extended(backup)):
-        write_note(later, name, {**note, "identity": identity(later)})
-    return ""
+    try:
+        later = _extended(backup) if damage else None
+    except OSError as exc:
+        return why(exc)
+    return write_note(later, name, {**note, "identity": identity(later)}) if later else ""
 
 
 def _extended(backup: Backup) -> Backup | None:
-    """The newest backup of the stream, if it adds increments to the files of this one."""
+    """The newest backup of the stream, if it adds increments to the files of this one. Raises OSError."""
     own_set, stream = os.path.split(os.path.abspath(backup.path))
     if not (backup.manifest and backup.manifest.files) or not is_set_name(os.path.basename(own_set)):
         return None
-    with contextlib.suppress(OSError, PathError):
+    with contextlib.suppress(FileNotFoundError, PathError, NewerBackupError):
         account = os.path.dirname(own_set)
         later = inspect(os.path.join(choose(listed_sets(account), account).path, stream), "none")
         file = damaged_file(backup, backup.manifest.files)

@@ -123,7 +123,7 @@ class StoreReader(BackupReader):
     def size(self, path: str) -> int:
         return sum(file.size for file in self._backup(path)[1])
 
-    def exists(self, path: str) -> bool:
+    def remains(self, path: str) -> bool:
         own, (source, _files) = os.path.dirname(path), self._backup(path)
         if own not in self._remaining:
             self._remaining[own] = set_exists(self._store, source.account, source.about.name)
@@ -155,7 +155,7 @@ class StoreReader(BackupReader):
         try:
             download(source, directory, files, stop)
         except StoreError as exc:
-            if exc.error not in _DAMAGE or self.check(path, "quick", stop).valid or not self.exists(path):
+            if exc.error not in _DAMAGE or self.check(path, "quick", stop).valid or not self.remains(path):
                 raise
             yield None
         else:
