@@ -6,7 +6,8 @@
 After each green run, a new host with only the key restores the newest set that the run called good. A plain client
 compares its messages with those that were backed up. The last set with a deleted stream must stay as well.
 
-Backups are full or incremental. Runs are killed at a random write, and what could be restored before still can.
+Backups are full, incremental or continuous, and some have only the metadata key. Runs are killed at a random write, and
+what could be restored before still can.
 """
 
 from __future__ import annotations
@@ -22,6 +23,7 @@ import signal
 import sys
 import tempfile
 import time
+import zlib
 from pathlib import Path
 from typing import Any
 
@@ -45,6 +47,7 @@ STEPS = {
     "harm": 5,
     "lose": 1,
     "kill": 4,
+    "follow": 4,
 }
 
 
@@ -104,6 +107,8 @@ class Case:
         self.log: list[str] = []
         self.counts: collections.Counter[str] = collections.Counter()
         self.keys: list[Any] = []
+        self.metadata_key = pyrage.x25519.Identity.generate() if self.chance.random() < 0.5 else None
+        (home / "metadata-key").write_text(str(self.metadata_key), encoding="utf-8")
         self.hosts = self.made = 0
         self.directory: Path | None = None
         self.take_over = ""
@@ -123,7 +128,16 @@ class Case:
         rounds.publish(self.live, f"S{self.made}.x", self.chance.randbytes(200))
 
     def sets(self) -> list[str]:
-        return [key[5:-5] for key in self.place.names() if re.fullmatch(r"sets/\w+\.json", key)]
+        """The listed sets. Of a continuous backup's journal, that is the last entry."""
+        keys = self.place.names()
+        found = {key[5:-5]: key[5:-5] for key in keys if re.fullmatch(r"sets/\w+\.json", key)}
+        for key in keys:
+            entry = re.match(r"journal/(\w+)-\w+/sets/", key)
+            if entry and entry[1] in found:
+                line = self.place.read(key).partition(b"\n")[0]
+                if line[:8] == b"%08x" % zlib.crc32(line[9:]):
+                    found[entry[1]] = max(found[entry[1]], json.loads(line[9:])["name"])
+        return list(found.values())
 
     def key_file(self, *, every: bool) -> str | None:
         path = self.home / f"keys-{every}"
@@ -157,8 +171,8 @@ class Case:
         return {"failed": True, "error": "killed", "msg": ""}
 
     def kill(self) -> None:
-        step, intact = self.chance.choice(["night", "night", "night", "prune", "rekey"]), self.newest_is_intact()
-        point = self.chance.randrange(24 if step == "night" else 12)
+        step, intact = self.chance.choice(["night", "night", "follow", "prune", "rekey"]), self.newest_is_intact()
+        point = self.chance.randrange(12 if step in ("prune", "rekey") else 24)
         self.log.append(f"  {step}, at point {point}")
         self.environment["NATSOPS_KILL_AT"] = str(point)
         getattr(self, step)()
@@ -173,9 +187,14 @@ class Case:
                 return True
         return False
 
-    def writing(self) -> dict[str, Any]:
+    def writing(self, *, reads_data: bool = False) -> dict[str, Any]:
         recipients = [str(one.to_public()) for one in self.keys[-1:]]
-        return {"recipients": recipients, "take_over": self.take_over, "identity_file": self.key_file(every=True)}
+        given = {"recipients": recipients, "take_over": self.take_over, "identity_file": self.key_file(every=True)}
+        if recipients and self.metadata_key:
+            given["metadata_recipients"] = [str(self.metadata_key.to_public())]
+            if not reads_data:
+                given["identity_file"] = str(self.home / "metadata-key")
+        return given
 
     def prove(self, name: str, *, every_key: bool = False) -> None:
         rounds.delete_all(self.judge)
@@ -188,22 +207,36 @@ class Case:
             raise FaultError(f"the set {name} has other messages than were backed up")
         self.counts["restores"] += 1
 
-    def night(self) -> None:
+    def publish(self) -> None:
         for name in oracle.stream_names(self.live):
             if self.chance.random() < 0.4:
                 rounds.publish(self.live, f"{name}.x", self.chance.randbytes(200))
+
+    def night(self) -> None:
+        self.publish()
         self.backup()
         self.copy()
 
-    def backup(self) -> None:
+    def follow(self) -> None:
+        """Short continuous backups. They would carry a lost stream along for a while, so a backup goes first."""
+        self.directory = None
+        if self.backup():
+            for _job in range(self.chance.randint(1, 3)):
+                self.publish()
+                self.store("account_archive", duration=0.1, interval=5)
+
+    def backup(self) -> bool:
+        mode = self.chance.choice(["full", *["incremental"] * 3])
+        return self.store("account_backup", sets=True, mode=mode, chain_max=self.chance.choice("002"))
+
+    def store(self, module: str, **how: Any) -> bool:
         # A new host names its first set by the clock. Nights are more than seconds apart.
         newest = max(self.contents, default="")
         wait_for(lambda: f"{datetime.datetime.now(datetime.UTC):%Y%m%dT%H%M%SZ}" > newest, 10, "the next second")
         where = (
             {"path": str(self.directory)} if self.directory else {"path": f"{self.place.address}/APP", **self.writing()}
         )
-        how = {"mode": self.chance.choice(["full", *["incremental"] * 3]), "chain_max": self.chance.choice("002")}
-        done = self.run("account_backup", **self.live.connection(), sets=True, **where, **how)
+        done = self.run(module, **self.live.connection(), **where, **how)
         # A killed run can have committed its set.
         self.contents.update((name, messages(self.live)) for name in self.sets() if name not in self.contents)
         if done:
@@ -211,6 +244,7 @@ class Case:
             self.contents[done["set"]] = messages(self.live)
             if not self.directory:
                 self.prove(done["set"])
+        return done is not None
 
     def copy(self) -> None:
         if self.directory and self.directory.exists():
@@ -235,7 +269,7 @@ class Case:
     def rekey(self) -> None:
         if not self.keys or self.chance.random() < 0.6:
             self.other_key()
-        given = {name: value for name, value in self.writing().items() if name != "take_over"}
+        given = {name: value for name, value in self.writing(reads_data=True).items() if name != "take_over"}
         if self.run("backup_rekey", path=f"{self.place.address}/APP", **given):
             self.prove(self.sets()[-1])
 
@@ -257,8 +291,7 @@ class Case:
         else:
             rest = bytes([content[at] ^ 1]) + content[at + 1 :] if how == "flip" and content else b""
             self.place.write(key, content[:at] + rest)
-        self.precious.discard(key[5:-5])
-        if key.startswith("sets/"):
+        if "sets/" in key:
             self.precious.clear()  # which set stands in for it then depends on what else is lost
 
     def lose(self) -> None:
