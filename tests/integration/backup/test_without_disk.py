@@ -242,6 +242,19 @@ def test_what_the_place_has_lost_is_backed_up_again(nights: Nights, place: Direc
         assert nights.restored(other) == messages(nights.server)
 
 
+@pytest.mark.parametrize("objects", ["data/*/0-*", "sets/*/0/0"], ids=["pack", "entry"])
+def test_an_overwritten_object_of_a_journal_is_noticed_without_a_key(nights, place, other, objects):
+    intact = nights.backup()["set"]
+    rounds.publish(nights.server, "A.x", b"more")
+    options = {name: value for name, value in nights.options(duration=0.1).items() if name != "sets"}
+    damaged = nights.run("account_archive", options)["set"]
+    (path,) = place.home.glob(f"*/APP/journal/*/{objects}")
+    path.write_bytes(path.read_bytes()[:-8] + bytes(8))
+    assert nights.prune(keep_last=1) == [intact, damaged]
+    assert nights.backup(mode="incremental")["changed"]
+    assert nights.restored(other) == messages(nights.server)
+
+
 @pytest.mark.parametrize(
     ("options", "words"),
     [

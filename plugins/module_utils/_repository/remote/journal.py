@@ -27,6 +27,7 @@ import re
 import secrets
 import typing as t
 import zlib
+from concurrent.futures import ThreadPoolExecutor
 
 from ..._base import shapes as s
 from ..._nats.model import Json
@@ -40,6 +41,7 @@ FORMAT = 2
 SEGMENT = 256
 ID = r"\d{8}T\d{6}Z-[0-9a-f]{8}"
 MARKER = re.compile(rf"({ID})\.journal")
+_PARALLEL = 16
 _FENCE = b"fence\n"
 _NAME = s.matching(r"\d{8}T\d{6}Z", "a set")
 _HEAD = s.record(
@@ -66,7 +68,7 @@ class Entry(t.NamedTuple):
 
     def dump(self) -> bytes:
         """The content of its object."""
-        line = json.dumps(self.public, separators=(",", ":")).encode()
+        line = json.dumps({**self.public, "crc32": zlib.crc32(self.content)}, separators=(",", ":")).encode()
         return b"%08x %b\n%b" % (zlib.crc32(line), line, self.content)
 
 
@@ -206,6 +208,15 @@ class Journal:
     def backwards(self) -> t.Iterator[Entry]:
         """The intact entries at the end, the last one first. Damage to one reaches no further than its segment."""
         return self.intact(range(self.end, -1, -1)[: 2 * SEGMENT])
+
+    def has_indexes(self, numbers: range) -> bool:
+        """Whether these entries are there, and their content is intact too."""
+
+        def has_index(number: int) -> bool:
+            return any(one.public.get("crc32") == zlib.crc32(one.content) for one in self.intact([number]))
+
+        with ThreadPoolExecutor(_PARALLEL) as pool:
+            return all(pool.map(has_index, numbers))
 
     def last_where(self, holds: t.Callable[[Json], bool]) -> Entry | None:
         """Bisect for the last intact entry of which something `holds`. Most callers want the very last one."""

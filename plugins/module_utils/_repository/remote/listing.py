@@ -16,10 +16,10 @@ import typing as t
 
 from ..._snapshot.ranges import Ranges
 from ..._store.place import StoreError
-from ..._store.store import Store
+from ..._store.store import Store, Stored
 from ..manifest import FileDigest
 from . import layout
-from .packs import numbered
+from .packs import matches_name, numbered, rewritten
 from .sets import Source
 
 
@@ -35,7 +35,8 @@ class StoredData:
         self._at_once = at_once
         self._good: dict[str, bool] = {}
         self._new: set[str] = set()
-        self._packs: dict[tuple[str, tuple[str, ...]], Ranges] = {}
+        self._packs: dict[tuple[str, str], Ranges] = {}
+        self._downloaded: dict[str, bool] = {}
         self._objects = layout.stored_objects(self.store, self.account)
         if at_once and self._objects:
             self._good = {key.rpartition("/")[2]: False for key in store.archived(f"{account}/data")}
@@ -63,18 +64,36 @@ class StoredData:
 
     def _has_journal(self, about: layout.StoredSet) -> bool:
         point = about.point
-        if point and not point.journal.segment(point.number).keys() >= set(range(point.checkpoint, point.number)):
+        if point and not point.journal.has_indexes(range(point.checkpoint, point.number + 1)):
             return False
         return all(self.has_packs(about, folder, numbers) for folder, numbers in about.packs.items())
 
     def has_packs(self, about: layout.StoredSet, folder: str, numbers: Ranges) -> bool:
         """Whether these numbered packs of a set are there."""
-        if (folder, about.recipients) not in self._packs:
-            prefix = f"{self.account}/{folder}"
-            archived = set(self.store.archived(prefix) if self._at_once else ())
-            listed = numbered(self.store, prefix, about.recipients).items()
-            self._packs[folder, about.recipients] = Ranges.of(sorted(n for n, one in listed if one.key not in archived))
-        return not numbers.without(self._packs[folder, about.recipients])
+        if (about.name, folder) not in self._packs:
+            self._packs[about.name, folder] = self._good_packs(about, folder)
+        return not numbers.without(self._packs[about.name, folder])
+
+    def _good_packs(self, about: layout.StoredSet, folder: str) -> Ranges:
+        """A set has too many packs to record their tags. So their times show which ones to check."""
+        prefix, key, needed = f"{self.account}/{folder}", about.key(self.account), about.packs.get(folder, Ranges())
+        packs = {n: one for n, one in numbered(self.store, prefix, about.recipients).items() if n in needed}
+        commit = next((one for one in self.store.list(key.rpartition("/")[0]) if one.key == key), None)
+        if not (packs and commit):
+            return Ranges()
+        lost = {packs[n].key for n in rewritten(packs, commit.modified) if not self.is_intact(packs[n])}
+        if self._at_once:
+            # A lifecycle rule takes the oldest one first.
+            if any(self.store.archived_among([packs[min(packs)].key])):
+                return Ranges()
+            lost.update(self.store.archived(prefix))
+        return Ranges.of(sorted(n for n, one in packs.items() if one.key not in lost))
+
+    def is_intact(self, pack: Stored) -> bool:
+        """Whether a numbered pack has the checksum in its name. It is downloaded once."""
+        if pack.key not in self._downloaded:
+            self._downloaded[pack.key] = _succeeds(lambda: matches_name(self.store, pack))
+        return self._downloaded[pack.key]
 
     def is_listed(self, about: layout.StoredSet) -> bool:
         """The same, by names and sizes only. The tags of an old set are outdated once a later one repairs an object.
@@ -98,13 +117,7 @@ class StoredData:
 
     def _reads(self, about: layout.StoredSet, file: FileDigest) -> bool:
         """Whether an object with another tag has its content. Who moves a whole place changes every tag."""
-        try:
-            source = Source(self.store, self.account, about, [])
-            return sum(map(len, source.chunks(file))) == file.size
-        except StoreError as exc:
-            if exc.error == "store_unreachable":
-                raise
-            return False
+        return _succeeds(lambda: sum(map(len, Source(self.store, self.account, about, []).chunks(file))) == file.size)
 
     def has(self, file: FileDigest, about: layout.StoredSet, *, resumes: bool = False) -> bool:
         """Whether a new set can share an object. `resumes`: also one that no set has, because a killed run sent it."""
@@ -141,3 +154,13 @@ class StoredData:
         self.expect(about.objects, about)
         tags = tuple(self._tag(about.name_of(file)) for file in about.objects)
         return dataclasses.replace(about, tags=tags)
+
+
+def _succeeds(check: t.Callable[[], bool]) -> bool:
+    """An object that cannot be read counts as lost, unless the whole store is unreachable."""
+    try:
+        return check()
+    except StoreError as exc:
+        if exc.error == "store_unreachable":
+            raise
+        return False

@@ -5,13 +5,15 @@
 """Packs: compressed objects with pieces of many files. A piece is its header, its member's name, and its bytes.
 
 A scheduled backup stores a pack under its digest, like any data. A continuous backup numbers its packs:
-`<account>/journal/<id>/data/<run>/<number>-<size of the object>`. So a range of numbers locates a file that has grown
-for a day, and a listing shows a truncated pack.
+`<account>/journal/<id>/data/<run>/<number>-<size>-<CRC-32>`. So a range of numbers locates a file that has grown for a
+day, a listing shows a truncated pack, and a run without a key can check one that was overwritten.
 """
 
 from __future__ import annotations
 
 import collections
+import datetime
+import functools
 import re
 import struct
 import tempfile
@@ -29,7 +31,7 @@ from .coding import damaged, decompressed, sealed, suffix
 from .journal import ID
 
 FOLDER = rf"journal/{ID}/data/[0-9a-f]{{8}}"
-NAME = re.compile(r"(\d+)-(\d+)((?:\.[0-9a-f]{8}\.age)?)")
+NAME = re.compile(r"(\d+)-(\d+)-[0-9a-f]{8}((?:\.[0-9a-f]{8}\.age)?)")
 # The length of the member's name, the offset in its file, the length of the piece.
 _PIECE = struct.Struct(">HQI")
 # The offset in the file, and the position and length in the spool.
@@ -37,6 +39,8 @@ _BLOCK = struct.Struct(">QQI")
 _IN_MEMORY = 8 * MIB
 # So many packs of up to 1 MiB are downloaded at once.
 _AHEAD = 16
+# A rekey writes several packs at once.
+_DISORDER = datetime.timedelta(minutes=1)
 
 
 class Packed(t.NamedTuple):
@@ -103,14 +107,33 @@ def put_numbered(store: Store, folder: str, number: int, chunks: t.Iterable[byte
     """Store a compressed pack below the prefix `folder`. Returns its key."""
     spool = Spool(store)
     span = spool.write(sealed(chunks, recipients))
-    key = f"{folder}/{number}-{len(span)}{suffix(recipients)}"
+    key = f"{folder}/{number}-{len(span)}-{_checksum(spool.read(span))}{suffix(recipients)}"
     store.put(key, spool.read(span), len(span))
     return key
 
 
+def _checksum(chunks: t.Iterable[bytes]) -> str:
+    return f"{functools.reduce(lambda crc, chunk: zlib.crc32(chunk, crc), chunks, 0):08x}"
+
+
+def matches_name(store: Store, pack: Stored) -> bool:
+    """Download a numbered pack, and compare its checksum. Raises StoreError."""
+    return pack.key.rpartition("-")[2].startswith(_checksum(store.chunks(pack.key, pack.size)))
+
+
+def rewritten(packs: t.Mapping[int, Stored], committed: datetime.datetime) -> t.Iterator[int]:
+    """The packs that were written after a later one, or after the commit of a set that needs them."""
+    limit = committed
+    for number in sorted(packs, reverse=True):
+        if packs[number].modified > limit:
+            yield number
+        limit = min(limit, packs[number].modified + _DISORDER)
+
+
 def numbered(store: Store, folder: str, recipients: t.Sequence[str]) -> dict[int, Stored]:
-    """The packs for these recipients that have their full size."""
-    listed = ((NAME.fullmatch(one.key.rpartition("/")[2]), one) for one in store.list(folder))
+    """The packs for these recipients that have their full size. A rekey can replace one under another name."""
+    by_age = sorted(store.list(folder), key=lambda one: one.modified)
+    listed = ((NAME.fullmatch(one.key.rpartition("/")[2]), one) for one in by_age)
     return {
         int(name[1]): one for name, one in listed if name and name.group(2, 3) == (str(one.size), suffix(recipients))
     }

@@ -108,8 +108,10 @@ def _rekey_set(
         one for one in new.objects if not holdings.has(one, new) and new.name_of(one) != source.about.name_of(one)
     ]
     packs: dict[str, int] = {}
+    same_data = layout.same_recipients(new.recipients, source.about.recipients)
     for folder, numbers in new.packs.items():
-        there = Ranges.of(sorted(numbered(store, f"{account}/{folder}", new.recipients)))
+        listed = numbered(store, f"{account}/{folder}", new.recipients).items()
+        there = Ranges.of(sorted(n for n, one in listed if n in numbers and (same_data or holdings.is_intact(one))))
         if lacking := numbers.without(there):
             packs.update(source.packs(Packed(folder, numbers=lacking)))
 
