@@ -28,6 +28,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._nats.options im
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.session import Session
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.safety import DELETING
 from ansible_collections.natsops.jetstream.plugins.module_utils._restore.live.marker import RestoreLock
+from ansible_collections.natsops.jetstream.plugins.module_utils._restore.safety_root import SafetyRoot
 
 from integration.state.reader import Reader
 from integration.state.samples import STREAM, Sample, filled
@@ -86,7 +87,7 @@ async def test_every_field_is_created_changed_and_then_left_alone(
         assert (planned[0].error, sample.field in planned[0].message) == ("update_impossible", True)
         before = await reader.ask(f"STREAM.INFO.{name}")
         assert (await plan(js, name, one)).action == "none", "a refusal changes nothing"
-        changed = await make(js, name, other, recreate="backup", backup_path=str(tmp_path / "kept"))
+        changed = await make(js, name, other, recreate="backup", safety=SafetyRoot(str(tmp_path / "kept")))
         assert changed.action == "recreate"
         assert (await reader.ask(f"STREAM.INFO.{name}"))["created"] != before["created"]
     else:
@@ -164,7 +165,9 @@ async def test_a_recreated_stream_has_everything(server: Server, js: JetStream, 
         await plan(js, "AGAIN", wanted, allow_data_loss=True)
     with pytest.raises(ApplyError, match="2 messages would go"):
         await plan(js, "AGAIN", wanted, recreate="backup")
-    found = await make(js, "AGAIN", wanted, recreate="backup", backup_path=str(tmp_path / "kept"), allow_data_loss=True)
+    found = await make(
+        js, "AGAIN", wanted, recreate="backup", safety=SafetyRoot(str(tmp_path / "kept")), allow_data_loss=True
+    )
     assert found.action == "recreate"
     assert oracle.dump(server, "AGAIN") == messages[2:]
     assert oracle.consumers(server, "AGAIN") == consumers
@@ -180,7 +183,7 @@ async def test_a_work_queue_from_a_log_delivers_what_is_left(js: JetStream, read
         "QUEUE",
         {"retention": "workqueue"},
         recreate="backup",
-        backup_path=str(tmp_path / "kept"),
+        safety=SafetyRoot(str(tmp_path / "kept")),
         allow_data_loss=True,
     )
     assert found.action == "recreate"
@@ -197,7 +200,9 @@ async def test_a_work_queue_refuses_consumers_that_it_cannot_have(
     for name in ("one", "two"):
         await reader.consumer("SHARING", name)
     with pytest.raises(ApplyError, match="consumer two takes the same messages"):
-        await plan(js, "SHARING", {"retention": "workqueue"}, recreate="backup", backup_path=str(tmp_path / "kept"))
+        await plan(
+            js, "SHARING", {"retention": "workqueue"}, recreate="backup", safety=SafetyRoot(str(tmp_path / "kept"))
+        )
 
 
 async def test_a_mirror_with_a_start_time_keeps_it(js: JetStream, reader: Reader) -> None:
@@ -218,7 +223,7 @@ async def test_a_sealed_stream_is_made_again(server: Server, js: JetStream, read
     messages = oracle.dump(server, "UNSEALED")
     assert (await make(js, "UNSEALED", {"sealed": True})).action == "update"
     await make(js, "UNSEALED", {"description": "closed"})
-    rules = {"recreate": "backup", "backup_path": str(tmp_path / "kept")}
+    rules = {"recreate": "backup", "safety": SafetyRoot(str(tmp_path / "kept"))}
     assert (
         await make(js, "UNSEALED", {"sealed": False, "deny_delete": False, "deny_purge": False}, **rules)
     ).action == ("recreate")
@@ -236,15 +241,15 @@ async def test_a_killed_recreation_is_continued(
     await reader.publish("KILLED.a", 6)
     messages = oracle.dump(server, "KILLED")
     async with Session(make_options(server.connection())) as session:
-        await back_up_and_delete(session, await js.stream_info("KILLED"), str(tmp_path / "kept"), DELETING)
+        await back_up_and_delete(session, await js.stream_info("KILLED"), SafetyRoot(str(tmp_path / "kept")), DELETING)
     if partly:
         marker = {"natsops.restore": RestoreLock(js, "KILLED").marker}
         await reader.stream("KILLED", subjects=["$NATSOPS.HELD.KILLED"], metadata=marker)
     wanted = {"deny_delete": False, "subjects": ["KILLED.>"]}
     with pytest.raises(ApplyError, match="Set recreate: backup") as refused:
-        await plan(js, "KILLED", wanted, backup_path=str(tmp_path / "kept"))
+        await plan(js, "KILLED", wanted, safety=SafetyRoot(str(tmp_path / "kept")))
     assert refused.value.error == "restore_unfinished"
-    found = await make(js, "KILLED", wanted, recreate="backup", backup_path=str(tmp_path / "kept"))
+    found = await make(js, "KILLED", wanted, recreate="backup", safety=SafetyRoot(str(tmp_path / "kept")))
     assert (found.action, found.live) == ("recreate", None)
     assert oracle.dump(server, "KILLED") == messages
     config = (await reader.ask("STREAM.INFO.KILLED"))["config"]
@@ -257,7 +262,7 @@ async def test_retention_changes_after_the_stream_is_back(js: JetStream, reader:
     await reader.stream("BOTH", deny_purge=True)
     await reader.publish("BOTH.a", 6)
     wanted = {"deny_purge": False, "retention": "interest"}
-    rules: dict[str, Any] = {"recreate": "backup", "backup_path": str(tmp_path / "kept")}
+    rules: dict[str, Any] = {"recreate": "backup", "safety": SafetyRoot(str(tmp_path / "kept"))}
     with pytest.raises(ApplyError, match="no consumer waits"):
         await plan(js, "BOTH", wanted, **rules)
     await reader.consumer("BOTH", "c")
@@ -275,7 +280,7 @@ async def test_a_stream_becomes_a_mirror(server: Server, js: JetStream, reader: 
     await reader.publish("FIRST.a", 5)
     await reader.stream("COPY")
     await reader.publish("COPY.a", 3)
-    rules: dict[str, Any] = {"recreate": "backup", "backup_path": str(tmp_path / "kept")}
+    rules: dict[str, Any] = {"recreate": "backup", "safety": SafetyRoot(str(tmp_path / "kept"))}
     with pytest.raises(ApplyError, match="all 3 messages and 0 consumers would go"):
         await make(js, "COPY", {"mirror": {"name": "FIRST"}}, **rules)
     await make(js, "COPY", {"mirror": {"name": "FIRST"}}, allow_data_loss=True, **rules)
