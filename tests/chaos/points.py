@@ -170,9 +170,8 @@ if __name__ == "__main__":
     watch_requests()
     if f"{UTILS}_nats.system" in sys.modules:
         watch_broadcasts()
-    if f"{UTILS}_store.opening" in sys.modules:
-        for _name in ("put", "create", "delete"):
-            watch_store(importlib.import_module(f"{UTILS}_store.cloud").CloudStore, _name)
-            watch_store(importlib.import_module(f"{UTILS}_store.jetstream").NatsStore, _name)
+    for _name in ("put", "create", "delete"):
+        watch_store(importlib.import_module(f"{UTILS}_store.cloud").CloudStore, _name)
+        watch_store(importlib.import_module(f"{UTILS}_store.jetstream").NatsStore, _name)
     for _name in CALLS:
         watch_call(_name)
