@@ -167,7 +167,7 @@ def finish(verb: str, own: BaseVariables, ask: Ask, known: Run) -> tuple[Report,
     parts = wording.in_runbook(verb, runbook.conclude(facts))
     parts = wording.on_kubernetes(parts) if own.get("kubernetes") else parts
     report = make_report({"started_at": known["started_at"], "check_mode": known["check_mode"], **parts})
-    add_warnings(report, tolerated)
+    add_warnings(report, [*facts.get("fallbacks", ()), *tolerated])
     if not known["check_mode"]:
         records.keep(ask, own, report, runbook.records(facts) if runbook.records else {})
     failures.fail(report, wording.in_runbook(verb, problems))

@@ -15,6 +15,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import 
 
 from .report import Draft, Json, ResultEntry, module_warnings, result_entry, sentence_of
 from .shared import cluster, sites
+from .shared.facts import BaseDecision
 from .shared.modules import SITE_REJOIN, Ask, has_failed, ran
 from .shared.results import Rejoin, Takeover
 from .shared.runbook import Runbook
@@ -34,7 +35,7 @@ class Variables(DemotionVariables, total=False):
     republish_to: str
 
 
-class Decision(sites.SafetyDecision, total=False):
+class Decision(BaseDecision, total=False):
     rejoin: list[str]
     streams: list[str]
 
@@ -56,7 +57,7 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
     options = {**own["options"], **sites.shared_options(own), **sites.safety_options(ask, own, facts)}
     options["republish_to"] = own["republish_to"] or None
     facts["preview"] = ask(SITE_REJOIN, options, own["site"], check=True)
-    return {**decide(facts), "safety_repository": facts["safety_repository"]}
+    return decide(facts)
 
 
 def decide(facts: Facts) -> Decision:

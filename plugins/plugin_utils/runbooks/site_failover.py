@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import typing as t
 
-from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 
 from .report import Draft, module_warnings
@@ -36,7 +35,6 @@ class Decision(TakeoverDecision, total=False):
 
 
 class Facts(TakeoverFacts, total=False):
-    without_store: list[str]
     decision: ReadOnly[Decision]
 
 
@@ -45,12 +43,7 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
     sites.name_sites(ask, own, facts, both=False)
     facts["confirm"] = own["confirm"]
     wait = min(own["wait"], _SHORT) if own["confirm"] else own["wait"]
-    options = {**own["options"], **sites.shared_options(own), "wait": wait}
-    try:
-        options.update(sites.safety_options(ask, own, facts))
-    except InputError as exc:
-        # The store may be gone with the other site. That must not prevent the failover.
-        facts["without_store"] = [f"Safety backups stay on this host. {exc}"]
+    options = {**own["options"], **sites.shared_options(own), **sites.safety_options(ask, own, facts), "wait": wait}
     facts["preview"] = ask(SITE_FAILOVER, options, own["site"], check=True)
     return decide(facts)
 
@@ -95,10 +88,9 @@ def conclude(facts: Facts) -> Draft:
         sites.add_ending(report, facts, done, success=success, back=f"When {there} is back")
     if facts.get("failure"):
         report.update({"failure": facts["failure"], "acted": bool(done)})
-    report["warnings"] = [*report.get("warnings", ()), *facts.get("without_store", ())]
     if done or facts.get("failure"):
         return sites.close(report, facts, done)
-    report["warnings"] = [*report["warnings"], *(decision.get("warnings") or ()), *module_warnings(preview)]
+    report["warnings"] = [*(decision.get("warnings") or ()), *module_warnings(preview)]
     if not decision["plan"]:
         report.update({"outcome": "nothing_to_do", "sentence": str(preview["msg"])})
     elif not decision["confirmed"]:

@@ -33,7 +33,6 @@ def look(ask: Ask, own: Variables, facts: Facts) -> TakeoverDecision:
     options = {**own["options"], **sites.shared_options(own), **sites.safety_options(ask, own, facts)}
     facts["preview"] = ask(SITE_SWITCH, options, own["site"], check=True)
     decision = decide(facts)
-    decision["safety_repository"] = facts["safety_repository"]
     if any(one["step"] == "promote" for one in decision["plan"]):
         bucket = {"bucket": own["options"].get("bucket")}
         facts["mirrors"] = ask(SITE_INFO, {**bucket, **sites.shared_options(own)}, own["site"])

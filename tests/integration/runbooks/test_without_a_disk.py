@@ -317,7 +317,7 @@ def test_failover_and_failback(s3: ObjectStore, tmp_path: Path) -> None:
         a.kill()
         denied = {**s3.options, "secret_key": "wrong"}
         planned = done(jobs.run("site_failover", site_failover_wait=1, jetstream_store=denied), "planned")
-        assert planned["warnings"][0].startswith("Safety backups stay on this host.")
+        assert "Safety backups stay on this host." in str(planned["warnings"])
         jobs.kill("site_failover", b, confirm="A", wait=1, safety_path="")
         done(jobs.run("site_failover", site_failover_confirm="A"))
         assert any("/APP/safety/" in key for key in jobs.objects())
@@ -325,8 +325,9 @@ def test_failover_and_failback(s3: ObjectStore, tmp_path: Path) -> None:
         a.start()
         sites.link.resume()
         sites.wait_joined()
-        refused = jobs.run("site_failback", site_failback_confirm="A", jetstream_store=jobs.login("fetch"))
-        assert refused.report["outcome"] == "refused"
+        # Jobs that were set up for an earlier release have no login for the store.
+        planned = done(jobs.run("site_failback", jetstream_store=denied), "planned")
+        assert "Safety backups stay on this host." in str(planned["warnings"])
         report = done(follow(jobs, jobs.run("site_failback"), "site_failback"))
         assert messages(a, "ORDERS") == digests(b"first", b"second")
         assert jobs.saved_messages(report["details"]["rejoin"][0]["saved"], a) == digests(b"first", b"only on A")

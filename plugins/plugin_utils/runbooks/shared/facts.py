@@ -52,6 +52,8 @@ def draft_of(decision: BaseDecision) -> Draft:
 
 
 class BaseFacts(t.TypedDict, total=False):
+    #: Warnings about what the run does on this host, because the repository is out of reach.
+    fallbacks: list[str]
     accounts: list[str]
     repository: str
     #: Where the backups from an object store were, one stream at a time.

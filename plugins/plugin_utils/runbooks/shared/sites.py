@@ -62,11 +62,7 @@ class SiteFacts(BaseFacts, total=False):
     safety_repository: str
 
 
-class SafetyDecision(BaseDecision, total=False):
-    safety_repository: str
-
-
-class TakeoverDecision(SafetyDecision, total=False):
+class TakeoverDecision(BaseDecision, total=False):
     #: The option `streams` of the module. The user's patterns could match more by then.
     streams: list[str]
 
@@ -114,16 +110,20 @@ def _apart(one: Info, other: Info) -> bool:
 
 
 def safety_options(ask: Ask, own: DemotionVariables, facts: SiteFacts) -> Json:
-    """The options that say where safety backups go. Raises InputError for an object store that cannot be read."""
+    """The options that say where safety backups go. A store may be gone with a site, so no run depends on it."""
     facts["safety_repository"] = ""
     path = own["safety_path"] or own["options"].get("safety_path")
     if path or not store_options(own):
         return {"safety_path": path or None}
-    stored = stored_backups(ask, own)
-    if why := unreadable(stored):
-        raise InputError(
-            f"The repository cannot take the safety backups. {why} To do without, set {own['verb']}_safety_path."
-        )
+    try:
+        stored = stored_backups(ask, own)
+        why = unreadable(stored)
+    except InputError as exc:  # a library is missing
+        why = str(exc)
+    if why:
+        remedy = f"If its disk is not persistent, set {own['verb']}_safety_path."
+        facts["fallbacks"] = [f"Safety backups stay on this host. {remedy} The repository cannot take them. {why}"]
+        return {"safety_path": None}
     # The servers may know the account by its id, and the repository by its name.
     known = (
         one["path"].split("/")[-2] for one in stored.get("sets") or () if one.get("account_id") == facts["account"]
@@ -133,10 +133,9 @@ def safety_options(ask: Ask, own: DemotionVariables, facts: SiteFacts) -> Json:
     return {"repository": facts["safety_repository"], **store_options(own)}
 
 
-def safety_output(own: DemotionVariables, decision: SafetyDecision) -> list[Output]:
-    """Where the safety backups go, unless that is the default directory."""
-    path = own["safety_path"] or decision.get("safety_repository")
-    return [Output(path, "safety_path")] if path else []
+def safety_output(own: DemotionVariables, _decision: BaseDecision) -> list[Output]:
+    """The directory of the safety backups, if the user has chosen one."""
+    return [Output(own["safety_path"], "safety_path")] if own["safety_path"] else []
 
 
 def why_unseen(back: Result | None) -> str:
