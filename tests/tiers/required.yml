@@ -23,11 +23,17 @@ quick:
   - integration/releases/test_stored.py::test_merge_notes
   - integration/releases/test_stored.py::test_accepted_losses
   - integration/restore/test_early_releases.py::test_kept_snapshots_with_an_early_index
+  # Both kinds of repository.
+  - integration/backup/test_repository_contract.py::test_a_backup_is_unchanged_incremental_or_full[directory]
+  - integration/backup/test_repository_contract.py::test_a_backup_is_unchanged_incremental_or_full[encrypted]
+  - integration/backup/test_repository_contract.py::test_backups_go_on_after_a_queue_was_restored_and_drained[encrypted-0]
+  - integration/backup/test_without_disk.py::test_an_overwritten_object_of_a_journal_is_noticed_without_a_key[pack]
   # Merges among applications and scheduled backups.
   - integration/restore/test_from_store.py::test_the_next_job_finishes_a_killed_merge[deleted]
   - integration/restore/test_from_store.py::test_a_restored_and_drained_queue_releases_its_set
   - integration/restore/test_merge_applications.py::test_the_application_declares_its_streams_and_buckets_again[V2]
   - integration/restore/test_merge_applications.py::test_skipped_work_is_named_and_can_be_redelivered_later[V2-60]
+  - integration/restore/test_merge_applications.py::test_losses_are_named_if_backups_went_on_after_the_purge[V2-1]
   - integration/restore/test_merge_incidents.py::test_two_losses_before_a_repair[oldest first-limits-V2]
   - integration/restore/test_merge_incidents.py::test_a_scheduled_backup_follows_a_killed_merge[reserved-merge-V2]
   # Sourcing streams.
