@@ -143,6 +143,8 @@ class ActionModule(RunbookAction):
         file = {"report": f"{stem}.json"} if stem else {}
         if not (options and own["verb"] in _MEASURED and self._task.args.get("given") and (path or file)):
             return {}
+        if not isinstance(options, t.Mapping):
+            return _no_dictionary("jetstream_metrics")
         done = self._module("jetstream_backup_metrics", {**path, **options, **file}, task_vars)
         return _judged(done, "The metrics were not written")
 
@@ -151,6 +153,8 @@ class ActionModule(RunbookAction):
         options = self._task.args.get("notify")
         if not options:
             return {}
+        if not isinstance(options, t.Mapping):
+            return _no_dictionary("jetstream_notifications")
         content = {**report, "streams": [], "details": {}, "warning_details": []}
         done = self._module("jetstream_notify", {**options, "about": f"{stem}.json" if stem else content}, task_vars)
         judged = _judged(done, "The report was not sent")
@@ -170,6 +174,14 @@ class ActionModule(RunbookAction):
         if self.host_unreachable:
             return {"failed": True, "msg": "Its host is unreachable."}
         return self.attempt(lambda: self.execute(f"natsops.jetstream.{name}", options, task_vars), task_vars)
+
+
+def _no_dictionary(variable: str) -> Json:
+    return {
+        "warnings": [],
+        "fatal": True,
+        "msg": f"{variable} must be a dictionary of options. See docs/automation.md.",
+    }
 
 
 def _judged(done: Json, trouble: str) -> Json:

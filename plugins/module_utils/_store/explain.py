@@ -13,6 +13,8 @@ from .._nats.errors import NatsError
 from .place import MissingObjectError, NotLockedError, Place, StoreError
 
 _CODE = re.compile(r"<Code>([A-Za-z0-9]{1,60})</Code>")
+# A request to delete many objects succeeds, and has an error for each.
+_NOT_DELETED = re.compile(r"for key (\S+): .*\(code: AccessDenied\)")
 _STATUS = re.compile(r"status code: (\d{3})")
 
 
@@ -136,6 +138,8 @@ def explained(exc: Exception, place: Place, key: str = "") -> StoreError:
     code = _CODE.search(text)
     if code and code[1] in _CODES:
         return explained_code(code[1], place)
+    if kept := _NOT_DELETED.search(text):
+        return StoreError(f"{place}: this user may not delete {kept[1]}. Correct its policy.", error="store_denied")
     if isinstance(exc, FileNotFoundError):
         return MissingObjectError(f"{place} has no object {key}.")
     if place.scheme in _LOGINS and any(sign in text for sign in _NO_LOGIN):

@@ -201,3 +201,10 @@ def test_every_wrong_variable_is_refused_with_what_is_right(make_server: MakeSer
         report = held(runbooks.run(verb, **given), "refused", changed=0)
         assert words in report["sentence"], (verb, given, report["sentence"])
     assert oracle.stream_names(server) == ["PLAIN"]
+
+
+def test_options_of_metrics_and_notifications_that_are_no_dictionary(make_server: MakeServer, tmp_path: Path) -> None:
+    wrong = {"jetstream_metrics": str(tmp_path / "nats.prom"), "jetstream_notifications": ["mail"]}
+    ran = Runbooks(make_server(), tmp_path, **wrong).run("backup")
+    assert (ran.code, ran.report["outcome"]) == (2, "failed"), ran.output
+    assert all(f"{name} must be a dictionary" in ran.output for name in wrong), ran.output

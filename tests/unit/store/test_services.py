@@ -11,6 +11,7 @@ import boto3
 import obstore
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._store.cloud import CloudStore
+from ansible_collections.natsops.jetstream.plugins.module_utils._store.explain import explained
 from ansible_collections.natsops.jetstream.plugins.module_utils._store.place import Login, StoreError, parse_place
 from botocore.awsrequest import AWSResponse
 
@@ -70,3 +71,9 @@ def test_a_conflict_is_a_store_error_and_not_an_existing_object():
                     request()
         finally:
             server.shutdown()
+
+
+def test_a_denied_deletion_is_not_a_failure_of_the_store():
+    text = "Generic S3 error: DeleteObjects request failed for key APP/k: Access Denied. (code: AccessDenied)"
+    error = explained(Exception(text), parse_place("s3://b"))
+    assert (error.error, "may not delete APP/k" in error.message) == ("store_denied", True)
