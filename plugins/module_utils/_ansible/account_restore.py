@@ -98,7 +98,7 @@ async def _restore_account(
     names = (
         "created",
         "replaced",
-        *(("merged",) if params["on_conflict"] == "merge" else ()),
+        *(("merged",) if params["on_conflict"] == "merge" or "merged" in statuses else ()),
         "finished",
         "unchanged",
         "skipped",

@@ -65,4 +65,4 @@ def _rekey(context: Context) -> Outcome:
     values["old_data_left"] = postponed
     sentence = rekey_sentence(values, context.took, check=context.check_mode)
     failure = next((one.failure for one in done if one.failure), None)
-    return Outcome(removed or any(one.sets for one in done), values, sentence=sentence, failure=failure)
+    return Outcome(removed or any(one.sets or one.records for one in done), values, sentence=sentence, failure=failure)

@@ -19,12 +19,14 @@ from .._base.times import now
 from .._nats.errors import NatsError
 from .._nats.model import Listing, StreamInfo, StreamState
 from .._nats.session import Session
+from .._nats.unfinished import merging_set
 from .._repository.checks.compare import advised
 from .._repository.local.directory import Staging
 from .._repository.local.set_file import Member, SetFile, Vanished, is_complete, member_of
 from .._repository.local.sets import (
     LATEST,
     BackupSet,
+    is_set_name,
     set_name,
 )
 from .._repository.local.stream_directory import directory_of
@@ -69,6 +71,7 @@ class SetBackup(AccountBackup):
         self.advice: dict[str, str] = {}
         self._writer = writer or repository.writer(check=check, given_up=given_up)
         self._inherited: dict[str, Vanished] = {}
+        self._merging: tuple[str, ...] = ()
         self._upload_failure: StoreError | None = None
         self._previous: BackupSet | None = None
         self.set = ""
@@ -118,6 +121,7 @@ class SetBackup(AccountBackup):
             results, listing = await self._back_up_all(listing, staging, None, writer)
             if self._upload_failure is not None:
                 raise self._upload_failure
+            self._merging = tuple(sorted(filter(is_set_name, {merging_set(one.config)[0] for one in listing.items})))
             warnings = await self._note_losses(listing, results)
             self._note_change(results)
             if self.changed:
@@ -268,7 +272,12 @@ class SetBackup(AccountBackup):
                 members[result.stream] = dataclasses.replace(member_of(result), current_at=moment)
         consistent = previous.about.consistent or self._proven
         about = self.about = dataclasses.replace(
-            previous.about, streams=members, checked=moment, vanished=self._vanished, consistent=consistent
+            previous.about,
+            streams=members,
+            checked=moment,
+            vanished=self._vanished,
+            consistent=consistent,
+            merging=self._merging,
         )
         await in_thread(lambda _stop: self._writer.confirm(previous, about))
 
@@ -321,4 +330,4 @@ class SetBackup(AccountBackup):
         about = SetFile(
             session.account, now(), is_complete(members), members, moment, session.account_name, self._vanished
         )
-        return dataclasses.replace(about, consistent=self._proven)
+        return dataclasses.replace(about, consistent=self._proven, merging=self._merging)

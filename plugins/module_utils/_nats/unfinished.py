@@ -27,6 +27,12 @@ def with_own_subjects(config: Json) -> Json | None:
     return REPLACING.lift(without_note(config, MERGING_SET), subjects=subjects) if isinstance(subjects, list) else None
 
 
+def merging_set(config: Json) -> tuple[str, str]:
+    """The two parts of `MERGING_SET`; empty without it."""
+    name, _space, since = str((config.get("metadata") or {}).get(MERGING_SET) or "").partition(" ")
+    return name, since
+
+
 def unfenced(config: Json) -> Json:
     """The configuration without the fence of a replacement, if it has one."""
     return with_own_subjects(config) or config

@@ -126,6 +126,7 @@ SET: s.Shape = s.record(
         "account_name": s.text,
         "vanished": s.mapped(_VANISHED),
         "replaces": _SET_NAME,
+        "merging": s.listed(_SET_NAME),
         "consistent": s.flag,
         "backups": s.count,
         "streams_crc32": s.count,

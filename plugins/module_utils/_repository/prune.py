@@ -123,7 +123,7 @@ class Retention(abc.ABC):
         """Set or remove the pin of a set, which may be `latest`. Returns its name, and its previous pin."""
 
     def hold(self, name: str, streams: t.Iterable[str]) -> None:  # noqa: B027 - a directory reads the held records
-        """Keep a set until `release`, for held streams. Call it before their records are written."""
+        """Keep a set until `release`, for held streams. Call it inside `reading`, before their records are written."""
 
     def release(self, name: str, streams: t.Iterable[str]) -> None:  # noqa: B027
         """End `hold` for restored streams. Call it before their records are deleted."""
@@ -169,6 +169,7 @@ def _protected(
         first = _newest(asked, is_one)
         return first and _newest(finished, lambda one: one.name in first or is_one(one))
 
+    newest = finished[-1].about if finished else None
     reasons = [
         *((one.name, "it is the newest") for one in finished[-1:]),
         *((name, "it is the newest complete one") for name in _newest(finished, lambda one: one.complete)),
@@ -176,6 +177,7 @@ def _protected(
         *((name, "it is the newest one that passed a drill") for name in passed(facts.drilled)),
         *facts.needed(asked).items(),
         *((name, "a stream on hold must be restored from it") for name in facts.held),
+        *((name, "an unfinished merge needs it") for name in (newest.merging if newest else ())),
         *((name, pin.text) for name, pin in facts.pins.items() if pin.holds(now)),
     ]
     return dict(reversed(reasons))

@@ -12,7 +12,7 @@ import typing as t
 from .._base.notes import Note
 from .._nats.api import JetStream
 from .._nats.model import StreamInfo
-from .._nats.unfinished import MERGING_SET, with_own_subjects
+from .._nats.unfinished import merging_set, with_own_subjects
 from .errors import OccupiedError
 from .job import RestoreJob
 from .live.delete import delete_if_there
@@ -64,7 +64,7 @@ def notes_on_reopening(job: RestoreJob) -> list[Note]:
     info = job.listed
     if info is None or marker_of(info) or not (_interrupted(info) or job.name in job.target.reserved):
         return []
-    merging = str((info.config.get("metadata") or {}).get(MERGING_SET) or "").partition(" ")[0]
+    merging, _since = merging_set(info.config)
     run = f"the merge of the backup set {merging}" if merging else "an earlier restore or merge"
     text = (
         f"stream {job.name}: {run} was interrupted before it restored any message, and has blocked publishers since."

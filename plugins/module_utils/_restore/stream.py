@@ -58,7 +58,7 @@ async def restore_stream(
         result = await _after_unfinished_merges(session, job)
         if result.status in ("created", "replaced"):
             await log.note_restore(job)
-        if options.on_conflict == "merge" and not check:
+        if (options.on_conflict == "merge" or result.status == "merged") and not check:
             result = dataclasses.replace(result, warnings=(*result.warnings, *await log.publish(job)))
     result = dataclasses.replace(result, warnings=(*result.warnings, *directory.warnings))
     if target is None:
@@ -79,6 +79,10 @@ async def _after_unfinished_merges(session: Session, job: RestoreJob) -> Restore
             replaced.stream, "would_finish", backup.path, reason="its last merge did not finish", warnings=notes
         )
     await require_digest(backup)
+    if _is_new_cluster(job) and job.options.on_conflict != "replace":
+        # The only conflict would be the stream that this run puts back.
+        options = dataclasses.replace(job.options, on_conflict="merge", safety_backup=True)
+        job = dataclasses.replace(job, options=options, replaced=ReplacedStream(session, backup, options))
     for one in left:
         await _put_back(session, job, replaced, one)
     now = await session.run(look_at_target)
@@ -90,6 +94,11 @@ async def _after_unfinished_merges(session: Session, job: RestoreJob) -> Restore
         raise
     status = result.status if result.changed else "finished"
     return dataclasses.replace(result, status=status, warnings=(*notes, *result.warnings))
+
+
+def _is_new_cluster(job: RestoreJob) -> bool:
+    """Whether an unfinished merge has left nothing on the servers, not even its reservation."""
+    return job.listed is None and job.name not in job.target.reserved
 
 
 async def _restore(session: Session, job: RestoreJob) -> RestoreResult:
@@ -120,8 +129,10 @@ def _note_on(stream: str, left: safety.Note) -> Note:
 async def _put_back(session: Session, job: RestoreJob, replaced: ReplacedStream, left: safety.Note) -> None:
     """Give a stream what it had before an unfinished merge. An application may have created it again since."""
     kept = ("temp_path", "settle_timeout", "upload", "safety_path", "storage", "allow_data_loss", "repository")
+    # A new cluster can be smaller, or have other tags.
+    placed = ("replicas", "placement", "drop_unsupported") if _is_new_cluster(job) else ()
     options = RestoreOptions(
-        on_conflict="merge", safety_backup=True, **{name: getattr(job.options, name) for name in kept}
+        on_conflict="merge", safety_backup=True, **{name: getattr(job.options, name) for name in (*kept, *placed)}
     )
     try:
         await in_thread(lambda _stop: replaced.directory.fetch(left.path))

@@ -95,7 +95,7 @@ def test_a_copied_pin_is_removed_at_the_store(subject, run, tmp_path):
 @ENCRYPTED
 def test_a_set_stays_until_its_last_hold_ends(subject):
     old, new = night(subject), night(subject)
-    with subject.open() as one, subject.open() as other:
+    with subject.open() as one, subject.open() as other, other.reading():
         one.retention.hold(old, ["A"])
         other.retention.hold(old, ["B"])
         one.retention.release(old, ["A"])

@@ -239,6 +239,36 @@ def test_the_runbooks(jobs):
     assert oracle.dump(jobs.server, NAME) == old + new
 
 
+@pytest.mark.parametrize("on_conflict", ["fail", "skip"])
+def test_the_cluster_is_lost_after_a_killed_merge(jobs, make_server, on_conflict):
+    _name, old, new = jobs.purge_after_backup()
+    jobs.kill(KILLS["deleted"], on_conflict="merge")
+    jobs.server = make_server()
+    done = jobs.run("account_restore", on_conflict=on_conflict)
+    assert ("resumed" in done["warning_kinds"], rounds.statuses(done)[NAME]) == (True, "merged")
+    assert oracle.dump(jobs.server, NAME) == old + new
+    assert not jobs.run("account_restore", on_conflict=on_conflict)["changed"]
+    jobs.send(1)
+
+
+@pytest.mark.parametrize("kind", ["store", "directory", "journal"])
+def test_a_prune_keeps_the_set_of_a_killed_merge(jobs, kind):
+    if kind == "directory":
+        jobs.address, jobs.recipients = str(jobs.objects), []
+        jobs.where = {"path": jobs.address}
+    merge = {"set": "latest", "on_conflict": "merge", "safety_path": str(jobs.home / "safety")}
+    name, old, new = jobs.purge_after_backup()
+    jobs.kill(KILLS["fenced"], **merge)
+    if kind == "journal":
+        jobs.run("account_archive", recipients=jobs.recipients, duration=0.01)
+    else:
+        jobs.backup()
+    assert name in jobs.prune()
+    jobs.run("account_restore", **merge)
+    assert oracle.dump(jobs.server, NAME) == old + new
+    assert [jobs.backup()["set"]] == jobs.prune()
+
+
 def test_a_missing_safety_backup_stops_the_next_job(jobs):
     jobs.purge_after_backup()
     jobs.kill(KILLS["deleted"], on_conflict="merge")

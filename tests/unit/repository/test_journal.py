@@ -18,6 +18,7 @@ from pathlib import Path
 import pyrage
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.errors import LockedError
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.held import Record
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.set_file import (
     Member,
     SetFile,
@@ -51,6 +52,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._store.place imp
 from ansible_collections.natsops.jetstream.plugins.module_utils._store.store import Store, Stored
 
 from .makers import write_set
+from .test_held_record import entry
 
 WRITTEN = parse_moment("20260101T000000Z")
 
@@ -259,10 +261,21 @@ def test_a_lost_stream_ends_a_journal_and_a_held_point_keeps_it(history):
     held, last, after = (history.interval(writer, "AB", gone=gone) for gone in ("", "", "B"))
     assert history.listed() == [last, after]
     assert layout.read_set(writer.store, "APP", after).needs == (last,)
-    history.repository()[0].retention.hold(held, ["A"])
+    Record(history.repository()[0], "APP", "C1").write(entry(set=held))
     for _time in range(2):
         history.prune()
     history.restores(held, last, after)
+
+
+def test_a_hold_ends_when_its_record_is_deleted_by_hand(history):
+    old, new = (history.interval(history.writer(continuous=False), "A") for _night in range(2))
+    record = Record(history.repository()[0], "APP", "C1")
+    for stream in "AB":
+        record.write(entry(set=old, stream=stream))
+    for stream, left in (("A", [old, new]), ("B", [new])):
+        del history.objects[record.file(stream).removeprefix("s3://bucket/")]
+        history.prune()
+        assert history.listed() == left
 
 
 @pytest.mark.parametrize("kind", ["/data/", "/sets/"])
@@ -357,3 +370,32 @@ def test_decompression_is_bounded():
     for chunks, most in (([zeros], 1 << 20), ([zeros[:-1]], 1 << 30), ([zeros, b"x"], 1 << 30)):
         with pytest.raises(StoreError, match="it is damaged"):
             list(coding.decompressed(chunks, "it", most))
+
+
+@pytest.mark.parametrize("keep", [1, 2])
+def test_damage_at_the_end_of_a_closed_journal_stops_no_prune(history, keep):
+    writer = history.writer()
+    names = [history.interval(writer, "AB") for _point in range(3)]
+    last = history.named("/sets/")[-1]
+    nightly = history.interval(history.writer(continuous=False), "A")
+    history.objects[last] = b"damaged"
+    with history.repository()[0].retention.pruning(check=True) as facts:
+        assert list(facts.damaged) == names[-1:]
+    history.prune(keep)
+    assert history.listed() == [names[-1], nightly][-keep:]
+    history.restores(nightly, *(names[:-1] if keep == 2 else ()))
+
+
+def test_a_rekey_names_a_record_that_keeps_its_old_keys(history):
+    history.keys, new, other = new_keys(), new_keys(), new_keys()
+    history.interval(history.writer(continuous=False), "A")
+    store, public = Memory(history.objects), [str(new[0].to_public())]
+    PrivateRecords(store, "APP", lambda: public, list).write("held", "new", b"record")
+    records = PrivateRecords(store, "APP", lambda: [str(other[0].to_public())], lambda: new)
+    records.write("held", "A", b"record")
+    failure = rekey(store, "APP", public, history.keys, parallel=1, check=False).failure
+    assert (failure.error, records.location("held", "A") in failure.message) == ("wrong_key", True)
+    for check, changed in ((True, 1), (False, 1), (False, 0)):
+        done = rekey(store, "APP", public, other, parallel=1, check=check)
+        assert (done.failure, done.records) == (None, changed)
+    assert records.read("held", "A") == b"record"

@@ -116,7 +116,7 @@ def replaced_set(path: str, about: SetFile, name: str) -> t.Iterator[str]:
     """
     there = set(os.listdir(path))
     replaced = sorted(one for one in there if is_set_name(one) and about.stands_for(one, name))
-    needed = {one for gone in about.vanished.values() for one in gone.sets}
+    needed = {one for gone in about.vanished.values() for one in gone.sets}.union(about.merging)
     old = []
     for one in replaced[: 2 - KEPT or None]:
         directory = os.path.join(path, one)

@@ -32,7 +32,7 @@ from .directory import check_directory_path
 from .sets import is_set_name
 from .wrong_path import has_sets
 
-_PLACE = ".natsops-held"
+FOLDER = ".natsops-held"
 #: Phases. LEFT: it could not be held, and was not changed. CHANGED: its subjects were taken away. DELETED: it is
 #: deleted, and created again empty. RESTORED: it has its data again, but not yet its subjects.
 LEFT, CHANGED, DELETED, RESTORED = "left", "changed", "deleted", "restored"
@@ -81,7 +81,7 @@ class Record:
 
     def file(self, stream: str) -> str:
         """The file or object with the record of a stream."""
-        return self.repository.records.location(_PLACE, _name(stream))
+        return self.repository.records.location(FOLDER, record_name(stream))
 
     def new(self, manifest: Manifest, path: str, phase: str, placement: Json | None) -> Entry:
         """A record for the stream of this manifest, whose backup is in the set `path`."""
@@ -102,7 +102,7 @@ class Record:
 
     def require_writable(self) -> None:
         """Raise PathError if no record can be written."""
-        check_directory_path(os.path.join(self.base, _PLACE))
+        check_directory_path(os.path.join(self.base, FOLDER))
 
     def write(self, entry: Entry) -> None:
         """Write a record durably, and keep retention from deleting its set. Raises BackupError."""
@@ -111,7 +111,7 @@ class Record:
         with store_errors():
             if earlier is None or earlier.set != entry.set:
                 self.repository.retention.hold(entry.set, [entry.stream])
-            self.repository.records.write(_PLACE, _name(entry.stream), content)
+            self.repository.records.write(FOLDER, record_name(entry.stream), content)
             self._entries[entry.stream] = entry
             if earlier and earlier.set != entry.set:
                 self.repository.retention.release(earlier.set, [entry.stream])
@@ -121,7 +121,7 @@ class Record:
         with store_errors():
             if entry := self._entries.pop(stream, None):
                 self.repository.retention.release(entry.set, [stream])
-            self.repository.records.delete(_PLACE, _name(stream))
+            self.repository.records.delete(FOLDER, record_name(stream))
 
     def entries(self) -> dict[str, Entry]:
         """The records by stream. Raises InvalidBackupError if one cannot be read, because its stream may be deleted."""
@@ -165,17 +165,18 @@ def needed_sets(base: str) -> set[str]:
     return {entry.set for entry in _read_all(DirectoryRecords(base))}
 
 
-def _name(stream: str) -> str:
+def record_name(stream: str) -> str:
+    """The name of a stream's record in `FOLDER`."""
     return f"{safety.path_part(stream, 'stream')}.json"
 
 
 def _read_all(records: Records) -> list[Entry]:
-    found, path = [], records.location(_PLACE, "").rstrip("/")
+    found, path = [], records.location(FOLDER, "").rstrip("/")
     try:
-        for name, content in records.read_all(_PLACE).items():
-            path = records.location(_PLACE, name)
+        for name, content in records.read_all(FOLDER).items():
+            path = records.location(FOLDER, name)
             found.append(Entry(**formats.read_note(content, formats.HELD, path)))
-            child(_PLACE, found[-1].stream)
+            child(FOLDER, found[-1].stream)
     except (OSError, ValueError, TypeError) as exc:
         why = (
             files.unreadable(exc)

@@ -97,6 +97,8 @@ class SetFile:
     vanished: t.Mapping[str, Vanished] = dataclasses.field(default_factory=dict)
     replaces: str = ""
     consistent: bool = False
+    #: The sets that unfinished merges read, as the fences of the streams named them.
+    merging: tuple[str, ...] = ()
 
     def stands_for(self, older: str, own: str) -> bool:
         """Whether this set, whose name is `own`, has all moments of an older one. A backup's set stands for none."""
@@ -143,8 +145,8 @@ def parse(content: bytes, file_path: str) -> SetFile:
         }
         _require_places({**members, **{name: Member("current") for name in vanished}})
         more = (body.get("checked") or "", body.get("account_name") or "", vanished, body.get("replaces") or "")
-        consistent = bool(body.get("consistent"))
-        return SetFile(body["account"], body["finished_at"], body["complete"], members, *more, consistent)
+        consistent, merging = bool(body.get("consistent")), tuple(body.get("merging") or ())
+        return SetFile(body["account"], body["finished_at"], body["complete"], members, *more, consistent, merging)
     except ValueError as exc:
         raise InvalidBackupError(
             f"{file_path} is damaged: {exc}. Use another backup. Or restore its streams one by one, or remove this"
@@ -223,6 +225,8 @@ def content_of(about: SetFile) -> bytes:
         body["replaces"] = about.replaces
     if about.consistent:
         body["consistent"] = True
+    if about.merging:
+        body["merging"] = about.merging
     if about.vanished:
         body["vanished"] = {name: dataclasses.asdict(one) for name, one in sorted(about.vanished.items())}
     lines = (f"  {json.dumps(name)}: {json.dumps(_member_json(one))}" for name, one in sorted(about.streams.items()))

@@ -28,7 +28,7 @@ def needed(store: Store, account: str, wanted: str, before: str, identities: lis
     """
     if not before:
         return [(Source(store, account, choose(store, account, wanted), identities), None)]
-    moment, heads = parse_moment(before), set_heads(store, account, parse_moment(before))
+    moment = parse_moment(before)
     sources: dict[str, Source] = {}
 
     def opened(name: str) -> BackupSet:
@@ -40,22 +40,30 @@ def needed(store: Store, account: str, wanted: str, before: str, identities: lis
         found = documents(sources[one.name], names).manifests if names else {}
         return {path.rpartition("/")[2]: manifest for path, manifest in found.items()}
 
-    earlier = [one.name for one in heads if parse_moment(one.finished_at) <= moment]
-    chosen = opened(earlier[-1]) if earlier else None
-    later = (opened(one.name) for one in heads if parse_moment(one.finished_at) > moment)
+    chosen, later = sets_around(store, account, before, opened)
     # The time of the last increment is in the data. It is a little after that of its manifest.
     held = held_backups(chosen, later, moment, manifests, lambda _path, manifest: parse_moment(manifest.started_at))
     parts = {chosen.name: chosen.streams.keys() - held.keys()} if chosen else {}
     for name, one in held.items():
         parts.setdefault(one.name, set()).add(name)
     if not parts:
-        raise too_early(store, account, before, heads)
+        raise too_early(store, account, before)
     return [(sources[name], streams) for name, streams in sorted(parts.items())]
 
 
-def too_early(store: Store, account: str, before: str, heads: t.Sequence[layout.SetHead]) -> PathError:
+def sets_around(
+    store: Store, account: str, before: str, opened: t.Callable[[str], BackupSet]
+) -> tuple[BackupSet | None, t.Iterator[BackupSet]]:
+    """The newest set up to a point in time, and the later ones, which are opened as they are needed."""
+    moment = parse_moment(before)
+    ends = {one.name: parse_moment(one.finished_at) for one in set_heads(store, account, moment)}
+    chosen = max((name for name, end in ends.items() if end <= moment), default="")
+    return opened(chosen) if chosen else None, (opened(name) for name, end in ends.items() if end > moment)
+
+
+def too_early(store: Store, account: str, before: str) -> PathError:
     """The error for a point in time that no backup reaches back to."""
-    there = ", ".join(one.name for one in heads[:10]) or "none"
+    there = ", ".join(one.name for one in set_heads(store, account, parse_moment(before))[:10]) or "none"
     return PathError(
         f"No backup of {account} in {store.place} reaches back to {before}. Choose a later moment. The oldest sets"
         f" are: {there}.",

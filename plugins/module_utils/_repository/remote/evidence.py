@@ -56,9 +56,10 @@ class Labels:
         self._names = {name for name, one in self.listed.items() if one.size}
         self._objects = PublicRecords(store, account)
 
-    def sets(self, kind: str) -> set[str]:
-        """The sets with a label of this kind."""
-        return {name.partition(".")[0] for name in self._names if name.partition("-")[0].endswith(f".{kind}")}
+    def sets(self, kind: str, ids: t.Container[str] | None = None) -> set[str]:
+        """The sets with a label of this kind, and with one of these `ids`."""
+        names = (name for name in self._names if ids is None or name.partition("-")[2] in ids)
+        return {name.partition(".")[0] for name in names if name.partition("-")[0].endswith(f".{kind}")}
 
     def read(self, name: str, form: s.Shape) -> Json | None:
         """The content of a label, if it exists. Raises ValueError if it is damaged, and NewerVersionError."""

@@ -149,9 +149,13 @@ class Journal:
             number += 1
         return number + 1
 
+    def last_intact(self) -> Entry | None:
+        """The last entry whose fields can all be read."""
+        return next((one for one in self.backwards() if any(self.intact([one.public["base"]]))), None)
+
     def close(self) -> None:
         """End the journal at its last intact point, after a `fence`."""
-        last = next((one for one in self.backwards() if any(self.intact([one.public["base"]]))), None)
+        last = self.last_intact()
         self.updated(known=last.number if last else 0, last=last.public["name"] if last else self.first)
 
     def ends_before(self, number: int) -> bool:

@@ -61,7 +61,7 @@ _SET = s.record(
         "packs": s.listed(s.record({"folder": s.matching(packs.FOLDER, "a folder of packs"), "numbers": RANGES})),
         "more": s.listed(_OBJECT),
         "checked": s.moment,
-        **dict.fromkeys(("hosts", "names", "tags", "needs", "metadata_recipients"), s.listed(s.text)),
+        **dict.fromkeys(("hosts", "names", "tags", "needs", "metadata_recipients", "merging"), s.listed(s.text)),
     },
 )
 _HEAD = s.record(
@@ -73,7 +73,7 @@ _OWN = re.compile(
     r"|evidence/sets/\d{8}T\d{6}Z\.(pin|unpinned|verified|(held|passed|damage)-[0-9a-f]+)"
     r"|notes/(writable|[\w-]+\.json)"
     r"|parts/[^/]+\.json|(parts/[^/]+/)?evidence\.json|merges/[0-9a-f]{32}\.json|records(/[0-9a-f]{32}){2}"
-    rf"|records/keys|sets/{MARKER.pattern}"
+    rf"|sets/{MARKER.pattern}"
     rf"|journal/{ID}/sets/[0-9a-f]{{8}}/\d+/\d+|{packs.FOLDER}/{packs.NAME.pattern}"
 )
 
@@ -119,6 +119,10 @@ class StoredSet:
     #: The numbered packs by their folders. These and `objects` of a point include those of the points before it.
     packs: t.Mapping[str, Ranges] = dataclasses.field(default_factory=dict, hash=False)
     point: Point | None = None
+    #: As in its set file, which a prune cannot read.
+    merging: tuple[str, ...] = ()
+    #: Stands for a journal whose end is damaged. All but its name is that of the last intact point.
+    truncated: bool = False
 
     @property
     def first(self) -> str:
@@ -250,6 +254,8 @@ def set_json(one: StoredSet) -> Json:
         body["packed"] = True
     if one.packs:
         body["packs"] = [{"folder": folder, "numbers": numbers.pairs} for folder, numbers in one.packs.items()]
+    if one.merging:
+        body["merging"] = list(one.merging)
     if one.more:
         body["more"] = [_object(each) for each in one.more]
     lists = {"hosts": one.hosts, "tags": one.tags, "needs": one.needs, "metadata_recipients": one.metadata_recipients}
@@ -294,6 +300,14 @@ def read_set(store: Store, account: str, name: str) -> StoredSet:
         if journal is None or (entry := journal.point(name)) is None:
             raise
     return point_of(journal, entry)
+
+
+def truncated_journal(store: Store, account: str, name: str) -> StoredSet | None:
+    """What is left of the closed journal that ends with the damaged point `name`. Raises StoreError."""
+    for journal in Catalog(store, account).journals.values():
+        if journal.last == name and (entry := journal.last_intact()):
+            return dataclasses.replace(point_of(journal, entry), name=name, truncated=True)
+    return None
 
 
 def point_of(journal: Journal, entry: Entry) -> StoredSet:
@@ -349,6 +363,7 @@ def _set_of(body: Json, name: str, where: str) -> StoredSet:
         StoredSet(name, *about, index[0], objects, locked, more, hosts, names, tags, needs, checked),
         metadata_recipients=tuple(body.get("metadata_recipients") or ()),
         metadata=frozenset(sys.intern(one["sha256"]) for one in body["objects"] if one.get("metadata")),
+        merging=tuple(body.get("merging") or ()),
         packed=bool(body.get("packed")),
         size=body.get("size") or 0,
         packs={one["folder"]: Ranges(one["numbers"]) for one in body.get("packs") or ()},

@@ -60,7 +60,7 @@ class StoredData:
         tags = dict(zip(about.objects, about.tags))
         # Without a short cut: later questions about single files need the answers.
         good = [self._judge(about, file, tags.get(file, "")) for file in about.stored]
-        return all(good) and self._has_journal(about)
+        return all(good) and not about.truncated and self._has_journal(about)
 
     def _has_journal(self, about: layout.StoredSet) -> bool:
         point = about.point
@@ -100,7 +100,7 @@ class StoredData:
 
         Numbered packs are not looked for: those of all old journals would take too long to list.
         """
-        return all(self._fits(file, about) for file in about.stored)
+        return not about.truncated and all(self._fits(file, about) for file in about.stored)
 
     def _judge(self, about: layout.StoredSet, file: FileDigest, tag: str) -> bool:
         name = about.name_of(file)

@@ -98,7 +98,7 @@ class Points:
 
 def _inventory(about: layout.StoredSet, folder: str) -> tuple[t.Any, ...]:
     """What an entry leaves out as long as it does not change."""
-    return about.objects, about.tags, about.names, about.needs, {**about.packs, folder: None}
+    return about.objects, about.tags, about.names, about.needs, about.merging, {**about.packs, folder: None}
 
 
 def unused(

@@ -18,6 +18,7 @@ from ..._base.times import SECOND, format_time, now
 from ..._store.place import MissingObjectError, StoreError
 from ..._store.store import Store, Stored
 from ..._store.versions import Locks
+from ..local import held
 from ..local.directory import DRILLED
 from ..local.set_file import SetFile
 from ..local.sets import BackupSet
@@ -68,6 +69,8 @@ def read_sets(store: Store, account: str) -> dict[str, layout.StoredSet]:
         except StoreError as exc:
             if exc.error != "backup_invalid":
                 raise
+            if rest := layout.truncated_journal(store, account, name):
+                return rest
             remedy = "Copy that set again with sets: all, or delete this one object with the tools of the store."
             raise StoreError(f"{exc.message} {remedy}", error=exc.error) from None
 
@@ -100,9 +103,9 @@ class StoreRetention(Retention):
             verified = set(map(self._holder, (known.verified, *labels.sets(VERIFIED))))
             pins = sorted(labels.pins(known).items(), key=lambda item: item[1].end)
             yield Facts(
-                [BackupSet(one.name, "", SetFile("", one.finished_at, one.complete, {})) for one in sets.values()],
+                list(map(self._described, sets.values())),
                 pins={self._holder(name): pin for name, pin in pins},
-                held=set(map(self._holder, labels.sets(HELD))),
+                held=set(map(self._holder, self._held(settled=check or self._alone is not None))),
                 damaged={name: () for name, about in sets.items() if name in self._lost or results.damage(about)},
                 verified=lambda one: one.name in verified,
                 drilled=lambda one: one.name == known.drilled or bool(results.last_passed(DRILLED, sets[one.name])),
@@ -111,6 +114,18 @@ class StoreRetention(Retention):
                 ),
                 locked=self._locked,
             )
+
+    def _described(self, one: layout.StoredSet) -> BackupSet:
+        merging = tuple(map(self._holder, one.merging))
+        return BackupSet(one.name, "", SetFile("", one.finished_at, one.complete, {}, merging=merging))
+
+    def _held(self, *, settled: bool) -> set[str]:
+        """A user ends a hold by deleting its record. Unless `settled`, another run may be about to write that."""
+        found = self._labels.sets(HELD)
+        if not (found and settled):
+            return found
+        records = self._store.list(record_key(self._account, held.FOLDER, "").rpartition("/")[0])
+        return self._labels.sets(HELD, {one.key.rpartition("/")[2] for one in records if one.size})
 
     def _holder(self, name: str) -> str:
         """The listed set that a set stays with: for a point, the last one of its journal."""
@@ -191,7 +206,8 @@ class StoreRetention(Retention):
 
 
 def _hold(name: str, stream: str) -> str:
-    return f"{name}.{HELD}-{sha256(stream)[:32]}"
+    record = record_key("", held.FOLDER, held.record_name(stream)).rpartition("/")[2]
+    return f"{name}.{HELD}-{record}"
 
 
 def _damaged(holdings: StoredData, sets: t.Mapping[str, layout.StoredSet]) -> set[str]:

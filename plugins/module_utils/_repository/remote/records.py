@@ -6,9 +6,9 @@
 
 from __future__ import annotations
 
-import contextlib
 import hashlib
 import json
+import re
 import typing as t
 from concurrent.futures import ThreadPoolExecutor
 
@@ -20,7 +20,7 @@ from ..records import Records
 from .coding import sealed, suffix
 from .layout import is_own
 
-_AGE = b"age-encryption.org/"
+_KEYS = re.compile(rb"\.[0-9a-f]{8}\.age\n")
 _PARALLEL = 16
 
 
@@ -81,22 +81,15 @@ class PrivateRecords(Records):
         return dict(sorted(self._open(folder, *one) for one in self._objects.read_all(_hash(folder)).items()))
 
     def write(self, folder: str, name: str, content: bytes) -> None:
-        chunks = sealed([json.dumps(name).encode(), b"\n", content], self._recipients())
-        self._objects.write(_hash(folder), _hash(name), b"".join(chunks))
+        named = json.dumps(name).encode() + b"\n" + content
+        self._objects.write(_hash(folder), _hash(name), _seal(named, self._recipients()))
 
     def delete(self, folder: str, name: str) -> None:
         self._objects.delete(_hash(folder), _hash(name))
 
     def _open(self, folder: str, key: str, stored: bytes) -> tuple[str, bytes]:
         where = self._objects.location(_hash(folder), key)
-        if stored.startswith(_AGE):
-            if not (identities := self._identities()):
-                raise StoreError(f"The record {where} is encrypted. Set identity_file.", error="wrong_key")
-            try:
-                stored = b"".join(decrypted([stored], identities))
-            except StoreError as exc:
-                raise StoreError(f"Cannot open the record {where}. {exc.message}", error=exc.error) from None
-        line, _newline, content = stored.partition(b"\n")
+        line, _newline, content = _unseal(stored, self._identities, where).partition(b"\n")
         try:
             name = json.loads(line)
         except (ValueError, RecursionError):
@@ -109,41 +102,55 @@ class PrivateRecords(Records):
         return name, content
 
 
-def rekey_records(store: Store, account: str, recipients: t.Sequence[str], identities: list[t.Any]) -> None:
-    """Encrypt for `recipients` those private records of an account and of its cluster that `identities` open."""
-    _rekey(store, account, recipients, identities)
-    if "/" in account:
-        return  # Safety backups have no metadata recipients, and the cluster state must keep its own.
+def _seal(content: bytes, recipients: t.Sequence[str]) -> bytes:
+    """An age file does not name its recipients, so a line with their digest precedes it."""
+    return b"".join((f"{suffix(recipients)}\n".encode(), *sealed([content], recipients))) if recipients else content
+
+
+def _unseal(stored: bytes, identities: t.Callable[[], list[t.Any]], where: str) -> bytes:
+    if not (line := _KEYS.match(stored)):
+        return stored
+    if not (keys := identities()):
+        raise StoreError(f"The record {where} is encrypted. Set identity_file.", error="wrong_key")
     try:
-        _rekey(store, CLUSTER_RECORDS, recipients, identities)
+        return b"".join(decrypted([stored[line.end() :]], keys))
     except StoreError as exc:
-        if exc.error != "store_denied":  # a user can be confined to one account
-            raise
+        raise StoreError(f"Cannot open the record {where}. {exc.message}", error=exc.error) from None
 
 
-def _rekey(store: Store, prefix: str, recipients: t.Sequence[str], identities: list[t.Any]) -> None:
-    def listed() -> dict[str, str]:
-        found = store.list(f"{prefix}/records")
-        return {one.key: one.tag for one in found if one.size and is_own(one.key) and not one.key.endswith("/keys")}
+def rekey_records(
+    store: Store, account: str, recipients: t.Sequence[str], identities: list[t.Any], *, check: bool = False
+) -> tuple[int, list[StoreError]]:
+    """Encrypt the private records of an account and of its cluster for `recipients`.
 
-    def state() -> bytes:
-        return _hash(json.dumps([suffix(recipients), listed()], sort_keys=True)).encode()
+    Returns their number, and an error for each record of the account that `identities` do not open.
+    """
+    done, failures = [], []
 
-    # An age file does not name its recipients. So an object notes for which records the work is done.
-    notes, keys, skipped = PublicRecords(store, prefix), listed(), False
-    if not keys or notes.read("records", "keys") == state():
-        return
-    for key in keys:
-        content = store.read(key)
-        with contextlib.suppress(StoreError):
-            if identities and content.startswith(_AGE):
-                content = b"".join(decrypted([content], identities))
-        if content.startswith(_AGE):
-            skipped = True
-        elif content:
-            store.put(key, sealed([content], recipients), len(content))
-    if not skipped:
-        notes.write("records", "keys", state())
+    def rekey(prefix: str) -> None:
+        for key in [one.key for one in store.list(f"{prefix}/records") if one.size and is_own(one.key)]:
+            stored = store.read(key)
+            if not stored or stored.startswith(suffix(recipients).encode()):
+                continue
+            try:
+                content = _seal(_unseal(stored, lambda: identities, f"{store.place}/{key}"), recipients)
+            except StoreError as exc:
+                if prefix == account:  # those of the cluster can have the keys of another account
+                    failures.append(StoreError(f"A record keeps its old keys. {exc.message}", error=exc.error))
+                continue
+            done.append(key)
+            if not check:
+                store.put(key, [content], len(content))
+
+    rekey(account)
+    # Safety backups have no metadata recipients, and the cluster state must keep its own.
+    if "/" not in account:
+        try:
+            rekey(CLUSTER_RECORDS)
+        except StoreError as exc:
+            if exc.error != "store_denied":  # a user can be confined to one account
+                raise
+    return len(done), failures
 
 
 def record_key(prefix: str, folder: str, name: str) -> str:

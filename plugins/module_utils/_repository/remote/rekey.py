@@ -38,13 +38,14 @@ from .sets import Source
 class Rekeyed:
     """`sets`: their names, the oldest first. `objects`, `size` in bytes: what was encrypted and sent.
 
-    `failure`: about the newest set that the new keys cannot restore.
+    `failure`: about the newest set that the new keys cannot restore, or about a record. `records`: how many got them.
     """
 
     sets: tuple[str, ...]
     objects: int
     size: int
     failure: StoreError | None = None
+    records: int = 0
 
 
 def rekey(
@@ -67,12 +68,11 @@ def rekey(
     old, holdings, failures = _look(store, account, keys)
     for one in {one.key_digest: one for one in reversed(old)}.values():
         _require_key(Source(store, account, one, identities, holdings.sizes), recipients)
-    if not check:
-        rekey_records(store, account, (*recipients, *metadata_recipients), identities)
-        if any(one.is_growing for one in old):
-            with writing(store, account, never):
-                layout.stop_journal(store, account)
-                layout.close_journal(store, account)
+    records, unopened = rekey_records(store, account, (*recipients, *metadata_recipients), identities, check=check)
+    if not check and any(one.is_growing for one in old):
+        with writing(store, account, never):
+            layout.stop_journal(store, account)
+            layout.close_journal(store, account)
     done: list[str] = []
     sent: dict[str, int] = {}
     with using(store, account) if old and not check else contextlib.nullcontext() as mark:
@@ -90,7 +90,7 @@ def rekey(
                 if exc.error not in CLOSED:
                     raise
                 failures.append(StoreError(f"The set {one.name} keeps its old keys. {exc.message}", error=exc.error))
-    return Rekeyed(tuple(reversed(done)), len(sent), sum(sent.values()), failures[0] if failures else None)
+    return Rekeyed(tuple(reversed(done)), len(sent), sum(sent.values()), next(iter(failures + unopened), None), records)
 
 
 def _rekey_set(

@@ -15,11 +15,11 @@ from ..._store.place import Login
 from ..._store.store import Store
 from ..._store.versions import Locks
 from ..local.as_of import AsOf, backups_at
-from ..local.sets import BackupSet, parse_moment
+from ..local.sets import BackupSet
 from ..repository import Repository, Stop, never, store_errors
 from ..writer import SetWriter
 from . import layout
-from .contents import too_early
+from .contents import sets_around, too_early
 from .inherited import Heir
 from .journal_writer import JournalWriter
 from .marks import Turns, using, writing
@@ -27,7 +27,7 @@ from .outline import Outlines
 from .prune import StoreRetention
 from .records import PrivateRecords, PublicRecords
 from .safety import SafetyArea, StoredSafety, safety_prefixes
-from .sets import Source, choose, newest_readable, set_heads
+from .sets import Source, choose, newest_readable
 from .upload import CopyOptions
 from .writer import StoreWriter
 
@@ -85,13 +85,10 @@ class StoreRepository(Repository):
         return self._outlines.open(source, streams)
 
     def open_moment(self, before: str) -> AsOf:
-        moment, heads = parse_moment(before), set_heads(self._store, self._account, parse_moment(before))
-        earlier = [one.name for one in heads if parse_moment(one.finished_at) <= moment]
-        chosen = self.open_set(earlier[-1], ()) if earlier else None
-        later = (self.open_set(one.name, ()) for one in heads if parse_moment(one.finished_at) > moment)
+        chosen, later = sets_around(self._store, self._account, before, lambda name: self.open_set(name, ()))
         found = backups_at(chosen, later, before, self._outlines.add_manifests)
         if found is None:
-            raise too_early(self._store, self._account, before, heads)
+            raise too_early(self._store, self._account, before)
         return found
 
     def require_data(self, backups: t.Iterable[str]) -> dict[str, int]:

@@ -338,6 +338,7 @@ class StoreWriter(SetWriter):
             finished_at=file.finished_at,
             complete=file.complete,
             checked=file.checked,
+            merging=file.merging,
             objects=(*(FileDigest("", one.size, one.sha256) for one in own), *packs),
             metadata=frozenset(one.sha256 for one in own if layout.is_document(one)),
             packed=len(own) < len(files),

@@ -18,7 +18,7 @@ from ..._base.paths import is_address
 from ..._base.threads import in_thread, to_its_end
 from ..._nats.api import JetStream
 from ..._nats.model import StreamInfo
-from ..._nats.unfinished import MERGING_SET
+from ..._nats.unfinished import merging_set
 from ..._repository.checks.backup import Backup, inspect
 from ..._repository.checks.compare import DIFFERED
 from ..._repository.errors import BackupError, RestoreError
@@ -49,7 +49,7 @@ async def interrupted_backup(job: RestoreJob, files: contextlib.AsyncExitStack) 
     live = job.listed
     if live is None or job.options.on_conflict != "merge" or job.backup.state.last_seq != live.last_seq:
         return None
-    name, _space, since = str((live.config.get("metadata") or {}).get(MERGING_SET) or "").partition(" ")
+    name, since = merging_set(live.config)
     repository, manifest = repository_of(job), job.backup.manifest
     if not (repository and manifest and is_set_name(name) and 0 < time_ns(since) < time_ns(manifest.started_at)):
         return None
