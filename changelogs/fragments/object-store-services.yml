@@ -6,3 +6,4 @@ bugfixes:
   - AWS buckets with dots in their names use path-style addressing, and the China regions use their own domain.
   - The alert ``NatsopsBackupBroken`` can be evaluated when one problem has two severities.
   - jetstream_account_backup - a backup to an object store no longer fails with ``store_other_repository`` after a work queue was restored and drained.
+  - A restore to a time between the end of a chain and the next full backup warns with ``older_backup``.

@@ -113,6 +113,7 @@ ci:
   - integration/backup/test_retention_contract.py::test_damage_is_replaced_and_pushes_out_no_intact_set[drill-1-encrypted]
   - integration/backup/test_retention_contract.py::test_a_key_that_opens_no_data_is_no_damage
   - integration/backup/test_went_back.py
+  - integration/restore/test_from_store.py::test_a_prune_keeps_the_set_of_a_killed_merge
   - integration/backup/test_store_format.py::test_the_metadata_key_backs_up_and_opens_no_message
   - integration/backup/test_consistent.py::test_no_work_is_lost
   - integration/cluster/test_moves_by_steps.py::test_nothing_is_lost_on_the_way

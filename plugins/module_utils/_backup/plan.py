@@ -263,7 +263,7 @@ def why_full(
         return "a backup was merged into the stream"
     if manifest.with_consumers != (source.consumers is not None):
         return "the earlier backup was made with another value of consumers"
-    if manifest.chain and _ends_chain(manifest, options, previous):
+    if manifest.chain and ends_chain(manifest, options, previous):
         return f"there are {manifest.chain['moments']} increments"
     if options.mode == "incremental":
         return ""
@@ -275,7 +275,7 @@ def why_full(
     return ""
 
 
-def _ends_chain(manifest: Manifest, options: BackupOptions, previous: PreviousBackups) -> bool:
+def ends_chain(manifest: Manifest, options: BackupOptions, previous: PreviousBackups) -> bool:
     """Whether a chain can take no further increment."""
     if manifest.chain and (manifest.chain["moments"] >= MOST_MOMENTS or previous.is_scattered(manifest)):
         return True

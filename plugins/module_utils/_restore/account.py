@@ -25,6 +25,7 @@ from .._nats.stream_shapes import wrong_in_config
 from .._repository.checks.backup import Backup, inspect
 from .._repository.checks.files import read_backup_json
 from .._repository.errors import InvalidBackupError, PathError, RestoreError
+from .._repository.local.as_of import older_backup
 from .._repository.local.chain import chained, without_later_damage
 from .._repository.local.damage import REASON, left_empty
 from .._repository.local.directory import has_increments, looks_like_backup
@@ -167,13 +168,7 @@ class AccountRestore:
         member = self._carried.get(os.path.basename(result.path))
         if member is None or result.status in ("skipped", "failed"):
             return result
-        note = Note(
-            "older_backup",
-            f"stream {result.stream}: its backup is from {member.current_at or 'an earlier set'}, older than the set,"
-            f" because later backups failed: {member.reason}",
-            cause="later_backups_failed",
-            stream=result.stream,
-        )
+        note = older_backup(f"stream {result.stream}", result.stream, member)
         return dataclasses.replace(result, warnings=(*result.warnings, note))
 
     def _parallel(self) -> int:

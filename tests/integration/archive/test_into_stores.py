@@ -201,6 +201,14 @@ def test_long_chains_end_in_different_intervals(jobs: Jobs) -> None:
     jobs.restores()
 
 
+def test_the_end_of_a_chain_is_followed_by_the_next_interval_at_once(jobs: Jobs) -> None:
+    jobs.start(duration=1e-9).wait()
+    publish(jobs.server, "ORDERS.a", b"more")
+    run = jobs.start(interval=3600, chain_max="1")
+    wait_for(lambda: jobs._intervals() == 2, 60, "the second interval")
+    assert ended(run)["intervals"] == 3
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("outage", [Proxy.cut, Proxy.stall])
 def test_an_outage_of_the_store(jobs: Jobs, outage: Any) -> None:

@@ -67,7 +67,8 @@ def test_an_unwanted_last_message_does_not_break_continuity(server: Server, tmp_
 
 @pytest.mark.parametrize("follows", [False, True], ids=["backup", "archive"])
 def test_a_missing_permission_is_a_warning(server: Server, tmp_path: Path, follows: bool) -> None:
-    rounds.publish(server, "S.a", *[b"x" * 100_000] * 40)
+    # A consumer sends some megabytes before its first flow control, and a continuous backup tries two consumers.
+    rounds.publish(server, "S.a", *[b"x" * 100_000] * 120)
     if follows:
         done = Following(server, tmp_path / "APP", duration=0.01, **server.connection("limited")).wait()
         report = archive.conclude({"decision": {"account": "APP"}, "followed": done})

@@ -3,6 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """One contract for every kind of repository: the same calls and the same history give the same results."""
 
+import datetime
 import hashlib
 import json
 import os
@@ -184,6 +185,19 @@ def test_a_long_chain_ends_in_a_full_backup(subject):
         chained.append(subject.backup(chain_max="2")["with_increments"])
     assert chained == [[], ["A"], ["A"], [], ["A"]]
     assert messages(subject.server) == subject.restored()
+
+
+def test_a_time_after_the_end_of_a_chain_is_a_warning(subject):
+    times = []
+    for mode in ("full", "incremental", "full"):
+        subject.publish("A")
+        times.append(datetime.datetime.now(datetime.UTC).isoformat())
+        subject.backup(mode=mode)
+    for time, wanted in ((times[1], []), (times[2], [("A", "chain_ended")])):
+        rounds.delete_all(subject.server)
+        warnings = subject.run("account_restore", before=time)["warning_details"]
+        assert [(one["stream"], one["cause"]) for one in warnings if one["code"] == "older_backup"] == wanted
+        assert rounds.messages(subject.server, "A") == 5
 
 
 @pytest.mark.slow

@@ -20,6 +20,7 @@ from ..._nats.kv import stream_of
 from ..._nats.model import Json
 from ..._repository.checks.backup import Backup, inspect
 from ..._repository.errors import PathError, RestoreError
+from ..._repository.local.as_of import older_backup
 from ..._repository.local.chain import without_later_damage
 from ..._repository.local.directory import looks_like_backup, normal_path
 from ..._repository.local.sets import held_backup, holds_sets
@@ -104,13 +105,7 @@ def _member(
         text = result.reason.replace("Set stale to restore it", f"Give {result.path} as path to use it")
         raise RestoreError(text, error=getattr(result.failure, "error", "nothing_restored"))
     old = found.carried.get(stream_of(bucket))
-    if old is None:
-        return found.members[0].path, ()
-    text = (
-        f"bucket {bucket}: its backup is from {old.current_at or 'an earlier set'}, older than the set, because later"
-        f" backups failed: {old.reason}"
-    )
-    return found.members[0].path, (Note("older_backup", text, cause="later_backups_failed", stream=stream_of(bucket)),)
+    return found.members[0].path, (older_backup(f"bucket {bucket}", stream_of(bucket), old),) if old else ()
 
 
 async def _read(path: str, options: KeyOptions, read: Read, *, by_set: bool) -> None:

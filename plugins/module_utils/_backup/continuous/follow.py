@@ -88,6 +88,8 @@ class Follow:
         self._session: Session | None = None
         self._pool: ReaderPool | None = None
         self._listed = 0.0
+        #: No time between the end of a chain and the next full backup can be restored. So that follows at once.
+        self._hurry = False
         self.known = Known()
         self.done = Followed()
 
@@ -139,12 +141,14 @@ class Follow:
                 self._say()
                 if last:
                     break
-                await self._pause(min(begun + self._interval, self._end))
+                if not self._hurry:
+                    await self._pause(min(begun + self._interval, self._end))
         finally:
             await self._close()
         return self.done
 
     async def _one(self) -> None:
+        hurried, self._hurry = self._hurry, False
         session = await self._open()
         self._pool = self._pool or ReaderPool(session.js, self._interval)
         one = Interval(session, self._repository, self._writer, self._options, self.known, self._pool)
@@ -167,7 +171,7 @@ class Follow:
                 done.notes.setdefault(str(note), note)
         if self._listed:
             done.lags.append(self.behind)
-        self._listed = one.listed
+        self._listed, self._hurry = one.listed, not hurried and one.has_ended_a_chain()
 
     async def _count_missing(self) -> None:
         """Keep the metrics current while the store is away."""

@@ -7,6 +7,7 @@
 from __future__ import annotations
 
 import dataclasses
+import functools
 import os
 import time
 import typing as t
@@ -31,6 +32,7 @@ from ..account import AccountOptions
 from ..continuity import is_earlier_state, merged_since
 from ..options import BackupOptions
 from ..order import Positions
+from ..plan import ends_chain
 from ..sets import SetBackup
 from ..slots import Slots
 from ..tail.pool import ReaderPool
@@ -122,11 +124,22 @@ class Interval(SetBackup):
         return [] if self._same and not self._recovered else await super()._release(about)
 
     def _options_for(self, info: StreamInfo) -> BackupOptions:
-        # The set before each merge stays, so chains that can be merged end together.
-        group = 0 if self._backups.can_merge else zlib.crc32(info.name.encode()) % _GROUPS
         # A stream that is taken again needs the latest possible moment.
         pool = None if self._order and info.name in self._order.rounds.taken else self._pool
-        return dataclasses.replace(super()._options_for(info), chain_share=1 - group / (2 * _GROUPS), pool=pool)
+        return dataclasses.replace(super()._options_for(info), chain_share=self._chain_share(info.name), pool=pool)
+
+    def _chain_share(self, stream: str) -> float:
+        # The set before each merge stays, so chains that can be merged end together.
+        return 1 if self._backups.can_merge else 1 - zlib.crc32(stream.encode()) % _GROUPS / (2 * _GROUPS)
+
+    def has_ended_a_chain(self) -> bool:
+        """After the run: whether a stream has got its last increment before a full backup."""
+        options = functools.cache(lambda share: dataclasses.replace(self._options.stream, chain_share=share))
+        return any(
+            ends_chain(one.manifest, options(self._chain_share(name)), self._backups)
+            for name, one in self._results.items()
+            if one.changed and one.manifest
+        )
 
     async def _list_again(self, staging: Staging) -> Listing[StreamInfo]:
         moment, listing = now(), await super()._list_again(staging)
@@ -219,8 +232,8 @@ class Interval(SetBackup):
         if self._order and not self._order.has_read(info.name):
             track.looked = begun - CONSUMERS_EVERY
         # The full backup that ends a chain is followed by increments again.
-        ends_chain = track.manifest is not None and track.manifest.chain is not None
-        if result.changed and result.new_messages is None and not (first or ends_chain):
+        had_chain = track.manifest is not None and track.manifest.chain is not None
+        if result.changed and result.new_messages is None and not (first or had_chain):
             self._rests[info.name] = time.monotonic() + result.bytes / _RATE
         elif result.status == "failed" and track.manifest:
             track.behind = track.ahead(info.state)

@@ -18,6 +18,7 @@ import typing as t
 
 from ..._base.files import UnreadableError
 from ..._base.locks import hold
+from ..._base.notes import Note
 from ..._base.times import parse_ns
 from ..._nats.model import Json
 from ..._snapshot.errors import FormatError
@@ -26,6 +27,9 @@ from ..manifest import Manifest, load_manifest, tails_of
 from .set_file import Member
 from .sets import BackupSet, choose, in_ns, parse_moment
 
+# The status of a member of `AsOf.carried` whose chain has ended. No file has it.
+_CHAIN_ENDED = "chain_ended"
+
 
 @dataclasses.dataclass(frozen=True)
 class AsOf:
@@ -33,7 +37,7 @@ class AsOf:
 
     `later`: the first set after it, or the newest one. `held`: for streams whose backups in later sets show the
     moment, the directories of these backups. `time_ns`: the moment in nanoseconds since 1970. `carried`: streams
-    whose backups end before the moment, because later ones failed or cannot be read.
+    whose backups end before the moment, because later ones failed or cannot be read, or their chain has ended.
     """
 
     time_ns: int
@@ -66,11 +70,14 @@ def backups_at(
 ) -> AsOf | None:
     """The same, given the sets around the moment; `None` if nothing reaches back to it. `fetch` provides manifests."""
     moment, unread, seen = parse_moment(before), dict[str, BackupSet](), []
+    successors: dict[str, Manifest] = {}
 
     def manifests(one: BackupSet, names: t.AbstractSet[str]) -> dict[str, Manifest]:
         seen.append(one)
         fetch(one, names)
-        return _manifests(one, names, unread)
+        read = _manifests(one, names, unread)
+        successors.update((name, manifest) for name, manifest in read.items() if begins_at(manifest) > moment)
+        return read
 
     found = held_backups(chosen, later, moment, manifests, ends_at)
     if not (chosen or found):
@@ -84,6 +91,11 @@ def backups_at(
         member = taken.streams.get(name) if taken and taken.name < damaged.name else None
         if member is not None and member.digest != damaged.streams[name].digest:
             carried[name] = dataclasses.replace(member, reason=f"its manifest in the set {damaged.name} cannot be read")
+    if chosen:
+        fetch(chosen, successors.keys() - found.keys())
+    for name, successor in successors.items():
+        if (taken := found.get(name, chosen)) and _has_gap(taken, name, successor, moment):
+            carried.setdefault(name, dataclasses.replace(taken.streams[name], status=_CHAIN_ENDED))
     return AsOf(
         in_ns(before),
         chosen,
@@ -91,6 +103,25 @@ def backups_at(
         {name: os.path.join(one.path, name) for name, one in found.items()},
         carried,
     )
+
+
+def _has_gap(one: BackupSet, stream: str, successor: Manifest, moment: datetime.datetime) -> bool:
+    """Whether a chain ends before the moment, and the stream got messages before its next full backup."""
+    member = one.streams.get(stream)
+    if member is None or member.status != "current" or _current(member, moment):
+        return False
+    last = _manifests(one, {stream}, {}).get(stream)
+    reached = successor.chain["after"] if successor.chain else successor.state.last_seq
+    return bool(last and last.chain and last.created == successor.created and last.state.last_seq < reached)
+
+
+def older_backup(subject: str, stream: str, member: Member) -> Note:
+    """The warning for a backup that is older than the user has asked for. `subject`: names the stream or bucket."""
+    cause, why = "later_backups_failed", f"older than the set, because later backups failed: {member.reason}"
+    if member.status == _CHAIN_ENDED:
+        cause, why = _CHAIN_ENDED, "when its incremental backups ended. Later messages are in the next full backup."
+    text = f"{subject}: its backup is from {member.current_at or 'an earlier set'}, {why}"
+    return Note("older_backup", text, cause=cause, stream=stream)
 
 
 def begins_at(manifest: Manifest) -> datetime.datetime:
