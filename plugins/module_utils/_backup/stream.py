@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import dataclasses
 import os
-import typing as t
 
 from .._base.directories import lacking_room, remove_path
 from .._base.lookup import exists
@@ -33,7 +32,6 @@ from .._repository.local.directory import (
 )
 from .._repository.local.previous import DIRECTORIES
 from .._repository.local.stream_directory import directory_of
-from .._repository.manifest import Manifest
 from .._repository.results import StreamResult
 from .._repository.writer import PreviousBackups
 from .options import BackupOptions, check_sizes
@@ -196,7 +194,7 @@ async def _transfer(
 
         return await from_messages(js, source, options.config, stage, writer)
     result = await transfer(js, source, options, stage, writer)
-    if source.held and (info := await torn_stream(js, source, t.cast("Manifest", result.manifest))):
+    if source.held and result.manifest and (info := await torn_stream(js, source, result.manifest)):
         from .increment import at_one_moment  # noqa: PLC0415  as in _increment
 
         return await at_one_moment(js, dataclasses.replace(source, info=info), result, stage, writer)

@@ -34,7 +34,11 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._repository.remo
     sets,
     upload,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.remote.index import index_bytes, parse_index
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.remote.index import (
+    Index,
+    index_bytes,
+    parse_index,
+)
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.remote.prune import (
     remove_for_others,
 )
@@ -177,7 +181,7 @@ def test_what_fits_at_home_fits_at_a_place() -> None:
     members = {name: Member("current", digest, current_at=moment) for name in names}
     home = set_file.content_of(set_file.SetFile("APP", moment, True, members, moment))
     files = tuple(FileDigest(name, 1000, digest) for name in ("backup.json", "manifest.json", "stream.arc.s2"))
-    index = index_bytes(layout.Index(home.decode(), dict.fromkeys(names, files)))
+    index = index_bytes(Index(home.decode(), dict.fromkeys(names, files)))
     place = layout.set_bytes(layout.StoredSet(FIRST, moment, True, (), files[0], files * 100))
     assert max(cost(index), cost(place)) / layout.formats.MOST_STORED < cost(home) / MOST_COST
 

@@ -71,7 +71,7 @@ def _in_folder(
         directory = os.path.join(folder, name)
         if not looks_like_backup(directory) or not wanted(name):
             continue
-        backup = _read(directory) if has_data else t.cast("Manifest", load_manifest(directory))
+        backup: Backup | Manifest = _read(directory) if has_data else t.cast("Manifest", load_manifest(directory))
         manifest = backup.manifest if isinstance(backup, Backup) else backup
         if manifest:
             line = Line.of(str(manifest.server.get("version") or _UNKNOWN))

@@ -75,8 +75,8 @@ def check_backups(
         if not share.everything:
             done = dict(zip(chosen, found))
             found = (done.pop(path, None) for path in paths)
-        for path in paths:
-            yield _with_past(next(found) or reader.check(path))
+        for path, backup in zip(paths, found):
+            yield _with_past(backup or reader.check(path))
 
 
 def _with_past(backup: Backup) -> CheckResult:

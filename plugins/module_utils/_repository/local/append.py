@@ -16,7 +16,6 @@ from ..._base.files import DATA, read_pieces, write_chunks
 from ..._snapshot.errors import FormatError
 from ..._snapshot.increments.join import count_to_join
 from ..._snapshot.increments.writer import BEGIN
-from ..checks.backup import Backup
 from ..manifest import FileDigest, Manifest, digest_of, in_chain, tails_of
 from ..writer import Increment
 from .directory import TAILS
@@ -24,14 +23,13 @@ from .directory import TAILS
 _COPY = 1 << 20
 
 
-def append_increment(backup: Backup, increment: Increment, stage: str) -> tuple[FileDigest, ...]:
+def append_increment(path: str, manifest: Manifest, increment: Increment, stage: str) -> tuple[FileDigest, ...]:
     """See `PreviousBackups.append`."""
-    manifest = t.cast("Manifest", backup.manifest)
     files, tails = {one.name: one for one in manifest.files}, tails_of(manifest)
     number = len(tails) - count_to_join([files[name].size for name in tails], increment.size)
-    joined = [_verified(backup.path, files.pop(name)) for name in tails[number:]]
+    joined = [_verified(path, files.pop(name)) for name in tails[number:]]
     for file in files.values():
-        link_file(os.path.join(backup.path, file.name), os.path.join(stage, in_chain(file).name), DATA)
+        link_file(os.path.join(path, file.name), os.path.join(stage, in_chain(file).name), DATA)
     return (*map(in_chain, files.values()), write_tail(os.path.join(stage, TAILS[number]), increment, joined))
 
 

@@ -107,7 +107,7 @@ class DirectoryBackups(PreviousBackups):
     def append(self, backup: Backup, increment: Increment, stage: str) -> tuple[FileDigest, ...]:
         from .append import append_increment  # noqa: PLC0415  it loads slowly
 
-        return append_increment(backup, increment, stage)
+        return append_increment(backup.path, t.cast("Manifest", backup.manifest), increment, stage)
 
 
 DIRECTORIES = DirectoryBackups()

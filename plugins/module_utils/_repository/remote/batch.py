@@ -110,7 +110,9 @@ class Batch:
         joined = itertools.chain.from_iterable
         members = self._members()
         return compressed(
-            joined(pieces(name, file.offset, joined(map(self._spool.read, file.spans))) for _, file, name in members),
+            joined(
+                pieces(name, file.offset, joined(map(self._spool.read, file.spans))) for _digest, file, name in members
+            ),
             fast=bool(self.folder),
         )
 

@@ -30,6 +30,7 @@ from ..repository import SPARE
 from ..selection import Selector
 from . import layout
 from .contents import needed
+from .index import Index
 from .marks import using
 from .parallel import Counted, side_by_side
 from .sets import Source
@@ -106,12 +107,12 @@ def _parts_of(
     streams: t.Sequence[str],
     exclude: t.Sequence[str],
     identities: list[t.Any],
-) -> tuple[list[tuple[Source, layout.Index]], Selector]:
+) -> tuple[list[tuple[Source, Index]], Selector]:
     """The sets to read, each with an index of the selected streams that come from it, and what has selected them.
 
     Raises StoreError, PathError.
     """
-    parts: list[tuple[Source, layout.Index]] = []
+    parts: list[tuple[Source, Index]] = []
     sets = [(source, source.index(), only) for source, only in needed(store, account, wanted, before, identities)]
     selector = Selector((name for _source, index, _only in sets for name in index.streams), streams, exclude)
     for source, index, only in sets:
@@ -138,7 +139,7 @@ class _Done(t.NamedTuple):
     warnings: tuple[Note, ...]
 
 
-def _fetch(source: Source, index: layout.Index, path: str, parallel: int, *, check: bool) -> _Done:
+def _fetch(source: Source, index: Index, path: str, parallel: int, *, check: bool) -> _Done:
     """Fetch the streams of `index` that are missing here, or damaged."""
     store, account, about = source.store, source.account, source.about
     source.require_data_key()

@@ -26,7 +26,7 @@ from ..manifest import FileDigest, Manifest
 from ..writer import Stop
 from . import layout
 from .inherited import Heir
-from .journal import Journal, marker_key
+from .journal import Journal, marker_key, set_key
 from .marks import Mark, Turns
 from .outline import Outlines
 from .packs import put_numbered
@@ -161,7 +161,7 @@ class JournalWriter(StoreWriter):
 
     def _locks_are_due(self, points: Points, locks: Locks) -> bool:
         """Whether to prolong the locks of all data. That takes a request for each pack, so not every start does it."""
-        marker, head = marker_key(self._account, points.journal.id), layout.set_key(self._account, points.journal.first)
+        marker, head = marker_key(self._account, points.journal.id), set_key(self._account, points.journal.first)
         return (
             not points.number
             or locks.locked_until(marker) < locks.until - _slack(locks)

@@ -35,9 +35,7 @@ from ..manifest import FileDigest
 from . import packs
 from .coding import suffix
 from .index import RANGES
-from .index import Index as Index  # noqa: PLC0414  part of the layout
-from .journal import FORMAT, ID, MARKER, Entry, Journal
-from .journal import set_key as set_key  # noqa: PLC0414
+from .journal import FORMAT, ID, MARKER, Entry, Journal, set_key
 
 #: In place of the index of a point, which is in the entries of its journal.
 NO_INDEX = FileDigest("", 0, "0" * 64)

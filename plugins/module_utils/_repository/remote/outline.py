@@ -28,6 +28,7 @@ from ..local.stream_directory import directory_of
 from ..manifest import FileDigest
 from ..repository import SPARE, store_errors
 from . import layout
+from .index import Index
 from .inherited import CLOSED
 from .sets import Source
 
@@ -107,7 +108,7 @@ class Outlines:
 
     def __init__(self, store: Store, path: str) -> None:
         self.store, self.path, self.account = store, path, os.path.basename(path)
-        self._opened: dict[str, tuple[Source, layout.Index]] = {}
+        self._opened: dict[str, tuple[Source, Index]] = {}
         #: What `require_data` has returned.
         self._required: dict[str, int] = {}
 
@@ -158,7 +159,7 @@ class Outlines:
         for name in os.listdir(self.path):
             remove_path(os.path.join(self.path, name))
 
-    def index(self, name: str) -> layout.Index:
+    def index(self, name: str) -> Index:
         """The index of an opened set."""
         return self._opened[name][1]
 

@@ -38,6 +38,7 @@ from .evidence import (
     sha256,
     with_reason,
 )
+from .journal import set_key
 from .listing import StoredData
 from .marks import USES, Mark, removing, using
 from .points import unused
@@ -141,7 +142,7 @@ class StoreRetention(Retention):
     def remove(self, sets: t.Sequence[BackupSet]) -> Freed:
         store, account, kept = self._store, self._account, self._sets
         if sets:
-            store.delete([layout.set_key(account, kept[one.name].first) for one in sets])
+            store.delete([set_key(account, kept[one.name].first) for one in sets])
         unneeded = {each for one in sets for each in kept.pop(one.name).data}
         if self._alone is None:
             return Freed(postponed=True)

@@ -42,6 +42,7 @@ from ..local.sets import BackupSet, is_set_name, set_name
 from ..manifest import FileDigest
 from ..repository import never, store_errors
 from . import layout
+from .journal import set_key
 from .listing import StoredData
 from .outline import download, small_files, write_small_files
 from .records import PublicRecords
@@ -188,7 +189,7 @@ class StoredSafety(SafetyDirectory):
             about = StoredData(store, self.prefix).seen(about)
             if name in self._saved:
                 layout.write_set(store, self.prefix, about)
-            elif not store.create(layout.set_key(self.prefix, name), layout.set_bytes(about)):
+            elif not store.create(set_key(self.prefix, name), layout.set_bytes(about)):
                 raise LockedError(f"Another run has just written the safety backup {path}.")
         self._saved[name] = about
         self._names.add(name)

@@ -25,8 +25,8 @@ from ..local.sets import BackupSet
 from ..manifest import FileDigest, load_manifest
 from ..selection import Shard
 from . import layout
-from .index import index_bytes, parse_index
-from .journal import marker_key
+from .index import Index, index_bytes, parse_index
+from .journal import marker_key, set_key
 from .listing import StoredData
 from .packs import numbered
 from .parallel import Counted, side_by_side
@@ -98,7 +98,7 @@ def contents_of(one: BackupSet, shard: Shard | None = None) -> tuple[Content, li
 
 def index_of(set_file: bytes, streams: t.Mapping[str, tuple[FileDigest, ...]]) -> Content:
     """The index of a set."""
-    raw = index_bytes(layout.Index(set_file.decode("utf-8"), streams))
+    raw = index_bytes(Index(set_file.decode("utf-8"), streams))
     return Content(FileDigest("", len(raw), hashlib.sha256(raw).hexdigest()), content=raw)
 
 
@@ -192,13 +192,13 @@ def lock_set(store: Store, account: str, about: layout.StoredSet, locks: Locks) 
         packs = numbered(store, f"{account}/{folder}", about.recipients)
         lock(store, [one.key for number, one in packs.items() if number in numbers], locks)
     if point := about.point:
-        lock(store, [about.key(account), layout.set_key(account, about.first)], locks)
+        lock(store, [about.key(account), set_key(account, about.first)], locks)
         lock(store, [marker_key(account, point.journal.id)], locks)
         return
     marked = dataclasses.replace(about, locked=True)
     if not about.locked:  # a prune asks for the lock only if the set says that it has one
         layout.write_set(store, account, marked)
-    locks.hold([layout.set_key(account, about.name)], lambda _keys: layout.write_set(store, account, marked))
+    locks.hold([set_key(account, about.name)], lambda _keys: layout.write_set(store, account, marked))
 
 
 def described(

@@ -24,7 +24,7 @@ from ..local.sets import LATEST, is_set_name, parse_moment
 from ..manifest import FileDigest, Manifest
 from . import layout
 from .coding import damaged, decompressed, lacks
-from .index import parse_index
+from .index import Index, parse_index
 from .journal import Journal
 from .packs import Packed, Unpacked, numbered
 
@@ -82,12 +82,12 @@ class Source:
                 error="wrong_key",
             )
 
-    def index(self) -> layout.Index:
+    def index(self) -> Index:
         """The list of the set's streams. Raises StoreError."""
         return self._index
 
     @functools.cached_property
-    def _index(self) -> layout.Index:
+    def _index(self) -> Index:
         where, point = f"{self.store.place}: {self.about.name}", self.about.point
         if point is None:
             return _joined([parse_index(self.read(one), where) for one in (self.about.index, *self.about.more)], where)
@@ -206,7 +206,7 @@ class Source:
             raise lacks(self.store.place, key) from None
 
 
-def _joined(indexes: t.Sequence[layout.Index], where: str) -> layout.Index:
+def _joined(indexes: t.Sequence[Index], where: str) -> Index:
     """One index for a set that several hosts have made, each with its own streams."""
     first, *others = indexes
     if not others:
@@ -221,7 +221,7 @@ def _joined(indexes: t.Sequence[layout.Index], where: str) -> layout.Index:
         vanished={name: gone for one in files for name, gone in one.vanished.items()},
     )
     streams = {name: each for one in indexes for name, each in one.streams.items()}
-    return layout.Index(content_of(about).decode(), streams)
+    return Index(content_of(about).decode(), streams)
 
 
 # ------------------------------------------------------------

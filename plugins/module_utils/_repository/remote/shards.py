@@ -31,6 +31,7 @@ from ..selection import Shard
 from . import layout
 from .evidence import keep_sets, save_evidence
 from .inherited import Heir, last_sets
+from .journal import set_key
 from .last_copy import last_copy, remember, remember_newest
 from .listing import StoredData
 from .marks import using
@@ -201,7 +202,7 @@ def _publish(store: Store, account: str, shard: Shard, run: str, options: CopyOp
         if names and whole.name <= names[-1]:
             whole = dataclasses.replace(whole, name=set_name(datetime.datetime.now(datetime.timezone.utc), names))
         # If another host has just done the same, its set stays.
-        store.create(layout.set_key(account, whole.name), layout.set_bytes(whole))
+        store.create(set_key(account, whole.name), layout.set_bytes(whole))
     if options.locks is not None:
         lock_set(store, account, whole, options.locks)
     return []

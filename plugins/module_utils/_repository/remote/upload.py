@@ -22,6 +22,7 @@ from ..manifest import load_manifest
 from . import layout
 from .evidence import keep_sets, save_evidence
 from .inherited import Heir, last_sets
+from .journal import set_key
 from .last_copy import last_copy, newest_copy, remember, remember_newest
 from .listing import StoredData
 from .marks import Mark, using
@@ -176,7 +177,7 @@ class _Copy:
         locks, about = self._options.locks, self._seen[name]
         if locks is None or about is None or about.point or self._options.check:
             return True
-        if always or locks.locked_until(layout.set_key(self._account, name)) < locks.now:
+        if always or locks.locked_until(set_key(self._account, name)) < locks.now:
             if locks.try_hold([f"{self._account}/data/{each}" for each in about.data]):
                 return False
             lock_set(self._store, self._account, about, locks)
@@ -227,7 +228,7 @@ class _Copy:
         store, account, name = self._store, self._account, about.name
         if name in self._seen:
             layout.write_set(store, account, about)
-        elif not store.create(layout.set_key(account, name), layout.set_bytes(about)):
+        elif not store.create(set_key(account, name), layout.set_bytes(about)):
             if layout.read_set(store, account, name).finished_at != about.finished_at:
                 raise other_repository(self._path, store, name)
             layout.write_set(store, account, about)  # a run beside this one has sent it, with other tags

@@ -35,6 +35,7 @@ from .coding import compressed
 from .evidence import VERIFIED, Labels, keep_sets
 from .index import Files, Index, packed_bytes
 from .inherited import CLOSED, Heir
+from .journal import set_key
 from .listing import StoredData
 from .marks import Mark, using, writing
 from .outline import Outlines
@@ -310,7 +311,7 @@ class StoreWriter(SetWriter):
             layout.close_journal(store, account)
             if not new:
                 layout.write_set(store, account, about)
-            elif not store.create(layout.set_key(account, name), layout.set_bytes(about)):
+            elif not store.create(set_key(account, name), layout.set_bytes(about)):
                 raise BackupError(
                     f"{store.place}/{account} got a set {name} from a host that copies there. Give each its own"
                     " prefix.",
