@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Opens the repository that a module's options name. This is the one place that asks which kind it is."""
+"""Opens the repository that a module's options name."""
 
 from __future__ import annotations
 
