@@ -289,7 +289,7 @@ ci:
 - integration/backup/test_verification.py::test_bad_options[options0-need verify set to full]
 - integration/backup/test_verification.py::test_bad_options[options1-fraction]
 - integration/backup/test_verification.py::test_bad_options[options3-max_duration]
-- integration/backup/test_without_disk.py::test_what_cannot_work_is_refused[options3-recipients is for a place]
+- integration/backup/test_without_disk.py::test_what_cannot_work_is_refused[options2-recipients is for a place]
 - integration/cluster/test_full_disks.py::test_a_disk_that_is_full
 - integration/cluster/test_jetstream_cluster_info.py::test_a_summary_has_totals_and_no_list[app]
 - integration/connection/test_connection.py::test_client_certificates
