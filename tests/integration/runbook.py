@@ -16,6 +16,7 @@ from typing import Any
 from integration.cluster import kit
 from servers import PASSWORD, Cluster, Server
 from servers.ansible import playbook_environment
+from servers.hosted import HostedCluster
 
 #: The most tasks that a green run may show, the skipped ones included.
 MOST_TASKS = 15
@@ -49,6 +50,8 @@ class Runbooks:
         self.repository = home / "repository"
         self._shared = shared
         self.environment: dict[str, str] = {}
+        #: The inventory's hosts besides localhost, with their variables.
+        self.hosts = cluster.hosts() if isinstance(cluster, HostedCluster) else {}
         #: What no output and no report may show.
         self.secrets = [PASSWORD]
 
@@ -71,7 +74,14 @@ class Runbooks:
     def start(self, verb: str, *words: str, **own: Any) -> subprocess.Popen[str]:
         """Start a playbook."""
         extra = self.home / f"{verb}.json"
-        extra.write_text(json.dumps({**self.variables(), **own}), encoding="utf-8")
+        variables = self.variables()
+        if self.hosts:
+            # As an extra variable, it would also apply to the other hosts. The implicit localhost has it anyway.
+            del variables["ansible_python_interpreter"]
+            inventory = self.home / "inventory.json"
+            inventory.write_text(json.dumps({"all": {"hosts": self.hosts}}), encoding="utf-8")
+            words = ("-i", str(inventory), *words)
+        extra.write_text(json.dumps({**variables, **own}), encoding="utf-8")
         return self._start(
             [sys.executable, "-m", "ansible", "playbook", f"natsops.jetstream.{verb}", "-e", f"@{extra}", *words]
         )

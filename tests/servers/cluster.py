@@ -24,6 +24,8 @@ FRESH_TIMEOUT = 5.0
 class Cluster(Endpoint):
     """Servers n1, n2, … in one JetStream cluster; a context manager that starts on entry and stops for good on exit."""
 
+    node_type = Server
+
     def __init__(self, options: Options | None = None, *, size: int = 3, root: Path | None = None) -> None:
         self._temporary: tempfile.TemporaryDirectory[str] | None = None
         if root is None:
@@ -60,7 +62,7 @@ class Cluster(Endpoint):
 
     def start(self, *, wait: bool = True, timeout: float = READY_TIMEOUT) -> Cluster:
         """Start every node that does not run, and with `wait` wait until the cluster is ready."""
-        if any(node.pid for node in self.nodes):
+        if any(node.started_before for node in self.nodes):
             self._start_all(wait, timeout)
             return self
         for limit in (FRESH_TIMEOUT, FRESH_TIMEOUT, timeout):
@@ -215,7 +217,7 @@ class Cluster(Endpoint):
 
     def _make_node(self, name: str) -> Server:
         self._stores += 1
-        node = Server(name=name, root=self.root / f"{self._stores}-{name}", setup=self.setup)
+        node = self.node_type(name=name, root=self.root / f"{self._stores}-{name}", setup=self.setup)
         node.cluster_name = CLUSTER_NAME
         node.routes = self._routes(node)
         self.nodes.append(node)

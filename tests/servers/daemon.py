@@ -11,6 +11,9 @@ servers are ready and has then written into FILE how to reach them, as variables
 servers' own answers), `settle STREAM …` (waits until the servers that run are one healthy cluster, and these streams of
 APP have all their replicas), `stop-all`. The servers end with their daemon, and it with `stop-all` or after an hour.
 With `--sites` there are two sites, see site_park.py.
+
+With `--hosted`, each server is a service on a disposable host of its name, which obeys `power-off n2` and
+`power-on n2`. `--host NAME` adds a host without a server. `inventory/test_hosts.json` beside FILE lists them all.
 """
 
 from __future__ import annotations
@@ -32,6 +35,8 @@ import nats.js.errors
 
 from servers import Cluster, Options, Server, oracle, wait_for
 from servers.binaries import DEFAULT_SERVER, nats_server
+from servers.host import Host
+from servers.hosted import HostedCluster
 
 LIFE = 3600.0
 USERS = {"APP": "app", "OTHER": "other"}
@@ -40,11 +45,12 @@ USERS = {"APP": "app", "OTHER": "other"}
 class Park:
     """The servers, and what can be done with them."""
 
-    def __init__(self, size: int, version: str, tagged: bool) -> None:
+    def __init__(self, size: int, version: str, tagged: bool, hosted: bool = False) -> None:
         names = [f"n{number}" for number in range(1, size + 4)]
         tags = {name: [f"only:{name}"] for name in names} if tagged else {}
         options = Options(version=version, tags=tags)
-        self.all: Cluster | Server = Cluster(options, size=size) if size > 1 else Server(options)
+        kind = HostedCluster if hosted else Cluster
+        self.all: Cluster | Server = kind(options, size=size) if size > 1 else Server(options)
 
     def __enter__(self) -> Park:
         self.all.__enter__()
@@ -93,6 +99,12 @@ class Park:
 
     def do_wipe(self, name: str) -> None:
         self._node(name).wipe()
+
+    def do_power_off(self, name: str) -> None:
+        self._node(name).machine.power_off()
+
+    def do_power_on(self, name: str) -> None:
+        self._node(name).machine.power_on()
 
     def do_add(self) -> str:
         assert isinstance(self.all, Cluster)
@@ -184,15 +196,25 @@ def serve(park: Park, listener: socket.socket) -> None:
             stream.write(json.dumps(answer) + "\n")
 
 
-def run(file: Path, size: int, version: str, tagged: bool, link: str) -> int:
+def run(file: Path, own: argparse.Namespace) -> int:
     """Be the daemon."""
-    made = Park(size, version, tagged)
-    if link:
+    made = Park(own.size, own.version, own.tags, own.hosted)
+    if own.sites:
         from servers.site_park import SitePark
 
-        made = SitePark(link, version)
-    with made as park, socket.create_server(("127.0.0.1", 0)) as listener:
+        made = SitePark(own.sites, own.version)
+    with made as park, socket.create_server(("127.0.0.1", 0)) as listener, contextlib.ExitStack() as stack:
         variables = {**park.variables(), "daemon_port": listener.getsockname()[1], "daemon_pid": os.getpid()}
+        groups = {
+            "nats_servers": park.all.hosts() if own.hosted else {},
+            "plain_hosts": {name: stack.enter_context(Host(name)).variables for name in own.host},
+        }
+        if any(groups.values()):
+            # As a variable of the play, it would also apply to these hosts.
+            del variables["ansible_python_interpreter"]
+            inventory = file.parent / "inventory" / "test_hosts.json"
+            inventory.parent.mkdir(parents=True, exist_ok=True)
+            inventory.write_text(json.dumps({name: {"hosts": hosts} for name, hosts in groups.items()}), "utf-8")
         file.parent.mkdir(parents=True, exist_ok=True)
         temporary = file.with_suffix(".new")
         temporary.write_text(json.dumps(variables, indent=1), encoding="utf-8")
@@ -253,17 +275,20 @@ def main() -> int:
     parser.add_argument("--version", default=DEFAULT_SERVER)
     parser.add_argument("--tags", action="store_true", help="give each server the tag only:<name>")
     parser.add_argument("--sites", default="", help="join two sites by a leafnode or a gateway")
+    parser.add_argument("--hosted", action="store_true", help="run each server of the cluster on a host of its own")
+    parser.add_argument("--host", action="append", default=[], help="the name of a host without a server")
     parser.add_argument("words", nargs="*")
     own = parser.parse_args()
     file = own.file.absolute()
     if own.what == "do":
         return tell(file, own.words)
     if own.what == "run":
-        return run(file, own.size, own.version, own.tags, own.sites)
+        return run(file, own)
     nats_server(own.version)  # A build can take longer than `start` waits.
     tags = ["--tags"] if own.tags else []
     sites = ["--sites", own.sites] if own.sites else []
-    return start(file, ["--size", str(own.size), "--version", own.version, *tags, *sites])
+    hosts = [*(["--hosted"] if own.hosted else []), *(f"--host={name}" for name in own.host)]
+    return start(file, ["--size", str(own.size), "--version", own.version, *tags, *sites, *hosts])
 
 
 if __name__ == "__main__":

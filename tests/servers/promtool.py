@@ -10,7 +10,8 @@ import subprocess
 import tempfile
 from pathlib import Path
 
-from servers.binaries import BinaryError, cache_dir, fetching, requested
+from servers.binaries import cache_dir, fetching, requested
+from servers.packages import debian_archive
 
 
 def promtool() -> Path:
@@ -23,22 +24,8 @@ def promtool() -> Path:
     with fetching(program.parent / ".promtool.lock"):
         if program.is_file():
             return program
-        if not (shutil.which("apt-get") and shutil.which("dpkg-deb")):
-            raise BinaryError("MISSING PROGRAM: promtool is needed. It is a part of Prometheus: put it on PATH.")
         with tempfile.TemporaryDirectory(dir=program.parent) as scratch:
-            # With lists of its own, apt-get needs no root.
-            (Path(scratch) / "lists" / "partial").mkdir(parents=True)
-            apt = ["apt-get", "-q", "-o", f"Dir::State::Lists={scratch}/lists", "-o", f"Dir::Cache={scratch}"]
-            for words in (["update"], ["download", "prometheus"]):
-                done = subprocess.run(
-                    [*apt, *words], cwd=scratch, capture_output=True, text=True, timeout=600, check=False
-                )
-            packages = list(Path(scratch).glob("*.deb"))
-            if not packages:
-                raise BinaryError(
-                    f"MISSING PROGRAM: promtool is needed, and apt-get cannot get it: {done.stderr[-500:]}"
-                )
-            subprocess.run(["dpkg-deb", "-x", str(packages[0]), scratch], check=True, timeout=300)
+            subprocess.run(["dpkg-deb", "-x", debian_archive("prometheus"), scratch], check=True, timeout=300)
             (Path(scratch) / "usr" / "bin" / "promtool").replace(program)
     return program
 

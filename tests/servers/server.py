@@ -108,7 +108,7 @@ class Server(Endpoint):
         self.cluster_name = ""
         self.frozen = False
         self._process: subprocess.Popen[bytes] | None = None
-        self._started_before = False
+        self.started_before = False
         self._program = nats_server(self.setup.options.versions.get(name, self.setup.options.version))
         self._finalizer = weakref.finalize(self, _finish, [])
 
@@ -161,14 +161,14 @@ class Server(Endpoint):
                 if wait:
                     self.wait_ready(timeout)
             except PortTakenError:
-                if self._started_before or self.routes or attempt == 2:
+                if self.started_before or self.routes or attempt == 2:
                     raise
                 self.port = 0
             except BaseException:
                 self.kill()
                 raise
             else:
-                self._started_before = True
+                self.started_before = True
                 break
         return self
 

@@ -26,11 +26,8 @@ class Sshd:
         self._directory = directory
         self.port = process.free_ports(1)[0]
 
-    def __enter__(self) -> Sshd:
-        program = _program("sshd")
-        if os.geteuid() == 0:
-            # As root, sshd confines itself to an empty directory: Debian's to the first, conda-forge's to the second.
-            Path("/run/sshd" if program.startswith("/usr/") else "/var/empty").mkdir(mode=0o755, exist_ok=True)
+    def configure(self, **more: str) -> list[str]:
+        """Write the keys and the configuration, and return the command that runs sshd."""
         for name in ("host", "user"):
             command = [_program("ssh-keygen"), "-q", "-t", "ed25519", "-N", "", "-f", str(self._directory / name)]
             subprocess.run(command, check=True, timeout=60)
@@ -44,18 +41,30 @@ class Sshd:
             "StrictModes": "no",
             "UsePAM": "no",
             "Subsystem": "sftp internal-sftp",
+            **more,
         }
         config = self._directory / "sshd_config"
         config.write_text("".join(f"{key} {value}\n" for key, value in settings.items()), encoding="utf-8")
+        return [_program("sshd"), "-D", "-e", "-f", str(config)]
+
+    def __enter__(self) -> Sshd:
+        command = self.configure()
+        if os.geteuid() == 0:
+            # As root, sshd confines itself to an empty directory: Debian's to the first, conda-forge's to the second.
+            Path("/run/sshd" if command[0].startswith("/usr/") else "/var/empty").mkdir(mode=0o755, exist_ok=True)
         log = self._directory / "sshd.log"
-        self._process = process.spawn([program, "-D", "-e", "-f", str(config)], log, self._environment())
+        self._process = process.spawn(command, log, self._environment())
         end = time.monotonic() + 30
-        while process.is_free(self.port):
+        while not self.listens():
             if self._process.poll() is not None or time.monotonic() > end:
                 raise RuntimeError(f"sshd does not listen: {log.read_text(encoding='utf-8')}")
             time.sleep(0.05)
-        socket.create_connection(("127.0.0.1", self.port), 5).close()
         return self
+
+    def listens(self) -> bool:
+        """Whether it accepts connections."""
+        with socket.socket() as probe:
+            return probe.connect_ex(("127.0.0.1", self.port)) == 0
 
     def _environment(self) -> dict[str, str]:
         """Let this sshd read a list of users of its own.
