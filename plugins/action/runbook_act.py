@@ -12,11 +12,11 @@ import typing as t
 from ansible.utils.display import Display
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.aside import set_aside
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import engine
-from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.action import RunbookAction
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.inventory_hosts import HostsAction
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report import Json, plain
 
 
-class ActionModule(RunbookAction):
+class ActionModule(HostsAction):
     """See the documentation in plugins/modules/runbook_act.yml."""
 
     _supports_check_mode = False
@@ -26,14 +26,19 @@ class ActionModule(RunbookAction):
         """Print each step as it begins. Return what was done, also after a failure."""
         result = dict(super().run(tmp, task_vars))
         own, decision = self.own(task_vars, self._task.args.get("paths")), plain(self._task.args["decision"])
-        asking, parent = self.asking(task_vars), os.getppid()
+        own["hosts"], parent = self.hosts(task_vars), os.getppid()
 
-        def ask(*words: t.Any, **named: t.Any) -> t.Any:
-            # This worker outlives an ansible-playbook that is killed. It must not go on beside the next run.
-            if os.getppid() != parent:
-                os._exit(1)
-            return asking(*words, **named)
+        def unless_orphaned(function: t.Callable[..., t.Any]) -> t.Any:
+            def call(*words: t.Any, **named: t.Any) -> t.Any:
+                # This worker outlives an ansible-playbook that is killed. It must not go on beside the next run.
+                if os.getppid() != parent:
+                    os._exit(1)
+                return function(*words, **named)
 
-        done, failure = engine.act(own, ask, decision, Display().display)
+            return call
+
+        # A step on another host begins with its line of output.
+        ask, say = unless_orphaned(self.asking(task_vars)), unless_orphaned(Display().display)
+        done, failure = engine.act(own, ask, decision, say)
         result.update(done, changed=bool(done["steps"]), _ansible_verbose_override=True)
         return set_aside({**result, "failed": True, "msg": failure}) if failure else result

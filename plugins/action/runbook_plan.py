@@ -14,7 +14,6 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.arguments 
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.play_hosts import misplaced_hosts
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import engine
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.action import (
-    RunbookAction,
     refusal,
     shared_run,
     unread_variables,
@@ -26,6 +25,7 @@ from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.hooks i
     steps,
     task_files,
 )
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.inventory_hosts import HostsAction
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report import Json, now
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared.variables import ClusterVariables
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.unknown_variables import (
@@ -37,7 +37,7 @@ from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.unknown
 _OF_TASKS = ("repository", "reports", "save_path")
 
 
-class ActionModule(RunbookAction):
+class ActionModule(HostsAction):
     """See the documentation in plugins/modules/runbook_plan.yml."""
 
     _VALID_ARGS = frozenset({"verb", "given", "options", "hooks", "kubernetes"})
@@ -56,7 +56,7 @@ class ActionModule(RunbookAction):
         unknown = unknown_variables(verb, args["options"], task_vars, call_of(verb, task_vars).variables)
         unheard = cut_values(verb, typed) or misplaced_hosts(task_vars) or unknown.refusal
         wrong = unheard or refusal(verb, given, args["options"]) or wrong_hooks
-        run, hosts = shared_run(task_vars), list(task_vars["groups"]["all"])
+        run, hosts = shared_run(task_vars), self.hosts(task_vars)
         paths, misplaced, unresolved = self.resolve_paths(self.own(task_vars), task_vars)
         own: ClusterVariables = {**self.own(task_vars, paths), "hosts": hosts, "run": run}
         if wrong or unresolved:

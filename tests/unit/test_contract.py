@@ -325,7 +325,9 @@ def test_module_is_in_the_readme(module: Path) -> None:
 @each_module
 def test_module_is_in_the_changelog(module: Path) -> None:
     text = (ROOT / "CHANGELOG.md").read_text(encoding="utf-8").replace("\\", "")
-    assert f"natsops.jetstream.{module.stem} -" in text, "run `make changelog`"
+    (added,) = re.findall(r"^version_added: (.*)", module.read_text(encoding="utf-8"), re.MULTILINE)
+    # The release that adds a module lists it.
+    assert (f"natsops.jetstream.{module.stem} -" in text) == (f"## v{added}\n" in text), "run `make changelog`"
 
 
 @each_module

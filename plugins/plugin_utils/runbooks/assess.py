@@ -28,8 +28,8 @@ from .shared.repository import account_named, newest_backups, store_options, tim
 from .shared.results import Backups, Finding, Overview, Picture, Server, Stream
 from .shared.runbook import Runbook
 from .shared.sites import SiteVariables
+from .shared.statefulset import StatefulSet
 from .shared.strays import STRAYS
-from .shared.supervisors import StatefulSet
 from .shared.variables import ClusterVariables
 from .site_status import Lag
 

@@ -103,7 +103,7 @@ def plan(verb: str, own: BaseVariables, ask: Ask, *, check_mode: bool) -> Plan:
     ask = failures.recording(ask, problems) if verb in HARMLESS else failures.strict(ask)
     try:
         check_repository(verb, own)
-        own = {**own, "verb": verb}
+        own = {**own, "verb": verb, "check_mode": check_mode}
         decision = {"refusal": "", **runbook.look(ask, own, facts)}
         acts = _has_work(decision) and bool(decision["confirmed"]) and (runbook.runs_in_check_mode or not check_mode)
         if _has_work(decision):
@@ -149,7 +149,7 @@ def finish(verb: str, own: BaseVariables, ask: Ask, known: Run) -> tuple[Report,
     runbook = runbook_of(verb)
     done, decision = plain(known["done"]), known["decision"]
     problems = [*known.get("problems", ()), *failures.in_tasks(done)]
-    ask, tolerated = failures.recording(ask, problems), failures.of_commands(done)
+    ask = failures.recording(ask, problems)
     facts: BaseFacts = {**known["facts"], "decision": decision, "acted": bool(done), "check_mode": known["check_mode"]}
     if done:
         steps = done.pop("runner", None) or {}
@@ -167,7 +167,7 @@ def finish(verb: str, own: BaseVariables, ask: Ask, known: Run) -> tuple[Report,
     parts = wording.in_runbook(verb, runbook.conclude(facts))
     parts = wording.on_kubernetes(parts) if own.get("kubernetes") else parts
     report = make_report({"started_at": known["started_at"], "check_mode": known["check_mode"], **parts})
-    add_warnings(report, [*facts.get("fallbacks", ()), *tolerated])
+    add_warnings(report, facts.get("fallbacks", ()))
     if not known["check_mode"]:
         records.keep(ask, own, report, runbook.records(facts) if runbook.records else {})
     failures.fail(report, wording.in_runbook(verb, problems))

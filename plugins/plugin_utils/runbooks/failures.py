@@ -55,11 +55,6 @@ def _results(registered: t.Any) -> t.Iterator[Json]:
         yield from _results(registered.get("results"))
 
 
-def of_commands(registered: Json) -> list[str]:
-    """A warning for each command that has failed without stopping the run."""
-    return [str(one["msg"]) for one in registered.get("commands") or () if one.get("rc")]
-
-
 def fail(report: Report, problems: t.Sequence[str]) -> None:
     """Let the report fail for these problems, and name them in its closing message."""
     if not problems:

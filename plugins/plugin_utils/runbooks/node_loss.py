@@ -21,8 +21,8 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.text impor
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 
 from .report import Draft, ResultEntry, Step, result_entry
-from .shared import cluster, comparison, given_up, loss, pods, records
-from .shared.facts import BaseDecision, Output, PodSet, draft_of
+from .shared import cluster, comparison, fence, given_up, loss, pods, records
+from .shared.facts import BaseDecision, Output, PodSet, Preview, draft_of
 from .shared.loss import LossFacts
 from .shared.modules import (
     ACCOUNT_HOLD,
@@ -41,8 +41,9 @@ from .shared.modules import (
 from .shared.repository import newest_backups, only_older, store_options, stored_backups
 from .shared.results import Evacuation, Holding, Picture, RecoveredConsumer, RecoveredStream, Removal
 from .shared.runbook import Runbook
-from .shared.steps import StepRunner, hold_streams
-from .shared.supervisors import HOLD, WIPE, StatefulSet
+from .shared.statefulset import HOLD, WIPE, StatefulSet
+from .shared.steps import NOT_STARTED, StepRunner, hold_streams
+from .shared.supervisors import previews, supervisor_of
 from .shared.variables import ClusterVariables
 
 if t.TYPE_CHECKING:
@@ -79,7 +80,7 @@ class Facts(LossFacts, total=False):
     disk: str
     confirm: str
     accept_no_spare: bool
-    fence: bool
+    starts: dict[str, Preview]
     #: In check mode.
     removal: Removal
     evacuation: Evacuation
@@ -100,93 +101,126 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
     facts.update(
         {"server": server, "disk": own["disk"], "confirm": own["confirm_dead"], "repository": own["repository"]}
     )
-    if own.get("kubernetes"):
-        return _look_at_pod(ask, own, facts)
     facts["accept_no_spare"] = own["accept_no_spare"]
-    facts["fence"] = "stop" in own["commands"].get(server, {}) or server in own["hosts"]
-    options = {"peer": server, "accounts": own["accounts"], "last_picture": picture, **store_options(own)}
-    removal = ask(PEER_REMOVE, {**options, "accept_data_loss": True}, check=True)
-    facts["removal"] = removal
-    # The removal waited until an election that the loss began was over. Without a meta leader, no account can say what
-    # the server held.
-    options_now = {"accounts": own["accounts"], "last_picture": picture, "given_up": own["given_up"]}
-    facts["cluster"] = checked(ask(CLUSTER_INFO, {**options_now, **store_options(own), "sample_interval": 0}))
-    needed = removal.get("needed")
-    if needed and own["disk"] != "lost":
-        facts["evacuation"] = ask(PEER_EVACUATE, options, check=True)
-    if own["disk"] == "lost" and cluster.server_of(facts["cluster"], server).get("jetstream"):
-        facts["previews"] = each_account(ask, own, ACCOUNT_RECOVER, loss.recovery_options(own), check=True)
-    elif needed:
+    supervisor, lost = supervisor_of(ask, own), own["disk"] == "lost"
+    sources = {"accounts": own["accounts"], "last_picture": picture, **store_options(own)}
+    if isinstance(supervisor, StatefulSet):
+        facts["kubernetes"] = supervisor.look()
+        pods.need_pods(facts["kubernetes"], [server], claims=lost)
+    else:
+        facts["removal"] = ask(PEER_REMOVE, {"peer": server, **sources, "accept_data_loss": True}, check=True)
+    # A removal has waited until an election that the loss began was over. Without a meta leader, no account can say
+    # what the server held.
+    interval = 0 if "removal" in facts else None
+    facts["cluster"] = checked(ask(CLUSTER_INFO, {**sources, "given_up": own["given_up"], "sample_interval": interval}))
+    state = _state(facts)
+    if state == "dead":
+        if "removal" in facts and not lost:
+            facts["evacuation"] = ask(PEER_EVACUATE, {"peer": server, **sources}, check=True)
         facts["previews_held"] = each_account(ask, own, ACCOUNT_HOLD, loss.recovery_options(own), check=True)
-    elif needed is not None:
+        if _evacuates(facts):
+            facts["starts"] = previews(supervisor, "start", facts["cluster"], [server])
+        else:
+            facts["fences"] = previews(supervisor, "stop", facts["cluster"], [server])
+    elif state != "refused":
         facts["previews"] = each_account(ask, own, ACCOUNT_RECOVER, loss.recovery_options(own), check=True)
-    if removal.get("lost"):
+    if _holdings(facts):
         facts["backups"] = stored_backups(ask, own)
-    if needed is False:
+    if state == "removed":
         facts["earlier"] = records.has_repair(ask, own, "node_loss", server) or loss.has_report(
             ask, own, "node_loss", f'.*"server": "{re.escape(str(server))}"'
         )
     decision = decide(facts)
-    if decision["confirmed"] and decision["action"] in ("remove", "restore"):
+    if isinstance(supervisor, StatefulSet):
+        if decision["action"] == "replace":
+            supervisor.need_rights([*HOLD, *WIPE])
+    elif decision["confirmed"] and decision["action"] in ("remove", "restore"):
         # Now, because a killed run writes no report.
         records.note_repair(ask, own, "node_loss", server)
     return decision
 
 
-def _look_at_pod(ask: Ask, own: Variables, facts: Facts) -> Decision:
-    statefulset = StatefulSet(ask, own)
-    facts["kubernetes"] = statefulset.look()
-    pods.need_pods(facts["kubernetes"], [own["server"]], claims=own["disk"] == "lost")
-    options = {"accounts": own["accounts"], "last_picture": facts["last_picture"], "given_up": own["given_up"]}
-    facts["cluster"] = checked(ask(CLUSTER_INFO, {**options, **store_options(own)}))
-    back = _is_back(facts)
-    if back:
-        facts["previews"] = each_account(ask, own, ACCOUNT_RECOVER, loss.recovery_options(own), check=True)
-    else:
-        facts["previews_held"] = each_account(ask, own, ACCOUNT_HOLD, loss.recovery_options(own), check=True)
-        facts["backups"] = stored_backups(ask, own)
-    decision = decide_for_pod(facts)
-    if decision["action"] == "replace":
-        statefulset.need_rights([*HOLD, *WIPE])
-    return decision
+def _state(facts: Facts) -> t.Literal["dead", "back", "removed", "refused"]:
+    """`back`: under a supervisor, a server that has lost its disk runs again before anybody looks."""
+    picture, server = facts["cluster"], facts["server"]
+    if "kubernetes" in facts:
+        # Without the system account, only its pod shows whether it runs.
+        ready = (facts["kubernetes"]["pods"].get(server) or {}).get("ready")
+        runs = cluster.server_of(picture, server).get("alive") if picture["scope"] == "cluster" else ready
+        return "back" if runs else "dead"
+    if has_failed(facts["removal"]):
+        return "back" if facts["disk"] == "lost" and cluster.server_of(picture, server).get("jetstream") else "refused"
+    return "dead" if facts["removal"].get("needed") else "removed"
+
+
+def _evacuates(facts: Facts) -> bool:
+    """Whether the replicas of the dead server can move while it stays a member."""
+    return "evacuation" in facts and cluster.oldest_version(facts["cluster"]) >= (2, 15)
+
+
+def _holdings(facts: Facts) -> list[Holding]:
+    """What only the server has."""
+    if "removal" in facts:
+        return facts["removal"].get("lost") or []
+    return [one for one in facts["cluster"].get("only_on_dead") or () if facts["server"] in one["servers"]]
 
 
 def decide(facts: Facts) -> Decision:
     """The plan. Raises InputError for everything that is refused.
 
     `action`: `none`; `remove`, then restore; `restore`, after an earlier run; `evacuate`, then wait for it; `choose`:
-    only a person knows whether the disk comes back. Its `plan` has the choices, and `next` their commands.
+    only a person knows whether the disk comes back. Its `plan` has the choices, and `next` their commands. `replace`:
+    release the pods in `release`, with `wipe` give the server a new disk, then restore.
     """
-    picture, removal = ran(facts.get("cluster")), ran(facts.get("removal"))
-    cluster.need_picture(picture)
-    cluster.need_quorum(picture, removal)
-    server, disk = str(facts["server"]), str(facts["disk"])
+    picture, removal, server = facts["cluster"], ran(facts.get("removal")), str(facts["server"])
+    state, held = _state(facts), _holdings(facts)
     decision: Decision = {
         "action": "none",
         "server": server,
+        "evidence": _evidence(facts),
         "confirmed": cluster.check_confirmation("node_loss_confirm_dead", facts.get("confirm"), server),
-        "evidence": [str(removal.get("arithmetic") or cluster.arithmetic(picture))],
         "warnings": [],
         "plan": [],
-        "held": removal.get("lost") or [],
-        "accepted": loss.accepted(removal.get("lost") or ()),
+        "held": [] if state == "back" else _still_there(held, picture),
+        "accepted": loss.accepted(held),
         "wait": False,
+        "stays": state == "back" or "kubernetes" in facts,
+        "wipe": False,
+        "release": pods.held_servers(facts),
     }
-    if has_failed(removal):
-        # Under a supervisor, a server that has lost its disk is back before anybody looks.
-        if "previews" in facts and _plan_recovery(decision, facts, f"{server} came back without it"):
-            return {**decision, "held": [], "stays": True}
-        raise InputError(_not_removable(removal, picture, server))
-    if not removal.get("needed"):
-        return _no_member(decision, facts, picture)
-    decision["held"] = _still_there(decision["held"], picture)
-    decision["warnings"] += _only_pictured(facts, server)
-    if disk == "lost" or (cluster.oldest_version(picture) < (2, 15) and not _alone(decision, facts)):
-        return _plan_removal(decision, facts, picture, removal)
-    if cluster.oldest_version(picture) < (2, 15):
-        what = listing(one["name"] for one in decision["held"]) or "nobody knows what"
-        return _choose(decision, facts, f"Nothing is lost yet, but only {server} holds {what}.")
-    return _plan_evacuation(decision, facts, server)
+    if state == "removed":
+        _no_member(decision, facts, picture)
+    elif state != "dead":
+        restores = state == "back" and _plan_recovery(decision, facts, f"{server} came back without it")
+        if has_failed(removal) and not restores:
+            raise InputError(_not_removable(removal, picture, server))
+    else:
+        decision["warnings"] += _only_pictured(facts, server)
+        if _evacuates(facts):
+            _plan_evacuation(decision, facts, server)
+        elif facts["disk"] == "lost" or not (decision["stays"] or _alone(decision, facts)):
+            _plan_disk_loss(decision, facts)
+        elif server not in decision["release"]:
+            _choose(decision, facts, _why_undecided(decision, facts))
+    if decision["release"] and decision["action"] != "choose":
+        decision.update({"action": "replace", "plan": [*pods.release_steps(decision["release"]), *decision["plan"]]})
+    return decision
+
+
+def _evidence(facts: Facts) -> list[str]:
+    """The state of the pod and the votes. Raises InputError if the cluster is in no state for this runbook."""
+    picture, seen, server = facts["cluster"], facts.get("kubernetes"), facts["server"]
+    found = [pods.describe(seen, server)] if seen else []
+    if seen and picture["scope"] != "cluster" and _state(facts) == "back" and not pods.held_servers(facts):
+        return found  # A restore needs no system account.
+    removal = ran(facts.get("removal"))
+    cluster.need_picture(picture)
+    cluster.need_quorum(picture, removal)
+    if seen:
+        cluster.check_name("node_loss_server", server, picture)
+        if _state(facts) == "back" and cluster.server_of(picture, server).get("jetstream") is False:
+            raise InputError(_jetstream_off(seen, server))
+    return [*found, str(removal.get("arithmetic") or cluster.arithmetic(picture))]
 
 
 def _not_removable(removal: Removal, picture: Picture, server: str) -> str:
@@ -198,25 +232,24 @@ def _not_removable(removal: Removal, picture: Picture, server: str) -> str:
     return str(removal.get("msg"))
 
 
-def _no_member(decision: Decision, facts: Facts, picture: Picture) -> Decision:
+def _no_member(decision: Decision, facts: Facts, picture: Picture) -> None:
     """Somebody removed it already, or the name is misspelt."""
     server = decision["server"]
     loss.need_previews(facts)
-    previews = loss.recoveries(facts, "previews")
+    recoveries = loss.recoveries(facts, "previews")
     open_ones = loss.unrestored(facts)
     moves = _moves(facts)
     # A silent stream may be on another dead server. It does not prove that a server of this name was removed.
-    silent = {key for key, one in loss.by_stream(previews).items() if one["status"] == "unreachable"}
+    silent = {key for key, one in loss.by_stream(recoveries).items() if one["status"] == "unreachable"}
     proof = set(open_ones) - (silent if cluster.dead_members(picture) else set())
     if not facts.get("earlier") and not proof and not moves:
         one_of(server, cluster.members(picture), "node_loss_server")
     _plan_recovery(decision, facts, f"it is empty since {server} was removed")
-    return decision
 
 
 def _moves(facts: Facts) -> list[RecoveredConsumer]:
-    previews = loss.recoveries(facts, "previews")
-    return [one for item in previews for one in item.get("consumers") or () if one["status"] == "would_move"]
+    recoveries = loss.recoveries(facts, "previews")
+    return [one for item in recoveries for one in item.get("consumers") or () if one["status"] == "would_move"]
 
 
 def _plan_recovery(decision: Decision, facts: Facts, emptied: str) -> bool:
@@ -269,17 +302,24 @@ def _unknown_accounts(facts: Facts) -> list[str]:
     return []
 
 
-def _plan_removal(decision: Decision, facts: Facts, picture: Picture, removal: Removal) -> Decision:
-    server = decision["server"]
-    fence: Step = {"step": "fence", "object": server, "reason": "if it started again, it would empty its disk"}
+def _plan_disk_loss(decision: Decision, facts: Facts) -> None:
+    """A pod gets a new disk. Any other server is removed."""
+    server, picture = decision["server"], facts["cluster"]
+    if seen := facts.get("kubernetes"):
+        pods.need_down(seen, [server])
+        others = [one for one in decision["release"] if one != server]
+        decision.update({"action": "replace", "wipe": True, "release": others})
+        first = fence.steps(facts, [server], "it must not start before its streams are held")
+        _plan_without_disk(decision, facts, first, pods.new_disk_steps(seen, server))
+        return
+    decision["action"] = "remove"
     remove: Step = {"step": "remove", "object": server, "reason": "its replicas move to other servers"}
-    _plan_without_disk(decision, facts, [fence] if facts.get("fence") else [], [remove])
-    decision["warnings"] += _without_spare(removal.get("degraded") or [], facts, picture)
+    _plan_without_disk(decision, facts, fence.steps(facts, [server]), [remove])
+    decision["warnings"] += _without_spare(facts["removal"].get("degraded") or [], facts, picture)
     decision["warnings"] += details(cluster.stopped_streams(picture))
-    return {**decision, "action": "remove"}
 
 
-def _plan_without_disk(decision: Decision, facts: Facts, fence: list[Step], steps: list[Step]) -> None:
+def _plan_without_disk(decision: Decision, facts: Facts, first: list[Step], steps: list[Step]) -> None:
     """Plan to hold and restore what only the server had, around the `steps` that give its disk up."""
     server = decision["server"]
     loss.need_previews(facts)
@@ -292,7 +332,7 @@ def _plan_without_disk(decision: Decision, facts: Facts, fence: list[Step], step
         )
     backed = loss.by_stream(loss.recoveries(facts, "previews_held"))
     stored = newest_backups(facts)
-    plan = list(fence)
+    plan = list(first)
     streams = [one for one in decision["held"] if not one.get("consumer")]
     _refuse_unplaced(streams, backed)
     for one in streams:
@@ -379,54 +419,64 @@ def _cost(picture: Picture) -> str:
     return " ".join([text, *cluster.stopped_streams(picture)])
 
 
-def _choose(decision: Decision, facts: Facts, why: str) -> Decision:
-    """The ways on, if the run can do nothing while the disk may come back. Raises InputError if it is confirmed."""
-    server = decision["server"]
-    ways = _choices(server, salvage=_alone(decision, facts))
-    cost = f"Waiting costs: {_cost(ran(facts.get('cluster')))}"
-    if decision["confirmed"]:
+def _why_undecided(decision: Decision, facts: Facts) -> str:
+    if seen := facts.get("kubernetes"):
+        return pods.describe(seen, decision["server"])
+    what = listing(one["name"] for one in decision["held"]) or "nobody knows what"
+    return f"Nothing is lost yet, but only {decision['server']} holds {what}."
+
+
+def _choose(decision: Decision, facts: Facts, why: str) -> None:
+    """List the options while the disk may come back. Raises InputError if a removal is confirmed."""
+    server, alone, is_pod = decision["server"], _alone(decision, facts), "kubernetes" in facts
+    ways = _choices(facts, salvage=alone)
+    cost = f"Waiting costs: {_cost(facts['cluster'])}"
+    if decision["confirmed"] and not is_pod:
         start = f"Start {server} again with its disk, and all is well."
         raise InputError(f"Nothing was touched. {why} {start} {cost} {' '.join(one.lstrip('# ') for one in ways[1:])}")
     fates = [f"{one['name']}: {_fate(one, facts)}" for one in decision["held"] if not one.get("consumer")]
     plan: list[Step] = [
         {"step": "start", "object": server, "reason": "if it has its disk", "effect": "nothing is lost"}
     ]
-    if _alone(decision, facts):
+    if alone and not is_pod:
         reason = "or, if only its disk is left"
         plan.append({"step": "salvage", "object": server, "reason": reason, "effect": "its streams are saved"})
-    effect = listing(fates, 3) or ("" if _alone(decision, facts) else "nothing is lost")
-    plan.append({"step": "remove", "object": server, "reason": "or, if its disk is gone", "effect": effect})
-    decision.update({"action": "choose", "plan": plan, "why": why, "next": ways})
+    last, effect = "wipe" if is_pod else "remove", listing(fates, 3) or ("" if alone else "nothing is lost")
+    plan.append({"step": last, "object": server, "reason": "or, if its disk is gone", "effect": effect})
+    decision.update({"action": "choose", "confirmed": False, "plan": plan, "why": why, "next": ways})
     decision["warnings"].append(cost)
-    return decision
 
 
-def _choices(server: str, *, salvage: bool = False) -> list[str]:
+def _choices(facts: Facts, *, salvage: bool = False) -> list[str]:
     """What to run for a dead member. The last line is a command that needs nothing before it, and only plans."""
-    store = f"/mnt/{server}"
-    save = commands.run("salvage", {"salvage_server": server, "salvage_store": store})
-    return [
-        f"# If {server} has its disk, start it. Then: {commands.run('assess', {})}",
-        *(
-            [f"# If only its disk is left, keep it off, and mount its store at {store}. Then: {save}"]
-            if salvage
-            else []
-        ),
-        "# If its disk is gone, this shows the plan:",
-        commands.run("node_loss", {"node_loss_server": server, "node_loss_disk": "lost"}),
-    ]
+    server = facts["server"]
+    ways = [f"# If {server} has its disk, start it. Then: {commands.run('assess', {})}"]
+    if seen := facts.get("kubernetes"):
+        describe = f"kubectl -n {seen['namespace']} describe pod {pods.pod_name(seen, server)}"
+        ways = [f"# See why the pod does not start: {describe}"]
+    elif salvage:
+        store = f"/mnt/{server}"
+        save = commands.run("salvage", {"salvage_server": server, "salvage_store": store})
+        ways.append(f"# If only its disk is left, keep it off, and mount its store at {store}. Then: {save}")
+    lost = commands.run("node_loss", {"node_loss_server": server, "node_loss_disk": "lost"})
+    return [*ways, "# If its disk is gone, this shows the plan:", lost]
 
 
-def _plan_evacuation(decision: Decision, facts: Facts, server: str) -> Decision:
-    evacuation = ran(facts.get("evacuation"))
+def _why_not_evacuated(evacuation: Evacuation, server: str) -> str:
+    """Raises InputError for a failure that leaves the user no choice."""
+    why = refusal_words(evacuation)
+    if "stream_without_quorum" in why:
+        return f"Streams without a quorum cannot move off {server}."
+    if not why & {"no_spare", "no_suitable_peers"}:
+        raise InputError(str(evacuation.get("msg")))
+    return f"No other server can take the copies of {server}. One that you start with a new name would."
+
+
+def _plan_evacuation(decision: Decision, facts: Facts, server: str) -> None:
+    evacuation = facts["evacuation"]
     if has_failed(evacuation):
-        why = refusal_words(evacuation)
-        if "stream_without_quorum" in why:
-            return _choose(decision, facts, f"Streams without a quorum cannot move off {server}.")
-        if not why & {"no_spare", "no_suitable_peers"}:
-            raise InputError(str(evacuation.get("msg")))
-        text = f"No other server can take the copies of {server}. One that you start with a new name would."
-        return _choose(decision, facts, text)
+        _choose(decision, facts, _why_not_evacuated(evacuation, server))
+        return
     decision["wait"] = _alone(decision, facts)
     streams = evacuation.get("streams") or []
     if streams or decision["wait"]:
@@ -436,63 +486,14 @@ def _plan_evacuation(decision: Decision, facts: Facts, server: str) -> Decision:
         for one in streams
     ]
     if decision["wait"]:
+        if start := facts.get("starts", {}).get(server):
+            effect = f"CANNOT BE STARTED: {start['problem']}" if start["problem"] else start["effect"]
+            decision["plan"].append({"step": "start", "object": server, "reason": "with its disk", "effect": effect})
         names = [one["name"] for one in decision["held"]] or ["what it holds alone"]
         decision["plan"] += [
             {"step": "wait", "object": one, "reason": f"only {server} holds it", "effect": "moved off when it is back"}
             for one in names
         ]
-    return decision
-
-
-def _is_back(facts: Facts) -> bool:
-    """Whether the server runs. Without the system account, only its pod shows that."""
-    picture, server = facts["cluster"], facts["server"]
-    if picture["scope"] == "cluster":
-        return bool(cluster.server_of(picture, server).get("alive"))
-    return bool((facts["kubernetes"]["pods"].get(server) or {}).get("ready"))
-
-
-def decide_for_pod(facts: Facts) -> Decision:
-    """The plan on Kubernetes. Raises InputError for a refusal.
-
-    `action`: `replace`: release the pods in `release`, with `wipe` give the server a new disk, then restore. Or
-    `restore`, `choose`, `none`.
-    """
-    picture, seen, server = facts["cluster"], facts["kubernetes"], str(facts["server"])
-    back, held = _is_back(facts), pods.held_servers(facts)
-    decision: Decision = {
-        "action": "none",
-        "server": server,
-        "confirmed": cluster.check_confirmation("node_loss_confirm_dead", facts.get("confirm"), server),
-        "evidence": [pods.describe(seen, server)],
-        "warnings": [],
-        "plan": [],
-        "held": [one for one in picture.get("only_on_dead") or () if server in one["servers"]],
-        "release": held,
-        "wipe": False,
-        "stays": True,
-    }
-    if picture["scope"] == "cluster" or not back or held:
-        cluster.need_picture(picture)
-        cluster.need_quorum(picture)
-        cluster.check_name("node_loss_server", server, picture)
-        decision["evidence"].append(cluster.arithmetic(picture))
-    if back:
-        if cluster.server_of(picture, server).get("jetstream") is False:
-            raise InputError(_jetstream_off(seen, server))
-        _plan_recovery(decision, facts, f"{server} came back without it")
-    elif facts["disk"] == "lost":
-        pods.need_down(seen, [server])
-        decision.update({"action": "replace", "wipe": True, "release": [one for one in held if one != server]})
-        fence: Step = {"step": "fence", "object": server, "reason": "it must not start before its streams are held"}
-        decision["accepted"] = loss.accepted(decision["held"])
-        _plan_without_disk(decision, facts, [fence], pods.new_disk_steps(seen, server))
-    elif server not in held:
-        return _choose_for_pod(decision, facts)
-    if decision["release"]:
-        decision["action"] = "replace"
-    decision["plan"] = [*pods.release_steps(decision["release"]), *decision["plan"]]
-    return decision
 
 
 def _jetstream_off(seen: PodSet, server: str) -> str:
@@ -502,37 +503,25 @@ def _jetstream_off(seen: PodSet, server: str) -> str:
     )
 
 
-def _choose_for_pod(decision: Decision, facts: Facts) -> Decision:
-    seen, server = facts["kubernetes"], decision["server"]
-    fates = [f"{one['name']}: {_fate(one, facts)}" for one in decision["held"] if not one.get("consumer")]
-    describe = f"kubectl -n {seen['namespace']} describe pod {pods.pod_name(seen, server)}"
-    plan: list[Step] = [
-        {"step": "start", "object": server, "reason": "if its volume is there", "effect": "nothing is lost"},
-        {"step": "wipe", "object": server, "reason": "or, if its volume is gone", "effect": listing(fates, 3)},
-    ]
-    ways = [
-        f"# See why the pod does not start: {describe}",
-        "# If its volume is gone, this shows the plan:",
-        commands.run("node_loss", {"node_loss_server": server, "node_loss_disk": "lost"}),
-    ]
-    return {
-        **decision,
-        "action": "choose",
-        "confirmed": False,
-        "plan": plan,
-        "why": pods.describe(seen, server),
-        "next": ways,
-    }
-
-
 def act(runner: Runner) -> None:
+    """What the plan does to the server itself. Raises InputError."""
+    server = runner.decision["server"]
+    if runner.decision["action"] == "replace":
+        _replace_pod(runner)
+    elif runner.planned("start"):
+        runner.step("start", server, lambda: runner.supervisor.start(server), tolerated=NOT_STARTED)
+    else:
+        runner.fence()
+
+
+def _replace_pod(runner: Runner) -> None:
     """Raises InputError. A second run goes on: the pod is held back until its claim is deleted."""
     decision, seconds = runner.decision, runner.own["wait_timeout"]
     server = decision["server"]
     runner.release(decision.get("release") or ())
     if decision["wipe"]:
         _need_planned_losses(runner)
-        runner.stop(server, dead=True)
+        runner.fence()
         hold_streams(runner, decision["streams"])
         runner.wipe(server)
         runner.start(server, dead=True)
@@ -615,7 +604,7 @@ def conclude(facts: Facts) -> Draft:
     elif action == "none":
         report.update({"outcome": "nothing_to_do", "sentence": _nothing(facts, server)})
         if not decision.get("stays") and server in cluster.members(facts["cluster"]):
-            report["next"] = _choices(server)
+            report["next"] = _choices(facts)
     elif action == "choose":
         ask = f"Start {server} again with its disk if you can. If not, choose a command under next."
         report.update(
@@ -655,7 +644,9 @@ def conclude(facts: Facts) -> Draft:
         # The streams were stopped at the time of the plan.
         report["warnings"] = [one for one in details(report["warnings"]) if one["cause"] != "no_quorum"]
     told = [] if action == "none" else ["stream_missing_replicas"]
-    return comparison.add_to_report(facts, report, again, about=[server], told=told)
+    comparison.add_to_report(facts, report, again, about=[server], told=told)
+    fence.add_to_report(facts, report)
+    return report
 
 
 def _nothing(facts: Facts, server: str) -> str:
@@ -671,16 +662,12 @@ def _nothing(facts: Facts, server: str) -> str:
 
 
 def _results(facts: Facts, server: str) -> list[ResultEntry]:
-    found = [
-        *loss.fencing(facts, server),
-        *loss.removal(ran(facts.get("removed")), server),
-        *(facts.get("steps") or ()),
-    ]
+    found = [*(facts.get("steps") or ()), *loss.removal(ran(facts.get("removed")), server)]
     evacuated = ran(facts.get("evacuated"))
     if evacuated:
         whole = f"its copies are on live servers now{cluster.whole_again(evacuated.get('whole'))}"
         detail = str(evacuated.get("msg")) if has_failed(evacuated) else whole
-        found.append(result_entry("evacuate", server, status_of(evacuated), detail, evacuated))
+        found.insert(0, result_entry("evacuate", server, status_of(evacuated), detail, evacuated))
     return found
 
 
@@ -715,7 +702,6 @@ RUNBOOK = Runbook(
     conclude,
     outputs=outputs,
     act=act,
-    take_results=loss.take_results,
     look_again=look_again,
     stats={"server": ""},
 )

@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import functools
 import typing as t
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
@@ -14,8 +15,8 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.text impor
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 
 from .report import Draft, Json, ResultEntry, Step, result_entry, sentence_of
-from .shared import cluster, comparison, given_up, loss, pods, routes, verdict
-from .shared.facts import BaseDecision, Output, draft_of
+from .shared import cluster, comparison, fence, given_up, loss, pods, routes, verdict
+from .shared.facts import BaseDecision, Output, Preview, draft_of
 from .shared.loss import LossFacts
 from .shared.modules import (
     ACCOUNT_RECOVER,
@@ -34,8 +35,9 @@ from .shared.modules import (
 from .shared.repository import store_options
 from .shared.results import Finding, Picture, Removal, Rescue, StreamBackup
 from .shared.runbook import Runbook
+from .shared.statefulset import HOLD, WIPE, StatefulSet
 from .shared.steps import StepRunner, hold_streams
-from .shared.supervisors import HOLD, WIPE, StatefulSet
+from .shared.supervisors import Machines, previews, supervisor_of
 from .shared.variables import ClusterVariables
 
 if t.TYPE_CHECKING:
@@ -82,6 +84,8 @@ class Decision(BaseDecision, total=False):
     #: Whether the meta group has a leader.
     led: bool
     save: list[StreamName]
+    #: The survivors to copy, each with the store directory that it reports.
+    stores: dict[str, str]
     #: With a leader: the losses that the plan shows. The run accepts no others. Without one, nobody can list them.
     accepted: list[str]
     #: The steps for a person.
@@ -95,8 +99,9 @@ class Decision(BaseDecision, total=False):
 class Facts(LossFacts, total=False):
     dead: list[str]
     confirm: list[str]
-    #: The servers with a start command.
-    start: list[str]
+    #: For the dead servers that the run has a way to start, and the survivors that it has a way to copy.
+    starts: dict[str, Preview]
+    copies: dict[str, Preview]
     rescue_options: Json
     rescue: Rescue
     #: With a leader: the cluster state with what only the dead servers hold.
@@ -115,20 +120,19 @@ Runner = StepRunner[Variables, Decision]
 
 def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
     """Gather the facts, and decide."""
-    start = [name for name, one in own["commands"].items() if "start" in one]
-    facts.update({"dead": own["dead"] or [], "confirm": own["confirm_dead"], "start": start})
+    facts.update({"dead": own["dead"] or [], "confirm": own["confirm_dead"]})
     place, login = loss.need_store(ask, own), store_options(own)
-    cluster = checked(ask(CLUSTER_INFO, {"sample_interval": 0, "given_up": own["given_up"]}))
-    facts["cluster"] = cluster
-    meta = cluster.get("meta") or {}
-    if own.get("kubernetes"):
-        statefulset = StatefulSet(ask, own)
-        facts["kubernetes"] = statefulset.look()
-        statefulset.need_rights([*HOLD, *WIPE])
+    picture = checked(ask(CLUSTER_INFO, {"sample_interval": 0, "given_up": own["given_up"]}))
+    facts["cluster"] = picture
+    meta, supervisor = picture.get("meta") or {}, supervisor_of(ask, own)
+    if isinstance(supervisor, StatefulSet):
+        facts["kubernetes"] = supervisor.look()
+        supervisor.need_rights([*HOLD, *WIPE])
     # A server that an earlier run has started is not dead any more.
-    back = {one["name"] for one in cluster.get("servers") or () if one["alive"]}
+    back = {one["name"] for one in picture.get("servers") or () if one["alive"]}
+    off = [one for one in own["dead"] if one not in back]
     facts["rescue_options"] = {
-        "confirmed_dead": [one for one in own["dead"] if one not in back] or own["dead"],
+        "confirmed_dead": off or own["dead"],
         "last_picture": own["last_picture"] or None,
         "backups": [own["repository"]] if not login and path_exists(ask, own["repository"]) else [],
         "place": own["repository"] if place else None,
@@ -140,8 +144,15 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
             # With the sources of the removal, so that both find the same losses.
             sources = {"accounts": own["accounts"], "last_picture": own["last_picture"] or None, **login}
             facts["holdings"] = checked(ask(CLUSTER_INFO, {"sample_interval": 0, "streams": False, **sources}))
+            facts["fences"] = previews(supervisor, "stop", picture, off)
     else:
         facts["rescue"] = ask(META_RESCUE, {**facts["rescue_options"], **login}, check=True)
+        cluster.need_picture(picture)
+        facts["copies"] = previews(Machines(ask, own), "copy", picture, cluster.voters(picture))
+        if cluster.oldest_version(picture) < (2, 15):
+            facts["starts"] = previews(supervisor, "start", picture, off)
+        else:
+            facts["fences"] = previews(supervisor, "stop", picture, off)
     return decide(facts)
 
 
@@ -164,6 +175,7 @@ def decide(facts: Facts) -> Decision:
         "plan": [],
         "manual": [],
         "save": [],
+        "stores": {},
         "accepted": [],
         "survivors": cluster.voters(picture),
         "led": bool(picture["meta"]["has_quorum"] and picture["meta"]["leader"]),
@@ -186,6 +198,7 @@ def decide(facts: Facts) -> Decision:
         {"step": "save", "object": f"{one['account']} > {one['stream']}", "reason": "its only copy is on a survivor"}
         for one in decision["save"]
     ]
+    _plan_copies(decision, facts)
     if facts.get("kubernetes"):
         _plan_new_pods(decision, facts, rescue=not old)
     else:
@@ -250,9 +263,22 @@ def _saves(picture: Picture) -> list[StreamName]:
     ]
 
 
+def _plan_copies(decision: Decision, facts: Facts) -> None:
+    """The copy is a precaution. A survivor without space for it must not keep the cluster down."""
+    for server, copy in facts.get("copies", {}).items():
+        if copy["problem"]:
+            decision["warnings"].append(f"The store of {server} is not copied before the repair. {copy['problem']}")
+        else:
+            decision["stores"][server] = cluster.server_of(facts["cluster"], server).get("store_dir", "")
+            decision["plan"].append(
+                {"step": "copy", "object": server, "reason": "it has survived", "effect": copy["effect"]}
+            )
+
+
 def _plan_rescue(decision: Decision, facts: Facts, _picture: Picture) -> None:
     decision["action"] = "rescue"
     effect = "what has no backup is lost; without a leader, nobody can list all of it"
+    decision["plan"] += fence.steps(facts, decision["dead"])
     decision["plan"] += [_rescue_step(facts), *_removals(decision["dead"]), {**_RESTORE_REMOVED, "effect": effect}]
 
 
@@ -291,13 +317,14 @@ def _removals(dead: t.Iterable[str]) -> list[Step]:
     return [{"step": "remove", "object": one, "reason": "its replicas move to other servers"} for one in dead]
 
 
-def _plan_removals(decision: Decision, picture: Picture, dead: list[str]) -> None:
+def _plan_removals(decision: Decision, facts: Facts, dead: list[str]) -> None:
     """With a leader, the accounts say what only the dead servers hold."""
+    picture = ran(facts.get("holdings"))
     held = picture.get("only_on_dead") or []
     unknown = cluster.finding(picture, "dead_server_holdings_unknown").get("objects") or []
     effect = ", ".join(one["name"] for one in held if not one["ephemeral"])
     decision.update({"action": "remove", "dead": dead, "accepted": loss.accepted(held, unknown)})
-    decision["plan"] = [*_removals(dead), {**_RESTORE_REMOVED, "effect": effect}]
+    decision["plan"] = [*fence.steps(facts, dead), *_removals(dead), {**_RESTORE_REMOVED, "effect": effect}]
     decision["warnings"] += loss.warn_of_unknown(unknown, ", ".join(dead))
 
 
@@ -307,7 +334,9 @@ def _plan_restart(decision: Decision, facts: Facts, picture: Picture) -> None:
     survivors = decision["survivors"]
     line = cluster.oldest_version(picture)
     version = ".".join(map(str, line))
-    missing = [one for one in dead if one not in (facts.get("start") or ())]
+    starts = facts.get("starts", {})
+    missing = [one for one in dead if one not in starts]
+    problems = [f"You have to start {name}. {one['problem']}" for name, one in starts.items() if one["problem"]]
     then = " Wait until the streams have leaders before you start the next." if line < (2, 12) and len(dead) > 1 else ""
     decision["manual"] = [
         f"1. Keep {', '.join(survivors)} running. Do not restart it: it has the data. {FIRST} {_ROUTES}",
@@ -329,13 +358,12 @@ def _plan_restart(decision: Decision, facts: Facts, picture: Picture) -> None:
         for one in dead
     ]
     decision["plan"].append(_RESTORE)
-    decision["warnings"].append(routes.warning(picture))
-    decision["action"] = "start"
+    decision["warnings"] += [routes.warning(picture), *problems]
+    decision["action"] = "manual" if missing or problems else "start"
     if missing:
-        decision["action"] = "manual"
         decision["warnings"].append(
             f"nats-server {version} has no rescue, and there is no start command for {', '.join(missing)} in"
-            " quorum_loss_commands. You have to start them."
+            " quorum_loss_commands, and no inventory host. You have to start them."
         )
 
 
@@ -351,7 +379,7 @@ def _with_leader(decision: Decision, facts: Facts, dead: list[str], members: lis
         decision["dead"] = left
         _plan_new_pods(decision, facts, rescue=False)
     elif left and lowered:
-        _plan_removals(decision, ran(facts.get("holdings")), left)
+        _plan_removals(decision, facts, left)
     elif left:
         raise InputError(
             f"Nothing was touched: the quorum is not lost. {cluster.arithmetic(picture)} For each dead server, one"
@@ -369,10 +397,17 @@ def _with_leader(decision: Decision, facts: Facts, dead: list[str], members: lis
 
 def act(runner: Runner) -> None:
     """Raises InputError. A second run goes on with the servers that are still off."""
+    machines = Machines(runner.ask, runner.own)
+    for server, store in runner.decision["stores"].items():
+        runner.step("copy", server, functools.partial(machines.run, "copy", server, store))
+    runner.fence()
+    if runner.decision["action"] == "start":
+        _start_servers(runner)
+
+
+def _start_servers(runner: Runner) -> None:
     decision = runner.decision
     dead, wipes = decision["dead"], decision["wipe"]
-    for server in dead if wipes else ():
-        runner.stop(server, dead=True)
     if not decision["led"]:
         _wait_for_snapshot(runner)
     if decision["rescue"]:
@@ -564,6 +599,7 @@ def conclude(facts: Facts) -> Draft:
     comparison.add_to_report(facts, report, again, about=dead, told=told)
     _report_sourcing(ran(facts.get("sourcing")), report)
     _report_saves(report)
+    fence.add_to_report(facts, report)
     return report
 
 
@@ -635,11 +671,13 @@ def _results(facts: Facts) -> list[ResultEntry]:
         status = "failed" if has_failed(item) else str(item.get("status") or status_of(item))
         detail = sentence_of(item) if has_failed(item) else f"{item.get('msg', '')} {item.get('path')}".strip()
         found.append(result_entry("save", f"{target.get('account')} > {target.get('stream')}", status, detail, item))
+    early = [one for one in facts.get("steps") or () if one["step"] in ("copy", "fence")]
+    found += early
     rescued = ran(facts.get("rescued"))
     if rescued:
         detail = str(rescued.get("msg")) if has_failed(rescued) else f"leader {rescued.get('leader')}"
         found.append(result_entry("rescue", "meta group", status_of(rescued), detail, rescued))
-    found += facts.get("steps") or ()
+    found += (facts.get("steps") or [])[len(early) :]
     for removed in ran(facts.get("removed")).get("results") or ():
         detail = (
             str(removed.get("msg")) if has_failed(removed) else f"members {', '.join(removed.get('members') or ())}"

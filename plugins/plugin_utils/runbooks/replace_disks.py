@@ -23,16 +23,18 @@ from .report import Draft, sentence_of
 from .shared import cluster, files, maintenance, pods
 from .shared.maintenance import MaintenanceDecision, MaintenanceFacts, MaintenanceVariables
 from .shared.modules import PEER_EVACUATE, WRITE, Ask, checked, has_failed
-from .shared.results import Evacuation, Slurp
+from .shared.results import Evacuation, Server, Slurp
 from .shared.runbook import Runbook
+from .shared.statefulset import WIPE, StatefulSet
 from .shared.steps import StepRunner
-from .shared.supervisors import WIPE, StatefulSet, need_commands
+from .shared.supervisors import need_verbs, preflight
 
 if t.TYPE_CHECKING:
     from typing_extensions import ReadOnly
 
 
 _NOTE = "latest-replaced-disks.json"
+_VERBS = ("stop", "wipe", "start")
 
 
 class Note(t.TypedDict, total=False):
@@ -40,11 +42,14 @@ class Note(t.TypedDict, total=False):
 
     replaced: dict[str, str]
     stopped: str
+    #: The store directory that it reported before its stop.
+    store_dir: str
 
 
 class Decision(MaintenanceDecision, total=False):
     todo: list[str]
     replaced: dict[str, str]
+    stores: dict[str, str]
 
 
 class Facts(MaintenanceFacts, total=False):
@@ -60,15 +65,26 @@ Runner = StepRunner[MaintenanceVariables, Decision]
 
 def look(ask: Ask, own: MaintenanceVariables, facts: Facts) -> Decision:
     """Gather the facts, and decide."""
-    maintenance.look(ask, own, facts, WIPE)
+    supervisor = maintenance.look(ask, own, facts, WIPE)
     facts["note_path"] = _note_path(own)
     facts["note"] = read_note(files.read(ask, facts["note_path"]))
     facts["servers"], todo = chosen(facts)
-    need_commands(own, todo, "stop", "wipe", "start")
+    need_verbs(supervisor, todo, *_VERBS)
+    maintenance.need_whole(
+        facts, [*pods.held_servers(facts), *(one for one in todo if one == facts["note"]["stopped"])]
+    )
+    facts["effects"] = {one: preflight(supervisor, _last_report(facts, one), facts["cluster"], *_VERBS) for one in todo}
     if not cluster.dead_members(facts["cluster"]):
         options = {"only_copies": True, "accounts": own["accounts"]}
         facts["previews"] = {one: ask(PEER_EVACUATE, {"peer": one, **options}, check=True) for one in todo}
     return decide(facts, todo)
+
+
+def _last_report(facts: Facts, name: str) -> Server:
+    """What a server says about itself. One that an interrupted run has stopped told that run its store directory."""
+    server, note = cluster.server_of(facts["cluster"], name), facts["note"]
+    noted = note.get("store_dir") if note["stopped"] == name else ""
+    return {**server, "store_dir": server.get("store_dir") or noted or ""}
 
 
 def _note_path(own: MaintenanceVariables) -> str:
@@ -82,16 +98,21 @@ def read_note(slurped: Slurp) -> Note:
         note = json.loads(base64.b64decode(slurped["content"]))
         if newer := too_new(note, slurped.get("source", _NOTE)):
             raise InputError(newer)
-        return {"replaced": dict(note["replaced"]), "stopped": str(note["stopped"])}
+        return {
+            "replaced": dict(note["replaced"]),
+            "stopped": str(note["stopped"]),
+            "store_dir": str(note.get("store_dir", "")),
+        }
     except InputError:
         raise
     except (KeyError, TypeError, ValueError):
         return {"replaced": {}, "stopped": ""}
 
 
-def note_text(replaced: t.Mapping[str, str], stopped: str) -> str:
+def note_text(replaced: t.Mapping[str, str], stopped: str, store_dir: str = "") -> str:
     """The content of the note."""
-    return json.dumps(stamped({"replaced": dict(replaced), "stopped": stopped}), indent=4) + "\n"
+    note = {"replaced": dict(replaced), "stopped": stopped, "store_dir": store_dir}
+    return json.dumps(stamped(note), indent=4) + "\n"
 
 
 def chosen(facts: Facts) -> tuple[list[str], list[str]]:
@@ -119,7 +140,6 @@ def decide(facts: Facts, todo: t.Sequence[str]) -> Decision:
     """The plan for the servers that still need a disk. Raises InputError for a refusal."""
     picture, seen = facts["cluster"], facts.get("kubernetes")
     held = pods.held_servers(facts)
-    maintenance.need_whole(facts, [*held, *(one for one in todo if one == facts["note"]["stopped"])])
     _need_votes(facts, todo)
     release = [one for one in held if one not in todo]
     plan = pods.release_steps(release)
@@ -130,9 +150,7 @@ def decide(facts: Facts, todo: t.Sequence[str]) -> Decision:
         plan += [
             {"step": "move", "object": one, "reason": f"only {server} has it"} for one in preview.get("streams") or ()
         ]
-        disk = (
-            f"deletes the claim {pods.claim_name(seen, server)}" if seen else "runs its commands stop, wipe and start"
-        )
+        disk = facts["effects"][server]
         plan.append({"step": "replace", "object": server, "reason": "the others have all its data", "effect": disk})
     at_risk = [one for each in (facts.get("previews") or {}).values() for one in each.get("sources_at_risk") or ()]
     return {
@@ -142,6 +160,7 @@ def decide(facts: Facts, todo: t.Sequence[str]) -> Decision:
         "off": cluster.dead_members(picture),
         "release": release,
         "replaced": facts["note"]["replaced"],
+        "stores": {one: _last_report(facts, one)["store_dir"] for one in todo},
         "confirmed": maintenance.confirmed("replace_disks", facts),
         "evidence": [cluster.arithmetic(picture), *(pods.describe(seen or {}, one) for one in held)],
         "warnings": [one.to_result() for one in warn_of_sources(at_risk)],
@@ -191,7 +210,7 @@ def _replace(runner: Runner, server: str) -> str:
 
     def empty() -> str:
         # A server that a killed run has started may still be catching up.
-        maintenance.wait_for_catch_up(runner, *runner.decision["members"])
+        picture = maintenance.wait_for_catch_up(runner, *runner.decision["members"])
         options = {
             "peer": server,
             "only_copies": True,
@@ -199,6 +218,8 @@ def _replace(runner: Runner, server: str) -> str:
             "wait_timeout": own["wait_timeout"],
         }
         moved = checked(runner.ask(PEER_EVACUATE, options))
+        # The plan may be hours old. A wipe that fails after the stop would leave the server off.
+        runner.supervisor.preview("wipe", cluster.server_of(picture, server), picture)
         return f"{text.count(len(moved.get('streams') or ()), 'stream')} moved"
 
     def prove() -> str:
@@ -212,7 +233,7 @@ def _replace(runner: Runner, server: str) -> str:
 
     maintenance.stop_safely(runner, server, empty)
     old = _disk(runner, server)
-    runner.wipe(server)
+    runner.wipe(server, runner.decision["stores"][server])
     runner.start(server)
     runner.step("catch_up", server, prove)
     return ids[0]
@@ -223,7 +244,8 @@ def _disk(runner: Runner, server: str) -> str:
 
 
 def _write_note(runner: Runner, finished: dict[str, str], stopped: str) -> None:
-    checked(runner.ask(WRITE, {"files": {_note_path(runner.own): note_text(finished, stopped)}}))
+    note = note_text(finished, stopped, runner.decision["stores"].get(stopped, ""))
+    checked(runner.ask(WRITE, {"files": {_note_path(runner.own): note}}))
 
 
 def conclude(facts: Facts) -> Draft:

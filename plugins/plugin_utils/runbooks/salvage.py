@@ -19,7 +19,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.text impor
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 
 from .report import Draft, Json, ResultEntry, Step, result_entry
-from .shared import cluster, comparison, given_up, loss, records, verdict
+from .shared import cluster, comparison, fence, given_up, loss, records, store_fetch, verdict
 from .shared.facts import BaseDecision, Output, draft_of
 from .shared.loss import LossFacts
 from .shared.modules import (
@@ -37,7 +37,8 @@ from .shared.modules import (
 from .shared.repository import store_login
 from .shared.results import Holding, Picture, Recovery, Removal, Salvage, SalvagedStream
 from .shared.runbook import Runbook
-from .shared.supervisors import Commands
+from .shared.steps import StepRunner
+from .shared.supervisors import Machines, previews
 from .shared.variables import ClusterVariables
 
 if t.TYPE_CHECKING:
@@ -67,7 +68,8 @@ class Facts(LossFacts, total=False):
     confirm: str
     store: object
     path: str
-    fence: bool
+    #: Whether the store is still on its host, because check mode copies nothing.
+    unfetched: bool
     account_names: dict[str, str]
     #: In check mode.
     removal: Removal
@@ -79,27 +81,33 @@ class Facts(LossFacts, total=False):
 
 
 def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
-    """Gather the facts, and decide. If there is a command that fetches the store, it runs now."""
-    server, commands = own["server"], own["commands"].get(own["server"], {})
+    """Gather the facts, and decide. The store is fetched now, because the plan lists its streams."""
+    server, machines = own["server"], Machines(ask, own)
     place = f"{own['path']}/{server}"
     names = [one["name"] for one in own["accounts"]]
     facts.update(
         {"server": server, "confirm": own["confirm_dead"], "store": own["store"], "path": place, "accounts": names}
     )
-    facts["fence"] = "stop" in commands
     loss.need_store(ask, own)
     facts["cluster"] = checked(ask(CLUSTER_INFO, {"streams": False, "sample_interval": 0, "given_up": own["given_up"]}))
     options = {"peer": server, "accept_data_loss": True, "accounts": own["accounts"]}
     facts["removal"] = ask(PEER_REMOVE, options, check=True)
-    if "fetch" in commands:
-        Commands(ask, own).run("fetch", server)
+    member = bool(facts["removal"].get("needed"))
+    dead = not has_failed(facts["removal"]) and not cluster.server_of(facts["cluster"], server).get("alive")
+    if dead:
+        facts["fences"] = previews(machines, "stop", facts["cluster"], [server])
+    if machines.command("fetch", server):
+        machines.run("fetch", server)
+    elif dead:
+        facts["unfetched"] = store_fetch.fetch(ask, own, server, str(own["store"]), member=member)
     # A store has the ids of accounts. The cluster knows their names; what the user says comes first.
     ids = (facts["cluster"].get("account_ids") or {}).items()
     called = {**{ident: name for ident, name in ids if ident not in names}, **own["account_names"]}
     facts["account_names"] = called
     disk = {"store_dir": own["store"], "path": place, "server_binary": own["server_binary"], "account_names": called}
     key = {"encryption_key": own["encryption_key"] or None, "cipher": own["cipher"]}
-    facts["disk"] = ask(SALVAGE, {**disk, **key, **store_login(own)}, check=True)
+    if not facts.get("unfetched"):
+        facts["disk"] = ask(SALVAGE, {**disk, **key, **store_login(own)}, check=True)
     if facts["removal"].get("needed") is False:
 
         def saved(name: str) -> Json:
@@ -169,15 +177,17 @@ def decide(facts: Facts) -> Decision:
         }
         for one in decision["saved"]
     ]
-    fence: list[Step] = [{"step": "fence", "object": server, "reason": "if it started again, it would empty its disk"}]
+    if facts.get("unfetched"):
+        names = {(one["account"], one["stream"]) for one in decision["held"] if not one.get("consumer")}
+        effect = "check mode has not read it, so it may lack some of these streams"
+        save = [{"step": "fetch", "object": server, "reason": "its store is on its host", "effect": effect}]
     remove: list[Step] = [{"step": "remove", "object": server, "reason": "its replicas move to other servers"}]
     back: list[Step] = [
         {"step": "restore", "object": f"{account} > {name}", "reason": "it is empty once its server is removed"}
         for account, name in sorted(names)
     ]
-    fence = fence if facts.get("fence") else []
     remove = remove if decision["action"] == "remove" else []
-    decision["plan"] = [*fence, *save, *remove, *back]
+    decision["plan"] = [*fence.steps(facts, [server]), *save, *remove, *back]
     gone = [one for one in decision["held"] if not one.get("consumer") and (one["account"], one["stream"]) not in names]
     decision["warnings"] += details(
         Note(
@@ -270,11 +280,13 @@ def conclude(facts: Facts) -> Draft:
     seen = loss.by_stream(recovered or loss.recoveries(facts, "previews"))
     if behind := listing(" > ".join(key) for key, one in seen.items() if one["status"] == "behind"):
         verdict.close(report, broken=[f"the saved messages of {behind} are not restored, because it has newer ones"])
-    return comparison.add_to_report(facts, report, again, about=[server])
+    comparison.add_to_report(facts, report, again, about=[server])
+    fence.add_to_report(facts, report)
+    return report
 
 
 def _results(facts: Facts, server: str) -> list[ResultEntry]:
-    found = loss.fencing(facts, server)
+    found = list(facts.get("steps") or ())
     for one in ran(facts.get("saved")).get("streams") or ():
         detail = str(one.get("reason") or "") if one["status"] == "failed" else count(one.get("messages", 0), "message")
         found.append(result_entry("save", f"{one['account']} > {one['stream']}", one["status"], detail))
@@ -306,6 +318,4 @@ def _done(facts: Facts, server: str, decision: Decision, recovered: t.Sequence[R
     }
 
 
-RUNBOOK = Runbook(
-    look, conclude, outputs=outputs, take_results=loss.take_results, look_again=look_again, stats={"server": ""}
-)
+RUNBOOK = Runbook(look, conclude, outputs=outputs, act=StepRunner.fence, look_again=look_again, stats={"server": ""})

@@ -17,15 +17,16 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices im
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.notes import details
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.sources_at_risk import warn_of_sources
 
-from .report import Draft, Warnings, sentence_of
-from .shared import cluster, maintenance, pods
+from .report import Draft, Step, Warnings, sentence_of
+from .shared import cluster, fence, maintenance, pods
 from .shared.facts import PodSet
 from .shared.maintenance import MaintenanceDecision, MaintenanceFacts, MaintenanceVariables
 from .shared.modules import PEER_EVACUATE, PEER_REMOVE, Ask, checked, has_failed, ran
 from .shared.results import Evacuation
 from .shared.runbook import Runbook
+from .shared.statefulset import SCALE, StatefulSet
 from .shared.steps import StepRunner
-from .shared.supervisors import SCALE, StatefulSet, need_commands
+from .shared.supervisors import need_verbs, preflight, previews
 
 if t.TYPE_CHECKING:
     from typing_extensions import ReadOnly
@@ -47,10 +48,14 @@ Runner = StepRunner[MaintenanceVariables, Decision]
 
 def look(ask: Ask, own: MaintenanceVariables, facts: Facts) -> Decision:
     """Gather the facts, and decide."""
-    maintenance.look(ask, own, facts, SCALE)
-    known = [] if own.get("kubernetes") else list(own["commands"] or ())
+    supervisor = maintenance.look(ask, own, facts, SCALE)
+    known = [one for one in facts["asked"] if supervisor.can("stop", one)]
     facts["servers"], leaving = chosen(facts, [*known, *pods.held_servers(facts)])
-    need_commands(own, leaving, "stop")
+    need_verbs(supervisor, leaving, "stop")
+    running = [one for one in facts["cluster"]["servers"] if one["name"] in leaving and one["alive"]]
+    facts["effects"] = {one["name"]: preflight(supervisor, one, facts["cluster"], "stop") for one in running}
+    off = [one for one in leaving if one in cluster.dead_members(facts["cluster"])]
+    facts["fences"] = previews(supervisor, "stop", facts["cluster"], off)
     members = [one for one in leaving if one in cluster.members(facts["cluster"])]
     if members and not cluster.dead_members(facts["cluster"]):
         facts["preview"] = ask(PEER_EVACUATE, {"peers": members, "accounts": own["accounts"]}, check=True)
@@ -113,10 +118,12 @@ def decide(facts: Facts, leaving: t.Sequence[str]) -> Decision:
         for one in preview.get("streams") or ()
     ]
     for server in leaving:
+        plan += fence.steps(facts, [server], "if it started again, it would be a member again")
+        step: Step = {"object": server, "effect": facts["effects"].get(server, "")}
         if server in members:
-            plan.append({"step": "remove", "object": server, "reason": "it is stopped and holds nothing alone"})
+            plan.append({**step, "step": "remove", "reason": "it is stopped and holds nothing alone"})
         else:
-            plan.append({"step": "stop", "object": server, "reason": "it is not a member any more"})
+            plan.append({**step, "step": "stop", "reason": "it is not a member any more"})
     warnings: Warnings = (
         [] if len(stay) != 2 or not leaving else ["Two servers are left. They survive the loss of none."]
     )
@@ -189,13 +196,15 @@ def _remove(runner: Runner, server: str) -> str:
 def conclude(facts: Facts) -> Draft:
     """The report."""
     names = ", ".join(facts.get("servers") or ())
-    return maintenance.conclude(
+    report = maintenance.conclude(
         "scale_down",
         facts,
         planned=f"to take {names} out of the cluster",
         done=f"{names} left the cluster, and the others have all copies.",
         nothing=f"The cluster is already without {names}.",
     )
+    fence.add_to_report(facts, report)
+    return report
 
 
 RUNBOOK = Runbook(look, conclude, act=act, look_again=maintenance.look_again, stats={"servers": []})

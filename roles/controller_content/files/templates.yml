@@ -797,8 +797,7 @@ controller_templates:
             - 'false'
           default: 'true'
         - question_name: Service
-          question_description: Name of the nats-server service on the servers. If there is no stop command, and the dead server is a host of the inventory
-            that answers, the run stops and disables this service there.
+          question_description: Name of the service on the dead server's inventory host. Another value than the default wins over the host variable jetstream_service.
           variable: node_loss_service_text
           required: false
           type: text
@@ -900,8 +899,7 @@ controller_templates:
             - 'false'
           default: 'true'
         - question_name: Service
-          question_description: Name of the nats-server service on the servers. If there is no stop command, and the dead server is a host of the inventory
-            that answers, the run stops and disables this service there.
+          question_description: Name of the service on the dead server's inventory host. Another value than the default wins over the host variable jetstream_service.
           variable: node_loss_service_text
           required: false
           type: text
@@ -1725,7 +1723,6 @@ controller_templates:
       salvage_server: !unsafe "{{ salvage_server_text | default('') | natsops.jetstream.survey_text }}"
       salvage_store: !unsafe "{{ salvage_store_text | default('') | natsops.jetstream.survey_text }}"
       salvage_confirm_dead: !unsafe "{{ salvage_confirm_dead_text | default('') | natsops.jetstream.survey_text }}"
-      salvage_server_binary: !unsafe "{{ salvage_server_binary_text | default('') | natsops.jetstream.survey_text }}"
       salvage_given_up: !unsafe "{{ salvage_given_up_text | default('') | natsops.jetstream.survey_list }}"
       jetstream_accounts: !unsafe "{{ common_credential_accounts }}"
     survey_enabled: true
@@ -1742,7 +1739,7 @@ controller_templates:
           max: 1024
         - question_name: Store
           question_description: Store directory of the dead server, mounted or copied to the play's host. store_dir in the server's configuration names
-            it. The run only reads it.
+            it. The run only reads it. If there is no store, and the server is an inventory host with jetstream_store_dir, the run fetches it there.
           variable: salvage_store_text
           required: true
           type: text
@@ -1756,14 +1753,6 @@ controller_templates:
           min: 0
           max: 1024
           default: ""
-        - question_name: Server binary
-          question_description: The nats-server program on the play's host, of the same release line as the dead server.
-          variable: salvage_server_binary_text
-          required: false
-          type: text
-          min: 0
-          max: 1024
-          default: nats-server
         - question_name: Cipher
           question_description: Cipher of an encrypted store.
           variable: salvage_cipher
@@ -1815,7 +1804,6 @@ controller_templates:
       salvage_server: !unsafe "{{ salvage_server_text | default('') | natsops.jetstream.survey_text }}"
       salvage_store: !unsafe "{{ salvage_store_text | default('') | natsops.jetstream.survey_text }}"
       salvage_confirm_dead: !unsafe "{{ salvage_confirm_dead_text | default('') | natsops.jetstream.survey_text }}"
-      salvage_server_binary: !unsafe "{{ salvage_server_binary_text | default('') | natsops.jetstream.survey_text }}"
       salvage_given_up: !unsafe "{{ salvage_given_up_text | default('') | natsops.jetstream.survey_list }}"
       jetstream_accounts: !unsafe "{{ common_credential_accounts }}"
     survey_enabled: true
@@ -1832,7 +1820,7 @@ controller_templates:
           max: 1024
         - question_name: Store
           question_description: Store directory of the dead server, mounted or copied to the play's host. store_dir in the server's configuration names
-            it. The run only reads it.
+            it. The run only reads it. If there is no store, and the server is an inventory host with jetstream_store_dir, the run fetches it there.
           variable: salvage_store_text
           required: true
           type: text
@@ -1846,14 +1834,6 @@ controller_templates:
           min: 0
           max: 1024
           default: ""
-        - question_name: Server binary
-          question_description: The nats-server program on the play's host, of the same release line as the dead server.
-          variable: salvage_server_binary_text
-          required: false
-          type: text
-          min: 0
-          max: 1024
-          default: nats-server
         - question_name: Cipher
           question_description: Cipher of an encrypted store.
           variable: salvage_cipher

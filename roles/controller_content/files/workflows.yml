@@ -314,8 +314,7 @@ controller_workflows:
             - 'false'
           default: 'true'
         - question_name: Service
-          question_description: Name of the nats-server service on the servers. If there is no stop command, and the dead server is a host of the inventory
-            that answers, the run stops and disables this service there.
+          question_description: Name of the service on the dead server's inventory host. Another value than the default wins over the host variable jetstream_service.
           variable: node_loss_service_text
           required: false
           type: text
@@ -870,7 +869,7 @@ controller_workflows:
           max: 1024
         - question_name: Store
           question_description: Store directory of the dead server, mounted or copied to the play's host. store_dir in the server's configuration names
-            it. The run only reads it.
+            it. The run only reads it. If there is no store, and the server is an inventory host with jetstream_store_dir, the run fetches it there.
           variable: salvage_store_text
           required: true
           type: text
@@ -884,14 +883,6 @@ controller_workflows:
           min: 0
           max: 1024
           default: ""
-        - question_name: Server binary
-          question_description: The nats-server program on the play's host, of the same release line as the dead server.
-          variable: salvage_server_binary_text
-          required: false
-          type: text
-          min: 0
-          max: 1024
-          default: nats-server
         - question_name: Cipher
           question_description: Cipher of an encrypted store.
           variable: salvage_cipher

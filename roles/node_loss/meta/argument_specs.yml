@@ -33,15 +33,16 @@ argument_specs:
       node_loss_commands:
         description:
           - Commands for each server name, which run on the play's host. Each is a list of words.
+          - A server that is an inventory host needs none. Its command replaces what Ansible would do there.
           - A command has no terminal, and is killed after O(node_loss_wait_timeout), at the earliest after a minute.
-          - C(stop) fences a server that the run removes, such as C([ssh, n2, sudo, systemctl, disable, --now,
-            nats-server]). C(start) starts a server whose disk is intact.
+          - C(stop) fences a server that the run removes, such as C([docker, stop, n2]).
+            C(start) starts a server whose disk is intact.
         type: raw
         default: "{{ jetstream_commands | default({}) }}"
       node_loss_service:
         description:
-          - Name of the nats-server service on the servers. If there is no C(stop) command, and the dead server is a
-            host of the inventory that answers, the run stops and disables this service there.
+          - Name of the service on the dead server's inventory host. Another value than the default wins over the host
+            variable C(jetstream_service).
         type: str
         default: nats-server
       node_loss_wait_return:

@@ -1,9 +1,6 @@
 ---
 - name: Begin the changes
   ansible.builtin.set_fact:
-    __node_loss_started: {}
-    __node_loss_stopped: {}
-    __node_loss_stopped_service: {}
     __node_loss_held: {}
     __node_loss_removed: {}
     __node_loss_evacuated: {}

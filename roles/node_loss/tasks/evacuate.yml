@@ -10,15 +10,11 @@
     wait_timeout: "{{ node_loss_wait_timeout }}"
   register: __node_loss_evacuated
 
-- name: Start the server, if there is a command for it
-  natsops.jetstream.runbook_command:
-    commands: "{{ node_loss_commands }}"
-    server: "{{ __common_plan.decision.server }}"
-    verb: start
-    wait_timeout: "{{ __common_plan.seconds.wait_timeout }}"
-    may_fail: true
-  register: __node_loss_started
-  when: __common_plan.decision.wait
+- name: Start the server
+  ansible.builtin.import_role:
+    name: natsops.jetstream.common
+    tasks_from: steps
+    rolespec_validate: false
 
 - name: Wait until the server is back
   natsops.jetstream.jetstream_cluster_info:

@@ -9,9 +9,6 @@
   vars:
     common_verb: node_loss
     common_done:
-      commands: ["{{ __node_loss_started }}"]
-      stopped: "{{ __node_loss_stopped }}"
-      stopped_service: "{{ __node_loss_stopped_service }}"
       held: "{{ {'results': __node_loss_held.results | default([])} }}"
       runner: "{{ __common_steps }}"
       removed: "{{ __node_loss_removed }}"

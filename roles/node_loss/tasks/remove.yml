@@ -1,27 +1,9 @@
 ---
-- name: Stop and disable the server with its command
-  natsops.jetstream.runbook_command:
-    commands: "{{ node_loss_commands }}"
-    server: "{{ __common_plan.decision.server }}"
-    verb: stop
-    wait_timeout: "{{ __common_plan.seconds.wait_timeout }}"
-    may_fail: true
-  register: __node_loss_stopped
-
-- name: Stop and disable its service
-  ansible.builtin.service:
-    name: "{{ node_loss_service }}"
-    state: stopped
-    enabled: false
-  become: true
-  delegate_to: "{{ __common_plan.decision.server }}"
-  register: __node_loss_stopped_service
-  failed_when: false
-  ignore_unreachable: true
-  timeout: "{{ [__common_plan.seconds.wait_timeout | int, 60] | max }}"
-  when:
-    - "'stop' not in node_loss_commands[__common_plan.decision.server] | default({})"
-    - __common_plan.decision.server in groups['all']
+- name: Fence the server
+  ansible.builtin.import_role:
+    name: natsops.jetstream.common
+    tasks_from: steps
+    rolespec_validate: false
 
 - name: Keep publishers away from streams that need a restore
   natsops.jetstream.jetstream_account_hold:

@@ -9,7 +9,7 @@ argument_specs:
         the survivors hold, and lets them elect a leader (nats-server 2.15). Then it removes the dead servers, and
         restores what only these held.
       - On older versions, servers with all the old names have to start again, with their disks or with empty ones.
-        O(quorum_loss_commands) starts them. Without it, the run prints the exact steps for you.
+        The run starts them on their inventory hosts or with O(quorum_loss_commands). Otherwise it prints the exact steps for you.
       - Without O(quorum_loss_confirm_dead) it only shows the plan.
     options:
       quorum_loss_dead:
@@ -33,6 +33,7 @@ argument_specs:
       quorum_loss_commands:
         description:
           - Commands for each server name, which run on the play's host. Each is a list of words.
+          - A server that is an inventory host needs none. Its command replaces what Ansible would do there.
           - A command has no terminal, and is killed after O(quorum_loss_wait_timeout), at the earliest after a minute.
           - C(stop) fences a dead server before the rescue. C(start) starts it again, on versions without a rescue.
             C(copy) copies the store directory of a survivor to a safe place, before the run changes anything. It gets at

@@ -2,7 +2,6 @@
 - name: Begin the changes
   ansible.builtin.set_fact:
     __quorum_loss_saved: {}
-    __quorum_loss_stopped: {}
     __common_steps: {}
     __quorum_loss_rescued: {}
     __quorum_loss_held: {}

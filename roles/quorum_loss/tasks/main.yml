@@ -9,7 +9,6 @@
   vars:
     common_verb: quorum_loss
     common_done:
-      commands: "{{ __quorum_loss_stopped.results | default([]) }}"
       saved: "{{ {'results': __quorum_loss_saved.results | default([])} }}"
       runner: "{{ __common_steps }}"
       held: "{{ {'results': __quorum_loss_held.results | default([])} }}"

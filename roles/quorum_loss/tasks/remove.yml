@@ -1,4 +1,10 @@
 ---
+- name: Copy the stores of the survivors, and fence the dead servers
+  ansible.builtin.import_role:
+    name: natsops.jetstream.common
+    tasks_from: steps
+    rolespec_validate: false
+
 # Servers end a rescue after 5 minutes. So the rescue of an earlier run may be over.
 - name: Let the survivors elect a leader
   natsops.jetstream.jetstream_meta_rescue:

@@ -1,12 +1,4 @@
 ---
-- name: Copy the stores of the survivors, if there are commands for it
-  natsops.jetstream.runbook_command:
-    commands: "{{ quorum_loss_commands }}"
-    server: "{{ item }}"
-    verb: copy
-    wait_timeout: "{{ __common_plan.seconds.wait_timeout }}"
-  loop: "{{ __common_plan.decision.survivors }}"
-
 - name: Back up the streams that only a survivor holds
   natsops.jetstream.jetstream_stream_backup:
     stream: "{{ __quorum_loss_stream.stream }}"

@@ -23,6 +23,7 @@ argument_specs:
       replace_disks_commands:
         description:
           - Commands for each server name, which run on the play's host. Each is a list of words.
+          - A server that is an inventory host needs none. Its command replaces what Ansible would do there.
           - A command has no terminal, and is killed after O(replace_disks_wait_timeout), at the earliest after a minute.
           - C(stop) returns when the server is off, and keeps it off. C(wipe) gives it an empty disk. C(start) starts it.
         type: raw

@@ -1,7 +1,7 @@
 ---
 salvage_confirm_dead: ""
 salvage_path: "{{ jetstream_salvage_path | default('/var/backups/nats-salvage') }}"
-salvage_server_binary: nats-server
+salvage_server_binary: "{{ jetstream_server_binary | default('nats-server') }}"
 salvage_account_names: {}
 salvage_encryption_key: ""
 salvage_cipher: chachapoly

@@ -18,6 +18,7 @@ argument_specs:
         description:
           - Store directory of the dead server, mounted or copied to the play's host. C(store_dir) in the server's
             configuration names it. The run only reads it.
+          - If there is no store, and the server is an inventory host with C(jetstream_store_dir), the run fetches it there.
         type: path
         required: true
       salvage_confirm_dead:
@@ -33,7 +34,7 @@ argument_specs:
       salvage_server_binary:
         description: The nats-server program on the play's host, of the same release line as the dead server.
         type: str
-        default: nats-server
+        default: "{{ jetstream_server_binary | default('nats-server') }}"
       salvage_account_names:
         description:
           - Names for the directories of accounts in the store, if these directories have ids as names (operator
@@ -52,6 +53,7 @@ argument_specs:
       salvage_commands:
         description:
           - Commands for each server name, which run on the play's host. Each is a list of words.
+          - A server that is an inventory host needs none. Its command replaces what Ansible would do there.
           - A command has no terminal, and is killed after O(salvage_wait_timeout), at the earliest after a minute.
           - C(stop) fences the server. C(fetch) brings a copy of its store to O(salvage_store), such as C([rsync, -a,
             --delete, "n2:/var/lib/nats/", /var/tmp/n2/]). It gets at least 6 hours.

@@ -1,20 +1,17 @@
 ---
 - name: Begin the changes
   ansible.builtin.set_fact:
-    __salvage_stopped: {}
+    __common_steps: {}
     __salvage_saved: {}
     __salvage_held: {}
     __salvage_removed: {}
     __salvage_recovered: {}
 
-- name: Stop and disable the server with its command
-  natsops.jetstream.runbook_command:
-    commands: "{{ salvage_commands }}"
-    server: "{{ __common_plan.decision.server }}"
-    verb: stop
-    wait_timeout: "{{ __common_plan.seconds.wait_timeout }}"
-    may_fail: true
-  register: __salvage_stopped
+- name: Fence the server
+  ansible.builtin.import_role:
+    name: natsops.jetstream.common
+    tasks_from: steps
+    rolespec_validate: false
 
 - name: Save the streams from the disk
   natsops.jetstream.jetstream_salvage:

@@ -9,7 +9,7 @@
   vars:
     common_verb: salvage
     common_done:
-      stopped: "{{ __salvage_stopped }}"
+      runner: "{{ __common_steps }}"
       saved: "{{ __salvage_saved }}"
       held: "{{ {'results': __salvage_held.results | default([])} }}"
       removed: "{{ __salvage_removed }}"

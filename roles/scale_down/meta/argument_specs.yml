@@ -22,6 +22,7 @@ argument_specs:
       scale_down_commands:
         description:
           - Commands for each server name, which run on the play's host. Each is a list of words.
+          - A server that is an inventory host needs none. Its command replaces what Ansible would do there.
           - A command has no terminal, and is killed after O(scale_down_wait_timeout), at the earliest after a minute.
           - C(stop) returns when the server is off, and keeps it off for good. C(start) is optional. It brings back a
             server that got a new stream just before its stop.

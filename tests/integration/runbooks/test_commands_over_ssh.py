@@ -14,7 +14,8 @@ def test_an_unknown_host_key_fails_the_command(tmp_path):
     with Sshd(tmp_path) as sshd:
         options = ["-F", "/dev/null", "-o", f"UserKnownHostsFile={tmp_path}/known_hosts", "-p", str(sshd.port)]
         commands = {"n1": {"stop": [sshd.variables["ansible_ssh_executable"], *options, "127.0.0.1", "true"]}}
-        stop = {"commands": commands, "server": "n1", "verb": "stop", "wait_timeout": 0}
+        given = {"salvage_commands": commands, "salvage_wait_timeout": 0}
+        stop = {"verb": "salvage", "given": given, "decision": {"plan": [{"step": "fence", "object": "n1"}]}}
         controller = Controller(sys.executable, tmp_path, {"ANSIBLE_SSH_ARGS": "-o ControlMaster=no"})
-        played = controller.play([{"natsops.jetstream.runbook_command": stop}], sshd.variables)
+        played = controller.play([{"natsops.jetstream.runbook_act": stop}], sshd.variables)
     assert "The command stop of n1 failed: Host key verification failed." in json.dumps(played.results), played.output

@@ -6,7 +6,7 @@ from __future__ import annotations
 from types import SimpleNamespace
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared import comparison, steps, supervisors
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared import comparison, statefulset, steps
 
 
 @pytest.fixture
@@ -14,6 +14,6 @@ def pauses(monkeypatch):
     """The sleeps of a runbook. They take no time, and nothing else advances its clock, which starts in 1970."""
     slept = []
     clock = SimpleNamespace(sleep=slept.append, monotonic=lambda: sum(slept), time=lambda: sum(slept))
-    for module in (comparison, steps, supervisors):
+    for module in (comparison, statefulset, steps):
         monkeypatch.setattr(module, "time", clock)
     return slept

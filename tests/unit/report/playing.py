@@ -61,6 +61,7 @@ def variables(verb: str, **own: Any) -> Json:
     """The variables of a role, without its name before them."""
     defaults = yaml.safe_load((checkout.ROOT / "roles" / verb / "defaults/main.yml").read_text(encoding="utf-8"))
     found = {name.removeprefix(f"{verb}_"): value for name, value in defaults.items()}
+    found["hosts"] = {}.get
     return {**{name: INVENTORY.get(name, "") if "{{" in str(one) else one for name, one in found.items()}, **own}
 
 

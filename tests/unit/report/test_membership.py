@@ -265,7 +265,7 @@ def test_older_lines_start_the_old_names_or_say_how() -> None:
     report = make_report({**quorum_loss.conclude({**facts, "decision": by_hand}), "started_at": "2026-11-22T10:15:00Z"})
     assert report["outcome"] == "refused"
     assert "Start n2 under its OLD name" in report["sentence"]
-    assert quorum_loss.decide({**facts, "start": ["n2", "n3"]})["action"] == "start"
+    assert quorum_loss.decide({**facts, "starts": {one: {"problem": ""} for one in ("n2", "n3")}})["action"] == "start"
 
 
 def test_a_quorum_that_is_not_lost_is_left_alone() -> None:
@@ -455,7 +455,7 @@ def without_n2(*held: dict[str, Any], after: Any = None, **answers: Any) -> Host
 
 
 REMOVED = {"server": "n2", "changed": True, "members": ["n1", "n3", "n4"], "whole": 2}
-GONE: dict[str, Any] = {"server": "n2", "disk": "lost", "confirm_dead": "n2", "hosts": {}}
+GONE: dict[str, Any] = {"server": "n2", "disk": "lost", "confirm_dead": "n2"}
 
 
 @pytest.mark.parametrize(
@@ -474,7 +474,7 @@ GONE: dict[str, Any] = {"server": "n2", "disk": "lost", "confirm_dead": "n2", "h
 @pytest.mark.parametrize("verb", ["node_loss", "salvage"])
 def test_only_a_dead_member_is_removed(verb: str, removal: Any, picture: Any, words: str) -> None:
     host = Host(cluster_info=picture, peer_remove=removal, salvage={}, account_recover={})
-    report = play(verb, host, server="n2", store="/mnt", hosts={})
+    report = play(verb, host, server="n2", store="/mnt")
     assert (report["outcome"], words in report["sentence"]) == ("refused", True)
 
 
@@ -487,10 +487,12 @@ def test_only_a_dead_member_is_removed(verb: str, removal: Any, picture: Any, wo
     ],
 )
 def test_a_removal_says_what_is_whole_afterwards(after: dict[str, Any], sentence: str) -> None:
-    done = {"removed": REMOVED, "stopped": {"rc": 1, "stderr": "no route"}}
+    fence = {"step": "fence", "object": "n2", "status": "not stopped", "detail": "no route"}
+    done = {"removed": REMOVED, "runner": {"steps": [fence]}}
     report = play("node_loss", without_n2(after=after), done, **GONE)
     assert report["sentence"].startswith(sentence)
     assert steps(report)[0] == "fence n2 | not stopped | no route"
+    assert "n2 was not fenced" in report["sentence"]
 
 
 @pytest.mark.parametrize("dead_before", ["n2", "n2 n3"])
@@ -587,7 +589,7 @@ def test_a_disk_that_may_return_keeps_its_server_a_member(after: dict[str, Any],
 def test_a_run_that_waits_for_a_decision_is_a_plan() -> None:
     saved = {"backups": [{"account": "APP", "stream": "ONE", "last_seq": 30}]}
     host = without_n2(only("ONE"), peer_evacuate=NO_SPARE, backup_info=saved)
-    report = play("node_loss", host, server="n2", hosts={})
+    report = play("node_loss", host, server="n2")
     assert report["outcome"] == "planned"
     assert [one["step"] for one in report["plan"]] == ["start", "salvage", "remove"]
     assert "APP > ONE: restored from its backup; at least 7 messages are lost" in report["plan"][-1]["effect"]

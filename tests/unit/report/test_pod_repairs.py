@@ -9,7 +9,7 @@ from unittest import mock
 
 import pytest
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared import steps
-from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared.supervisors import StatefulSet
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared.statefulset import StatefulSet
 
 from unit.report.clusters import KUBERNETES, PODS, picture, raw_pod, raw_statefulset, reviews
 from unit.report.playing import Host, failure, play, take_steps

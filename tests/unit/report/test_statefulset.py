@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
-from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared.supervisors import StatefulSet
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared.statefulset import StatefulSet
 
 from unit.report.clusters import KUBERNETES, raw_pod, raw_statefulset
 from unit.report.playing import Host

@@ -165,7 +165,7 @@ def options_of(verb: str) -> set[str]:
 def test_roles_have_each_variable_of_their_types() -> None:
     options = {verb: options_of(verb) for verb in engine.VERBS}
     shared = set(variables.ClusterVariables.__annotations__)
-    assert shared - set().union(*options.values()) == {"verb", "kubernetes", "hosts", "run"}
+    assert shared - set().union(*options.values()) == {"verb", "kubernetes", "hosts", "run", "check_mode"}
     unknown = {verb: keys_of(engine.runbook_of(verb).look, "own") - shared - options[verb] for verb in options}
     # These two get their types from site_status and restore, and ask for these keys with get().
     assert {verb: keys for verb, keys in unknown.items() if keys} == {

@@ -94,6 +94,13 @@ class PodSet(t.TypedDict, total=False):
     pods: dict[str, Pod]
 
 
+class Preview(t.TypedDict):
+    """What an operation on a server would do, or why it would fail."""
+
+    effect: str
+    problem: str
+
+
 class Recoveries(t.TypedDict, total=False):
     """A loop over the accounts."""
 
@@ -132,6 +139,8 @@ class ClusterFacts(BaseFacts, total=False):
     cluster: Picture
     after: Picture
     kubernetes: PodSet
+    #: For each dead server that the run has a way to stop.
+    fences: dict[str, Preview]
     backups: Backups
     last_picture: str | None
     #: Whether there is a report of an earlier run.

@@ -21,18 +21,13 @@ from .cluster import whole_again
 from .facts import ClusterFacts, Output, Recoveries
 from .modules import Ask, has_failed, ran, status_of
 from .repository import store_options, stored_backups
-from .results import Backup, Command, Holding, RecoveredConsumer, RecoveredStream, Recovery, Removal, Result
+from .results import Backup, Holding, RecoveredConsumer, RecoveredStream, Recovery, Removal, Result
 from .variables import ClusterVariables
 
 # These streams are missing with everything that their backup holds.
 _MISSING = ("failed", "unreachable")
 # These errors say that there are no backups. After any other, nobody knows.
 _NO_BACKUPS = ("path_not_found", "path_not_backup", "set_not_found")
-
-
-class Fenced(t.TypedDict, total=False):
-    status: str
-    detail: str
 
 
 class LossFacts(ClusterFacts, total=False):
@@ -43,10 +38,6 @@ class LossFacts(ClusterFacts, total=False):
     previews_held: Recoveries
     #: What the tasks of the role registered.
     held: Recoveries
-    commands: list[Command]
-    stopped: Command
-    stopped_service: Command
-    fenced: Fenced
 
 
 #: An account and a stream.
@@ -112,18 +103,6 @@ def warn_of_unknown(accounts: t.Sequence[str], servers: str) -> list[str]:
     return [warning] if accounts else []
 
 
-def take_results(facts: LossFacts, done: LossFacts) -> None:
-    """Add what the role's tasks registered, and `fenced`, whether the dead server was stopped."""
-    facts.update(done)
-    tried = [one for one in (done.get("stopped"), done.get("stopped_service")) if one and not one.get("skipped")]
-    if tried:
-        one = tried[0]
-        # A command, systemd and init scripts each say it in their own way.
-        stopped = one.get("rc") == 0 or one.get("state") == "stopped" or "stopped" in (one.get("status") or ())
-        status = "done" if stopped else "unreachable" if one.get("unreachable") else "not stopped"
-        facts["fenced"] = {"status": status, "detail": str(one.get("stderr") or one.get("msg") or "")[:200]}
-
-
 def recoveries(facts: LossFacts, name: t.Literal["previews", "previews_held", "held", "recovered"]) -> list[Recovery]:
     """The results of a loop over accounts, each with its `account`, by the name that the picture has for it.
 
@@ -168,12 +147,6 @@ def changed(entries: t.Iterable[ResultEntry]) -> bool:
     """Whether anything was done, by a report's results."""
     acts = ("done", "held", "restored", "released", "moved", "transferred")
     return any(one["status"] in acts for one in entries)
-
-
-def fencing(facts: LossFacts, server: str) -> list[ResultEntry]:
-    """The entry of a report's results for `fenced`."""
-    fenced = ran(facts.get("fenced"))
-    return [result_entry("fence", server, str(fenced["status"]), str(fenced.get("detail") or ""))] if fenced else []
 
 
 def removal(removed: Removal, server: str) -> list[ResultEntry]:

@@ -17,8 +17,9 @@ from . import cluster, comparison, loss, pods
 from .facts import BaseDecision, ClusterFacts, draft_of
 from .modules import CLUSTER_INFO, Ask, checked, ran
 from .results import Picture
+from .statefulset import HOLD, StatefulSet
 from .steps import StepRunner
-from .supervisors import HOLD, StatefulSet
+from .supervisors import Supervisor, supervisor_of
 from .variables import ClusterVariables
 
 # Clients can put a new stream on a server between its evacuation and its stop. After that many tries, they always do.
@@ -46,6 +47,8 @@ class MaintenanceFacts(ClusterFacts, total=False):
     asked: list[str]
     servers: list[str]
     confirm: list[str]
+    #: What the supervisor will do to each server.
+    effects: dict[str, str]
 
 
 Runner = StepRunner[MaintenanceVariables, MaintenanceDecision]
@@ -61,17 +64,20 @@ def confirmed(verb: str, facts: MaintenanceFacts) -> bool:
     return bool(given)
 
 
-def look(ask: Ask, own: MaintenanceVariables, facts: MaintenanceFacts, rights: list[tuple[str, str, str]]) -> None:
+def look(
+    ask: Ask, own: MaintenanceVariables, facts: MaintenanceFacts, rights: list[tuple[str, str, str]]
+) -> Supervisor:
     facts.update({"asked": list(dict.fromkeys(map(str, own["servers"] or ()))), "confirm": own["confirm"]})
     facts["accounts"] = [one["name"] for one in own["accounts"]]
-    if own.get("kubernetes"):
-        statefulset = StatefulSet(ask, own)
-        facts["kubernetes"] = statefulset.look()
-        statefulset.need_rights([*HOLD, *rights])
+    supervisor = supervisor_of(ask, own)
+    if isinstance(supervisor, StatefulSet):
+        facts["kubernetes"] = supervisor.look()
+        supervisor.need_rights([*HOLD, *rights])
     facts["cluster"] = checked(ask(CLUSTER_INFO, {"accounts": own["accounts"], "given_up": own["given_up"]}))
     cluster.need_picture(facts["cluster"])
     cluster.need_quorum(facts["cluster"])
     loss.need_store(ask, own)
+    return supervisor
 
 
 def need_whole(facts: MaintenanceFacts, off: t.Collection[str]) -> None:

@@ -45,6 +45,16 @@ class Written(Result, total=False):
     records: StoredRecords
 
 
+class ServerStore(Result, total=False):
+    """The result of runbook_server_store."""
+
+    store: str
+    target: str
+    fingerprint: str
+    content: str
+    next: int | None
+
+
 class Module(str, t.Generic[R]):
     """The name of a module. Its type says what the module returns."""
 
@@ -72,10 +82,14 @@ SITE_SWITCH = Module[results.Takeover]("jetstream_site_switch")
 SITE_SYNC = Module[results.SiteSync]("jetstream_site_sync")
 STREAM_RESTORE = Module[results.Restore]("jetstream_stream_restore")
 WRITE = Module[Written]("runbook_write")
+SERVER_STORE = Module[ServerStore]("runbook_server_store")
 COMMAND = Module[results.Command]("ansible.builtin.command")
+FILE = Module[Result]("ansible.builtin.file")
 FIND = Module[results.Find]("ansible.builtin.find")
+SERVICE = Module[Result]("ansible.builtin.service")
 SLURP = Module[results.Slurp]("ansible.builtin.slurp")
 STAT = Module[results.Stat]("ansible.builtin.stat")
+UNARCHIVE = Module[Result]("ansible.builtin.unarchive")
 
 
 class Ask(t.Protocol):

@@ -690,6 +690,7 @@ class FileState(t.TypedDict, total=False):
     isdir: bool
     readable: bool
     pw_name: str
+    lnk_target: str
 
 
 class Stat(Result, total=False):
@@ -715,11 +716,6 @@ class Slurp(Result, total=False):
 
 
 class Command(Result, total=False):
-    """A command, or a service that was stopped."""
-
     rc: int
     stdout: str
     stderr: str
-    state: str
-    status: t.Collection[str]
-    unreachable: bool

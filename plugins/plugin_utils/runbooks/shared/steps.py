@@ -15,12 +15,15 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices im
 from ..report import ResultEntry, result_entry, sentence_of
 from . import loss
 from .facts import BaseDecision, Recoveries
+from .hosts import HostError, UnreachableError
 from .modules import ACCOUNT_HOLD, CLUSTER_INFO, Ask, each_account, has_failed
 from .results import Picture, Rescue, Result
 from .supervisors import supervisor_of
 from .variables import ClusterVariables
 
 _PAUSE = 2.0
+#: The statuses of steps on a dead server that have failed without ending the run.
+NOT_STOPPED, NOT_STARTED, UNREACHABLE = "not stopped", "not started", "unreachable"
 #: Says what a picture still lacks; nothing when it is as wanted.
 Condition = t.Callable[[Picture], str]
 
@@ -48,21 +51,35 @@ class StepRunner(t.Generic[V_co, D_co]):
         self.done: Done = {"steps": []}
         self._say = say
 
-    def step(self, name: str, target: str, work: t.Callable[[], str]) -> None:
-        """Do one step. `work` returns its detail, or raises InputError."""
+    def step(self, name: str, target: str, work: t.Callable[[], str], *, tolerated: str = "") -> None:
+        """Do one step. `work` returns its detail, or raises InputError. `tolerated`: the status for a HostError."""
         self._say(f"{name} {target} ...")
         began, status, detail = time.monotonic(), "failed", ""
         try:
             detail, status = work(), "done"
+        except HostError as exc:
+            if not tolerated:
+                raise
+            detail, status = str(exc), UNREACHABLE if isinstance(exc, UnreachableError) else tolerated
         finally:
             took: Result = {"duration": round(time.monotonic() - began, 1)}
             self.done["steps"].append(result_entry(name, target, status, detail, took))
 
     def stop(self, server: str, *, dead: bool = False) -> None:
-        self.step("fence" if dead else "stop", server, lambda: self.supervisor.stop(server, dead=dead))
+        name, tolerated = ("fence", NOT_STOPPED) if dead else ("stop", "")
+        self.step(name, server, lambda: self.supervisor.stop(server, dead=dead), tolerated=tolerated)
 
-    def wipe(self, server: str) -> None:
-        self.step("wipe", server, lambda: self.supervisor.wipe(server))
+    def planned(self, step: str) -> list[str]:
+        """The objects of the plan's steps of one kind."""
+        return [one["object"] for one in self.decision["plan"] if one["step"] == step]
+
+    def fence(self) -> None:
+        """Take the plan's fence steps."""
+        for server in self.planned("fence"):
+            self.stop(server, dead=True)
+
+    def wipe(self, server: str, store: str = "") -> None:
+        self.step("wipe", server, lambda: self.supervisor.wipe(server, store))
 
     def start(self, server: str, *, dead: bool = False) -> None:
         self.step("start", server, lambda: self.supervisor.start(server, dead=dead))

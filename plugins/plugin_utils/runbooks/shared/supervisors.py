@@ -2,41 +2,23 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""What stops and starts the servers: the user's commands, or a StatefulSet through the collection kubernetes.core.
-
-A pod is held back with a finalizer, and then deleted. Its containers end, but its name stays taken, so the StatefulSet
-cannot start the next one. The StatefulSet itself is not changed: no rollout begins, and Helm or Argo CD undo nothing.
-"""
+"""What stops and starts the servers: Ansible on their inventory hosts, the user's commands, or a StatefulSet."""
 
 from __future__ import annotations
 
-import functools
-import time
 import typing as t
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
 
-from ..report import Json, sentence_of
-from . import commands, pods
-from .facts import Pod, PodSet
-from .modules import COMMAND, NO_MODULE, Ask, Module, ModuleError, has_failed
-from .results import Result
-from .variables import ClusterVariables, Kubernetes
+from . import cluster, commands
+from .facts import Preview
+from .hosts import HostedServer, HostError, hosted_server
+from .modules import COMMAND, Ask
+from .results import Picture, Server
+from .statefulset import StatefulSet
+from .variables import ClusterVariables
 
-# Seconds. The chart gives a pod 60 to end.
-_STOP, _PAUSE = 300.0, 1.0
-_READ = [("get", "apps", "statefulsets"), ("get", "", "pods"), ("list", "", "pods")]
-HOLD = [("patch", "", "pods"), ("delete", "", "pods")]
-WIPE = [("get", "", "persistentvolumeclaims"), ("delete", "", "persistentvolumeclaims")]
-SCALE = [("patch", "apps", "statefulsets/scale")]
-_WITHOUT = "Or leave out jetstream_kubernetes, and give jetstream_commands."
-
-
-class KubernetesResult(Result, total=False):
-    """Of the modules of kubernetes.core. The objects in it are as Kubernetes has them."""
-
-    result: Json
-    resources: list[Json]
+_FORM = "Give each command as a list of words, such as {n1: {stop: [docker, stop, n1]}}."
 
 
 class Supervisor(t.Protocol):
@@ -45,221 +27,105 @@ class Supervisor(t.Protocol):
     def can(self, verb: str, server: str) -> bool:
         """Whether there is a way to `stop`, `wipe` or `start` this server."""
 
+    def preview(self, verb: str, server: Server, picture: Picture) -> str:
+        """What that would do. Raises HostError if it would fail. It changes nothing."""
+
     def stop(self, server: str, *, dead: bool = False) -> str:
         """Stop the server, and keep it off. `dead`: a person has confirmed that it is off, so its host may be gone."""
 
-    def wipe(self, server: str) -> str:
-        """Give a stopped server an empty disk."""
+    def wipe(self, server: str, store: str) -> str:
+        """Give a stopped server an empty disk. `store`: the directory that it reported while it ran."""
 
     def start(self, server: str, *, dead: bool = False) -> str:
         """Let the server start. It does not wait for it."""
 
 
-class Commands:
-    """The commands of `jetstream_commands`. They run on the play's host."""
+class Machines:
+    """The supervisor outside of Kubernetes. For each verb, a server's command wins over its inventory host."""
 
     def __init__(self, ask: Ask, own: ClusterVariables) -> None:
         self._ask = ask
-        self._commands = own["commands"] or {}
-        self._wait_timeout = own["wait_timeout"]
+        self._own = own
 
     def can(self, verb: str, server: str) -> bool:
-        return bool((self._commands.get(server) or {}).get(verb))
+        return bool(self.command(verb, server) or self._hosted(verb, server))
 
-    def stop(self, server: str, *, dead: bool = False) -> str:
-        try:
-            return self.run("stop", server)
-        except InputError as exc:
-            if not dead or isinstance(exc, ModuleError):
-                raise
-            return "its command failed, and it does not answer"
+    def preview(self, verb: str, server: Server, picture: Picture) -> str:
+        hosted = self._hosted(verb, server["name"])
+        return hosted.preview(verb, server, picture) if hosted else f"runs its command {verb}"
 
-    def wipe(self, server: str) -> str:
-        return self.run("wipe", server)
+    def stop(self, server: str, *, dead: bool = False) -> str:  # noqa: ARG002 - a machine knows no difference
+        return self.run("stop", server)
 
-    def start(self, server: str, *, dead: bool = False) -> str:  # noqa: ARG002 - a command knows no difference
+    def wipe(self, server: str, store: str) -> str:
+        hosted = self._hosted("stop", server)
+        if hosted and hosted.is_running():
+            raise HostError(f"{server} was not wiped: its service is running. Find what starts it, and run this again.")
+        return self.run("wipe", server, store)
+
+    def start(self, server: str, *, dead: bool = False) -> str:  # noqa: ARG002 - a machine knows no difference
         return self.run("start", server)
 
-    def run(self, verb: str, server: str) -> str:
-        """Run any command of a server. Raises InputError."""
-        done = self._ask(COMMAND, commands.options_of(verb, self._commands[server][verb], self._wait_timeout))
-        if failure := commands.failure_of(verb, server, done, self._wait_timeout):
-            raise InputError(failure)
+    def run(self, verb: str, server: str, store: str = "") -> str:
+        """Run any operation that the server has, also `copy`. Raises HostError if it fails."""
+        if hosted := self._hosted(verb, server):
+            return hosted.run(verb, store)
+        seconds = self._own["wait_timeout"]
+        done = self._ask(COMMAND, commands.options_of(verb, self.command(verb, server), seconds))
+        if failure := commands.failure_of(verb, server, done, seconds):
+            raise HostError(failure)
         return ""
 
+    def command(self, verb: str, server: str) -> list[str]:
+        """The server's entry in `jetstream_commands`; empty if it has none."""
+        given = self._own["commands"] or {}
+        entry = (given.get(server) or {}) if isinstance(given, dict) else None
+        if not isinstance(entry, dict):
+            raise InputError(f"Nothing was touched: jetstream_commands has no {verb} of {server}. {_FORM}")
+        return entry.get(verb) or []
 
-class StatefulSet:
-    """The supervisor on Kubernetes. Servers are given by their names in NATS. Every method raises InputError."""
-
-    def __init__(self, ask: Ask, own: ClusterVariables) -> None:
-        pods.check(own["kubernetes"])
-        self._ask = ask
-        self._given = own["kubernetes"]
-        self._finalizer = f"{pods.HELD}{own['verb']}"
-
-    @functools.cached_property
-    def _set(self) -> PodSet:
-        name, namespace = self._given["statefulset"], self._given["namespace"]
-        try:
-            found = self._read("StatefulSet", api_version="apps/v1", name=name)
-        except InputError:
-            # The module's sentence about a missing right is a page of HTTP headers.
-            self.need_rights([])
-            raise
-        if not found:
-            raise InputError(
-                f"There is no StatefulSet {name} in the namespace {namespace}. Correct jetstream_kubernetes. This lists"
-                " them: kubectl get statefulsets --all-namespaces"
-            )
-        return pods.of_statefulset(found[0])
-
-    def look(self) -> PodSet:
-        """The StatefulSet as in `pods.of_statefulset`, with `pods` by the names of their servers."""
-        own, now = f"{self._set['statefulset']}-", time.time()
-        found = {one["metadata"]["name"]: one for one in self._read("Pod", label_selectors=self._set["selector"])}
-        mine = {name: one for name, one in found.items() if name.removeprefix(own).isdigit()}
-        return {**self._set, "pods": {self._set["prefix"] + name: pods.of_pod(one, now) for name, one in mine.items()}}
-
-    def need_rights(self, rights: t.Iterable[tuple[str, str, str]]) -> None:
-        """Ask Kubernetes before anything is touched: a run that may stop a pod but not release it does harm."""
-        wanted = [*_READ, *rights]
-        reviews = [_review(self._given, *one) for one in wanted]
-        answers = self._module("k8s", "ask for the rights", {"definition": reviews}, real=True)["result"]["results"]
-        lacking = [
-            f"{one[0]} {one[2]}" for one, answer in zip(wanted, answers) if not answer["result"]["status"]["allowed"]
-        ]
-        if lacking:
-            raise InputError(
-                f"Nothing was touched: this user of Kubernetes may not {', '.join(lacking)} in"
-                f" {self._given['namespace']}. Give it the role in examples/kubernetes/repair-rights.yml."
-            )
-
-    def can(self, verb: str, server: str) -> bool:
-        return server in self._set["servers"] and (verb != "wipe" or bool(self._set["claim"]))
-
-    def stop(self, server: str, *, dead: bool = False) -> str:
-        name, deadline = pods.pod_name(self._set, server), time.monotonic() + _STOP
-        while True:
-            pod = self._pod(name)
-            if not self.can("start", server):
-                return f"the StatefulSet does not start {name} any more"
-            if pod and not pod["ending"]:
-                pod = self._hold(name)
-            if pod and pod["held_by"] and (pod["stopped"] or dead):
-                return f"the pod {name} is held back"
-            # A pod that is being deleted takes no finalizer. If its node is gone, it stays without one.
-            if pod and pod["stuck"] and dead:
-                return f"the pod {name} is stuck on its node"
-            if time.monotonic() > deadline:
-                raise InputError(
-                    f"The pod {name} has not ended within {_STOP:g} s. Its disk was not touched. See whether its node"
-                    f" is up: kubectl -n {self._set['namespace']} describe pod {name}. Then run this again."
-                )
-            time.sleep(_PAUSE)
-
-    def wipe(self, server: str) -> str:
-        """Kubernetes keeps the claim until the pod is released. Then the StatefulSet makes a new one."""
-        name = pods.claim_name(self._set, server)
-        self._module("k8s", f"delete the claim {name}", self._named("PersistentVolumeClaim", name, state="absent"))
-        return f"the claim {name} is deleted"
-
-    def start(self, server: str, *, dead: bool = False) -> str:
-        name = pods.pod_name(self._set, server)
-        pod = self._pod(name)
-        forced = bool(dead and pod and pod["ending"] and not pod["stopped"])
-        if pod and forced:
-            self._delete(name, pod["uid"], gracePeriodSeconds=0)
-        if pod and pod["held_by"]:
-            ours = [f"{pods.HELD}{one}" for one in pod["held_by"]]
-            self._patch(name, "release", {"$deleteFromPrimitiveList/finalizers": ours})
-        return f"the pod {name} is released{' by force: its node did not answer' if forced else ''}"
-
-    def disk(self, server: str) -> str:
-        """The id of the server's claim; empty if there is none."""
-        found = self._read("PersistentVolumeClaim", name=pods.claim_name(self._set, server))
-        return str(found[0]["metadata"]["uid"]) if found else ""
-
-    def scale(self, replicas: int) -> str:
-        """Set the number of pods."""
-        name = self._set["statefulset"]
-        options = self._named("StatefulSet", name, api_version="apps/v1", replicas=replicas, wait=False)
-        self._module("k8s_scale", f"scale {name}", options)
-        return f"{replicas} pods"
-
-    def _hold(self, name: str) -> Pod | None:
-        raw = self._patch(name, "hold back", {"finalizers": [self._finalizer]})
-        if not raw:
-            return None
-        self._delete(name, raw["metadata"]["uid"])
-        return {**pods.of_pod(raw, time.time()), "ending": True}
-
-    def _patch(self, name: str, what: str, metadata: Json) -> Json:
-        options = self._named("Pod", name, state="patched", merge_type="strategic-merge")
-        return dict(
-            self._module("k8s", f"{what} the pod {name}", {**options, "definition": {"metadata": metadata}})["result"]
-        )
-
-    def _delete(self, name: str, uid: str, **more: int) -> None:
-        options = self._named("Pod", name, state="absent", delete_options={"preconditions": {"uid": uid}, **more})
-        self._module("k8s", f"delete the pod {name}", options)
-
-    def _pod(self, name: str) -> Pod | None:
-        found = self._read("Pod", name=name)
-        return pods.of_pod(found[0], time.time()) if found else None
-
-    def _named(self, kind: str, name: str, **more: t.Any) -> Json:
-        return {"kind": kind, "name": name, "namespace": self._given["namespace"], **more}
-
-    def _read(self, kind: str, **which: t.Any) -> list[Json]:
-        options = {"kind": kind, "namespace": self._given["namespace"], **which}
-        return list(self._module("k8s_info", f"read a {kind}", options)["resources"])
-
-    def _module(self, module: str, what: str, options: Json, *, real: bool = False) -> KubernetesResult:
-        login = {key: self._given.get(key) for key in ("kubeconfig", "context")}
-        found = self._ask(Module[KubernetesResult](f"kubernetes.core.{module}"), {**login, **options}, real=real)
-        if found.get("error") == NO_MODULE:
-            raise InputError(
-                "jetstream_kubernetes needs the collection kubernetes.core, which is not installed. Install it with"
-                " ansible-galaxy collection install kubernetes.core, and its library with pip install kubernetes."
-                f" {_WITHOUT}"
-            )
-        if has_failed(found):
-            raise InputError(
-                f"Could not {what} in the Kubernetes namespace {self._given['namespace']}:"
-                f" {sentence_of(found)[:400].rstrip('.')}. docs/setup.md says what the play's host needs."
-            )
-        return found
-
-
-def _review(given: Kubernetes, verb: str, group: str, resource: str) -> Json:
-    kind, _slash, part = resource.partition("/")
-    asked = {"namespace": given["namespace"], "verb": verb, "group": group, "resource": kind, "subresource": part}
-    asked["name"] = given["statefulset"] if kind == "statefulsets" else ""
-    return {
-        "apiVersion": "authorization.k8s.io/v1",
-        "kind": "SelfSubjectAccessReview",
-        "spec": {"resourceAttributes": asked},
-    }
+    def _hosted(self, verb: str, server: str) -> HostedServer | None:
+        return None if self.command(verb, server) else hosted_server(self._own, server)
 
 
 def supervisor_of(ask: Ask, own: ClusterVariables) -> Supervisor:
-    """The StatefulSet if the inventory names one, else the commands."""
-    return StatefulSet(ask, own) if own.get("kubernetes") else Commands(ask, own)
+    """The StatefulSet if the inventory names one. But salvage removes its server, and would never release the pod."""
+    return StatefulSet(ask, own) if own.get("kubernetes") and own["verb"] != "salvage" else Machines(ask, own)
 
 
-def need_commands(own: ClusterVariables, servers: t.Iterable[str], *verbs: str) -> None:
-    """Raise InputError unless each server has these commands, or a StatefulSet runs it."""
-    if own.get("kubernetes"):
+def previews(supervisor: Supervisor, verb: str, picture: Picture, servers: t.Iterable[str]) -> dict[str, Preview]:
+    """What the verb would do to each of the servers that has it, or why it would fail."""
+
+    def of(name: str) -> Preview:
+        server: Server = {**cluster.server_of(picture, name), "name": name}
+        try:
+            return {"effect": supervisor.preview(verb, server, picture), "problem": ""}
+        except HostError as exc:
+            return {"effect": "", "problem": str(exc)}
+
+    return {name: of(name) for name in servers if supervisor.can(verb, name)}
+
+
+def need_verbs(supervisor: Supervisor, servers: t.Iterable[str], *verbs: str) -> None:
+    """Raise InputError unless each server has a host or well-formed commands for these verbs, or is a pod."""
+    if not isinstance(supervisor, Machines):
         return
-    given = own["commands"] if isinstance(own["commands"], dict) else {}
-    lacking = [f"{verb} of {name}" for name in servers for verb in verbs if not _words(given.get(name), verb)]
+    lacking = [
+        f"{verb} of {name}"
+        for name in servers
+        for verb in verbs
+        if not (supervisor.can(verb, name) and isinstance(supervisor.command(verb, name), list))
+    ]
     if lacking:
         raise InputError(
-            f"Nothing was touched: jetstream_commands has no {', '.join(lacking)}. Give each as a list of words, such"
-            " as {n1: {stop: [ssh, n1, sudo, systemctl, stop, nats-server]}}. On Kubernetes, set jetstream_kubernetes"
-            " instead."
+            f"Nothing was touched: jetstream_commands has no {', '.join(lacking)}. {_FORM} Or add each server to the"
+            " inventory, under its name or with jetstream_server_name. On Kubernetes, set jetstream_kubernetes."
         )
 
 
-def _words(commands: t.Any, verb: str) -> bool:
-    return isinstance(commands, dict) and isinstance(commands.get(verb), list) and bool(commands[verb])
+def preflight(supervisor: Supervisor, server: Server, picture: Picture, *verbs: str) -> str:
+    """What these verbs will do to a server. Raises InputError if one of them would fail."""
+    try:
+        return "; ".join(filter(None, [supervisor.preview(verb, server, picture) for verb in verbs]))
+    except HostError as exc:
+        raise InputError(f"Nothing was touched. {exc}") from None

@@ -13,6 +13,9 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.connection
 
 from ..report import Json
 
+if t.TYPE_CHECKING:
+    from .hosts import Host
+
 
 class Account(t.TypedDict, total=False):
     """An account also has connection options, which only modules read."""
@@ -49,7 +52,7 @@ class BaseVariables(t.TypedDict, total=False):
     #: The actions add these.
     verb: str
     kubernetes: Kubernetes
-    hosts: list[str]
+    check_mode: bool
     run: str
 
 
@@ -60,8 +63,11 @@ class ClusterVariables(BaseVariables, total=False):
     last_picture: str
     placement: Json
     wait_timeout: float
-    #: By server, and then by stop, wipe, start or fetch.
+    #: By server, and then by stop, wipe, start, copy or fetch.
     commands: dict[str, dict[str, list[str]]]
+    service: str
+    #: The actions add this. It finds the inventory host of a server.
+    hosts: t.Callable[[str], Host | None]
 
 
 def check_connection(options: t.Any, name: str) -> Json:

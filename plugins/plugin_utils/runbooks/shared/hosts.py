@@ -1,0 +1,140 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Stops, starts, copies and wipes the servers that are inventory hosts, through Ansible."""
+
+from __future__ import annotations
+
+import typing as t
+
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
+
+from ..report import Json, sentence_of
+from .commands import timeout_of
+from .modules import SERVER_STORE, SERVICE, Module, R, ServerStore, has_failed
+from .results import Picture, Result, Server
+from .variables import ClusterVariables
+
+_SERVICE = "nats-server"
+# Machines behind one address differ in one of these.
+_LOGIN = ("ansible_port", "ansible_ssh_port", "ansible_user", "ansible_ssh_common_args")
+
+
+class HostError(InputError):
+    """An operation on a server's machine has failed, or would fail. The repair of a dead server can do without it."""
+
+
+class UnreachableError(HostError):
+    """Ansible cannot connect to the host."""
+
+
+class Host(t.Protocol):
+    """An inventory host. Both methods raise HostError."""
+
+    name: str
+
+    def variable(self, name: str) -> str:
+        """The value that a variable has for this host; empty if it has none."""
+
+    def run(self, module: Module[R], options: Json, seconds: float, *, check: bool = False, no_log: bool = False) -> R:
+        """Run a module there, and return its result, also if the module failed."""
+
+
+class HostedServer:
+    """A server that runs as a service of an inventory host. Every method raises HostError."""
+
+    def __init__(self, server: str, host: Host, own: ClusterVariables) -> None:
+        self.host = host
+        self._server = server
+        self._own = own
+
+    @property
+    def _service(self) -> str:
+        of_role = self._own.get("service") or _SERVICE
+        return of_role if of_role != _SERVICE else self.host.variable("jetstream_service") or _SERVICE
+
+    @property
+    def location(self) -> tuple[str, ...]:
+        """The address, the login and the service."""
+        variable = self.host.variable
+        local = variable("ansible_connection").rpartition(".")[2] == "local"
+        address = "the controller" if local else variable("ansible_host") or self.host.name
+        return address, *map(variable, _LOGIN), self._service
+
+    def preview(self, verb: str, server: Server, picture: Picture) -> str:
+        """What `run` would do."""
+        if verb in ("wipe", "copy"):
+            store = self._change_store(verb, server.get("store_dir") or "", check=True)["store"]
+            return f"{'moves' if verb == 'wipe' else 'copies'} {self.host.name}:{store} aside"
+        if self.is_running():
+            self._need_own_service(picture)
+        elif server.get("alive"):
+            raise HostError(
+                f"{self._server} responds, but the service {self._service} is not running on {self.host.name}. Check"
+                " jetstream_service and ansible_host."
+            )
+        effect = "stops and disables" if verb == "stop" else "starts and enables"
+        return f"{effect} {self._service} on {self.host.name}"
+
+    def run(self, verb: str, store: str = "") -> str:
+        """Stop, start, wipe or copy it. `store`: the directory that the server has reported."""
+        if verb in ("wipe", "copy"):
+            target = self._change_store(verb, store)["target"]
+            return f"the data is kept in {self.host.name}:{target}" if target else "its store is empty already"
+        # Disabled, it stays off after a reboot too.
+        state, boot = ("started", "enabled") if verb == "start" else ("stopped", "disabled")
+        self._change_service({"state": state, "enabled": verb == "start"})
+        return f"{self._service} on {self.host.name} is {state} and {boot}"
+
+    def is_running(self) -> bool:
+        """Whether the service runs."""
+        return self._change_service({"state": "stopped"}, check=True)["changed"]
+
+    def read(self, first: int | None = None) -> ServerStore:
+        """The fingerprint of the store, and with `first` a part of its files."""
+        options = {"operation": "read", "store_dir": self.host.variable("jetstream_store_dir"), "first": first}
+        # -vvv would print the messages.
+        done = self.host.run(SERVER_STORE, options, self._timeout("fetch"), no_log=first is not None)
+        return self._checked(done, f"read the store of {self._server}", "")
+
+    def _need_own_service(self, picture: Picture) -> None:
+        """Raise InputError if the inventory leads to the service of another, live server."""
+        for name in (one["name"] for one in picture["servers"] if one["alive"] and one["name"] != self._server):
+            other = hosted_server(self._own, name)
+            if other and other.location == self.location:
+                raise InputError(
+                    f"Nothing was touched: the inventory gives {self._server} and {name} the same service,"
+                    f" {self._service} on {self.location[0]}. Correct ansible_host, ansible_connection or"
+                    " jetstream_service."
+                )
+
+    def _change_service(self, state: Json, *, check: bool = False) -> Result:
+        done = self.host.run(SERVICE, {"name": self._service, **state}, self._timeout("stop"), check=check)
+        remedy = "Check jetstream_service, and that the login can become root."
+        return self._checked(done, f"control the service {self._service}", remedy)
+
+    def _change_store(self, verb: str, reported: str, *, check: bool = False) -> ServerStore:
+        if not reported:
+            raise HostError(f"{self._server} has not confirmed its store directory. Start it, and run this again.")
+        options = {"operation": verb, "store_dir": self.host.variable("jetstream_store_dir"), "reported": reported}
+        done = self.host.run(SERVER_STORE, options, self._timeout("wipe" if check else verb), check=check)
+        remedy = f"Or give it a {verb} command in jetstream_commands."
+        return self._checked(done, f"{verb} the store of {self._server}", remedy)
+
+    def _timeout(self, verb: str) -> float:
+        return timeout_of(verb, self._own["wait_timeout"])
+
+    def _checked(self, result: R, what: str, remedy: str) -> R:
+        if not has_failed(result):
+            return result
+        cause = " ".join(sentence_of(result).split()).rstrip(".: ")
+        if result.get("error") == "host_unreachable":
+            raise UnreachableError(f"{cause}.")
+        raise HostError(f"Cannot {what} on the host {self.host.name}: {cause}. {remedy}".strip())
+
+
+def hosted_server(own: ClusterVariables, server: str) -> HostedServer | None:
+    """The server on its inventory host, if it has one. The inventory plugin also lists pods, which do not count."""
+    host = None if own.get("kubernetes") else own["hosts"](server)
+    return HostedServer(server, host, own) if host else None

@@ -1,0 +1,166 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Repairs of servers that are inventory hosts. systemd, the hosts' files and a plain client judge them."""
+
+import os
+
+import pytest
+
+from integration import maintenance
+from integration.cluster import kit
+from integration.runbook import Runbooks
+from integration.runbooks.test_role_quorum_loss import back_up, stocked
+from servers import Options
+from servers.hosted import STORE_DIR, HostedCluster
+
+pytestmark = pytest.mark.timeout(1200)
+RUNNING, FENCED = ["active", "enabled"], ["inactive", "disabled"]
+N2 = {"replace_disks_servers": ["n2"], "replace_disks_confirm": ["n2"]}
+LOST = {"node_loss_server": "n2", "node_loss_disk": "lost"}
+
+
+def hosted(size=3, version="2.15.3"):
+    return HostedCluster(Options(version=version), size=size, tags=kit.tags(size))
+
+
+def statuses(ran, step):
+    return {one["object"]: one["status"] for one in ran.report["results"] if one["step"] == step}
+
+
+def files(directory):
+    return {path.relative_to(directory): path.read_bytes() for path in directory.rglob("*") if path.is_file()}
+
+
+def test_a_wrong_inventory_is_refused_before_any_stop(tmp_path):
+    with hosted() as cluster:
+        pids, n2 = [node.pid for node in cluster.nodes], cluster.node("n2")
+        n2.machine.run("mkdir", "-p", "/srv/other/jetstream/APP")
+        n2.machine.write("/etc/systemd/system/idle.service", "[Service]\nExecStart=/bin/true\n")
+        for wrong, message in [
+            ({"jetstream_store_dir": "/srv/other"}, f"the server reports its store at {STORE_DIR}/jetstream"),
+            ({"jetstream_service": "nats"}, "Cannot control the service nats on the host n2"),
+            ({"jetstream_service": "idle"}, "n2 responds, but the service idle is not running"),
+            ({"jetstream_service": "{{ missing }}"}, "'missing' is undefined"),
+            ({"ansible_become": False}, "Cannot wipe the store of n2"),
+            ({"ansible_user": "stranger"}, "The host n2 is unreachable"),
+            (cluster.hosts()["n1"], "gives n2 and n1 the same service"),
+        ]:
+            runbooks = Runbooks(cluster, tmp_path)
+            runbooks.hosts["n2"].update(wrong)
+            ran = runbooks.run("replace_disks", **N2)
+            assert (ran.code, ran.report["outcome"]) == (2, "refused"), ran.output
+            assert message in ran.report["sentence"]
+        assert [node.pid for node in cluster.nodes] == pids
+        assert os.listdir(n2.store) == ["jetstream"]
+
+
+def test_a_run_that_is_killed_after_the_stop_resumes(apps, tmp_path):
+    with hosted(version="2.12.15") as cluster:
+        app, n2, runbooks = kit.client(apps, cluster), cluster.node("n2"), Runbooks(cluster, tmp_path)
+        maintenance.stock(cluster, app, "n2")
+        runbooks.hosts = {"second.example.net": {**n2.machine.variables, "jetstream_server_name": "n2"}}
+        maintenance.kill_when(runbooks.start("replace_disks", **N2), lambda: not n2.running, "the stop")
+        before = files(n2.store / "jetstream")
+        done = runbooks.run("replace_disks", **N2)
+        assert (done.code, done.report["outcome"], n2.service()) == (0, "done", RUNNING), done.output
+        (kept,) = n2.store.glob("jetstream.wiped-*")
+        assert files(kept) == before != {}
+        maintenance.assert_whole(cluster, app)
+
+
+def test_a_store_that_is_a_small_file_system(apps, tmp_path):
+    with hosted() as cluster:
+        n2, runbooks, store = cluster.node("n2"), Runbooks(cluster, tmp_path), f"{STORE_DIR}/jetstream"
+        n2.stop()
+        n2.machine.run(
+            "sh", "-ec", f"cp -a {store} /srv/old; mount -t tmpfs -o size=1G disk {store}; cp -aT /srv/old {store}"
+        )
+        n2.start()
+        app = kit.client(apps, cluster)
+        maintenance.stock(cluster, app, "n2")
+        n2.machine.run("truncate", "-s", "900M", f"{store}/large")
+        refused = runbooks.run("replace_disks", **N2)
+        assert (refused.report["outcome"], n2.service()) == ("refused", RUNNING), refused.output
+        assert "The data would be on disk twice" in refused.report["sentence"]
+        n2.machine.run("truncate", "-s", "1", f"{store}/large")
+        done = runbooks.run("replace_disks", **N2)
+        assert (done.code, done.report["outcome"]) == (0, "done"), done.output
+        assert n2.machine.run("find", store, "-name", "large").stdout.startswith(f"{store}/jetstream.wiped-")
+        maintenance.assert_whole(cluster, app)
+
+
+def test_a_fence_that_cannot_work_is_named_before_and_after(apps, tmp_path):
+    with hosted(4) as cluster:
+        app, n2, runbooks = stocked(cluster, apps, "n2"), cluster.node("n2"), Runbooks(cluster, tmp_path)
+        back_up(cluster, runbooks)
+        n2.kill()
+        runbooks.hosts["n2"]["jetstream_service"] = "nats"
+        planned = runbooks.run("node_loss", "--check", **LOST)
+        assert "n2 cannot be fenced. Cannot control the service nats" in planned.report["sentence"], planned.output
+        done = runbooks.run("node_loss", **LOST, node_loss_confirm_dead="n2")
+        print(planned.output, done.output)
+        assert (done.code, statuses(done, "fence")) == (0, {"n2": "not stopped"}), done.output
+        assert "n2 was not fenced" in done.report["sentence"]
+        assert (n2.service(), app.lost("ONE")) == (["inactive", "enabled"], [])
+
+
+def test_a_server_with_an_intact_disk_is_started(apps, tmp_path):
+    with hosted(4) as cluster:
+        app, n2 = stocked(cluster, apps, "n2"), cluster.node("n2")
+        n2.kill()
+        done = Runbooks(cluster, tmp_path).run("node_loss", node_loss_server="n2", node_loss_confirm_dead="n2")
+        assert (done.code, statuses(done, "start"), n2.service()) == (0, {"n2": "done"}, RUNNING), done.output
+        assert app.lost("ONE") == []
+
+
+@pytest.mark.parametrize(
+    ("version", "step", "expected", "service"),
+    [
+        ("2.15.3", "fence", {"n2": "done", "n3": "unreachable"}, FENCED),
+        ("2.14.10", "start", {"n2": "done", "n3": "done"}, RUNNING),
+    ],
+    ids=["rescue", "restart"],
+)
+def test_quorum_loss(apps, tmp_path, version, step, expected, service):
+    with hosted(version=version) as cluster:
+        app, runbooks, (n1, n2, n3) = stocked(cluster, apps, "n2"), Runbooks(cluster, tmp_path), cluster.nodes
+        back_up(cluster, runbooks)
+        n2.kill()
+        n3.kill()
+        if step == "fence":
+            n3.machine.power_off()
+        done = runbooks.run("quorum_loss", quorum_loss_dead=["n2", "n3"], quorum_loss_confirm_dead=["n2", "n3"])
+        print(done.output)
+        assert (done.code, statuses(done, step), n2.service()) == (0, expected, service), done.output
+        (copy,) = n1.store.glob("jetstream.copy-*")
+        block = "APP/streams/MINE/msgs/1.blk"
+        assert (copy / block).read_bytes() == (n1.store / "jetstream" / block).read_bytes()
+        assert (copy / block).stat().st_uid == n1.store.stat().st_uid != 0
+        assert app.lost("A") == app.lost("MINE") == app.lost("ONE") == []
+
+
+def test_salvage_fetches_the_store(apps, tmp_path):
+    with hosted(4, "2.12.15") as cluster:
+        app, n2, fetched = stocked(cluster, apps, "n2"), cluster.node("n2"), tmp_path / "n2"
+        runbooks = Runbooks(cluster, tmp_path, jetstream_server_binary=str(n2.program))
+        n2.kill()
+        own = {"salvage_server": "n2", "salvage_store": str(fetched)}
+        checked = runbooks.run("salvage", "--check", **own)
+        assert [one["step"] for one in checked.report["plan"]] == ["fence", "fetch", "remove", "restore"], (
+            checked.output
+        )
+        assert not fetched.exists()
+        assert runbooks.run("salvage", **own).report["outcome"] == "planned"
+        # The plan's copy is outdated now, and the next one takes two parts.
+        for number in range(6):
+            (n2.store / "jetstream" / f"{number}.blk").write_bytes(os.urandom(8 << 20))
+        original = files(n2.store / "jetstream")
+        done = runbooks.run("salvage", "-vvv", **own, salvage_confirm_dead="n2")
+        assert (done.code, done.report["lost"], n2.service()) == (0, [], FENCED), done.output
+        assert len(done.output) < 4 << 20
+        assert app.lost("ONE") == []
+        n2.wipe()
+        assert runbooks.run("salvage", **own, salvage_confirm_dead="n2").report["outcome"] == "nothing_to_do"
+        assert files(fetched / "jetstream") == original
