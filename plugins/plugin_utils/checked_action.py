@@ -12,6 +12,7 @@ import typing as t
 
 from ansible.errors import AnsibleConnectionFailure, AnsibleError
 from ansible_collections.natsops.jetstream.plugins.plugin_utils import evidence, relative_paths
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.delegation import is_local
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.installed import Json, ModuleAction
 
 
@@ -25,7 +26,7 @@ class CheckedAction(ModuleAction):
 
     def run(self, tmp: t.Any = None, task_vars: t.Any = None) -> Json:
         """Begin the task."""
-        local = self._connection.transport.rpartition("_")[2] == "local"  # Mitogen's is mitogen_local
+        local = is_local(self._connection.transport)
         self.from_user_directory = local and relative_paths.is_own_playbook(task_vars or {})
         if self.from_user_directory:
             # Ansible starts local modules there. This covers commands, and paths in the environment.

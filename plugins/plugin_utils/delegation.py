@@ -45,8 +45,9 @@ class Delegation:
         # The play's settings are for the managed node: `connection: local`, the repository's owner, a NATS login.
         self.task.delegate_to, self.task.environment, self.task.module_defaults = None, [], []
         self.task.become, self.task.become_user = True, "root"
-        if str(task.connection).rpartition(".")[2] == "local":
-            self.task.connection = constants.DEFAULT_TRANSPORT
+        # Not the task's: Ansible has replaced that with the connection of the managed node.
+        of_play = self.templar.template(task.get_play().connection)
+        self.task.connection = "ssh" if is_local(of_play) else of_play
 
     def value(self, name: str, default: t.Any = None) -> t.Any:
         """A variable of the host."""
@@ -76,6 +77,11 @@ class Delegation:
             names = constants.config.get_plugin_vars(kind, plugin._load_name)  # noqa: SLF001 - the key of its options
             plugin.set_options(keywords, {name: self.value(name) for name in names if name in self.variables})
         return connection, context
+
+
+def is_local(connection: str) -> bool:
+    """Whether a connection plugin runs modules on the controller. Mitogen's is `mitogen_local`."""
+    return connection.replace("_", ".").rpartition(".")[2] == "local"
 
 
 def _load(plugins: t.Any, name: str, *arguments: t.Any, **named: t.Any) -> t.Any:

@@ -253,6 +253,6 @@ def test_a_runbook_fences_a_host_of_this_inventory(server_version: str, tmp_path
         scene = Scene(cluster, cluster.nodes[0], tmp_path)
         kit.not_leader(cluster, "n3")
         cluster.node("n3").kill()
-        own = {"node_loss_server": "n3", "node_loss_disk": "lost"}
+        own = {"node_loss_server": "n3", "node_loss_disk": "lost", "ansible_host": "127.0.0.1", "ansible_port": 1}
         ran = Runbooks(cluster, tmp_path).run("node_loss", "-i", str(scene.write()), **own)
     assert ("fence", "n3") in [(one["step"], one["object"]) for one in ran.report["plan"]], ran.output

@@ -22,7 +22,7 @@ LOST = {"node_loss_server": "n2", "node_loss_disk": "lost"}
 
 
 def hosted(size=3, version="2.15.3"):
-    return HostedCluster(Options(version=version), size=size, tags=kit.tags(size))
+    return HostedCluster(Options(version=version, tags=kit.tags(size)), size=size)
 
 
 def statuses(ran, step):

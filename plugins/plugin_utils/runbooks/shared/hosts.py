@@ -9,6 +9,7 @@ from __future__ import annotations
 import typing as t
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.delegation import is_local
 
 from ..report import Json, sentence_of
 from .commands import timeout_of
@@ -58,7 +59,7 @@ class HostedServer:
     def location(self) -> tuple[str, ...]:
         """The address, the login and the service."""
         variable = self.host.variable
-        local = variable("ansible_connection").rpartition(".")[2] == "local"
+        local = is_local(variable("ansible_connection"))
         address = "the controller" if local else variable("ansible_host") or self.host.name
         return address, *map(variable, _LOGIN), self._service
 

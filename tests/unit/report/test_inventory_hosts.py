@@ -1,0 +1,90 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""What the repairs decide if servers are inventory hosts. tests/integration/hosts has the real ones."""
+
+import time
+
+import pytest
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.delegation import Overdue, time_limit
+
+from unit.report.clusters import picture
+from unit.report.playing import failure, play, steps, take_steps
+from unit.report.test_repair_steps import LAST, LOST, STOPPED, WHOLE, host_with
+
+pytestmark = pytest.mark.usefixtures("pauses")
+REPORTING = {**WHOLE, "servers": [{**one, "store_dir": "/d/jetstream"} for one in WHOLE["servers"]]}
+NO_SERVICE = failure("Could not find the requested service nats-server: host")
+
+
+class Machine:
+    """Gives every module the same result, and records the changes."""
+
+    def __init__(self, name, result=None, **variables):
+        self.name, self.variables, self.changes = name, variables, []
+        self.result = result or {"changed": True, "store": "/d/jetstream", "target": "/d/aside"}
+
+    def variable(self, name):
+        return self.variables.get(name, "")
+
+    def run(self, _module, options, _seconds, *, check=False):
+        self.changes += [] if check else [options]
+        return self.result
+
+
+def inventory(*machines):
+    return {"hosts": {one.name: one for one in machines}.get}
+
+
+def test_a_command_replaces_one_operation():
+    own = {**inventory(Machine("n3", jetstream_service="nats")), "commands": {"n3": {"wipe": ["true"]}}}
+    report = play("replace_disks", host_with(WHOLE), servers=["n3"], **own)
+    assert (
+        report["plan"][0]["effect"]
+        == "stops and disables nats on n3; runs its command wipe; starts and enables nats on n3"
+    )
+
+
+def test_the_inventory_alone_does_not_allow_a_wipe():
+    report = play("replace_disks", host_with(WHOLE), **LAST, **inventory(Machine("n3", jetstream_store_dir="/d")))
+    assert report["outcome"] == "refused"
+    assert "n3 has not confirmed its store directory" in report["sentence"]
+
+
+def test_a_service_that_runs_again_is_not_wiped():
+    n3 = Machine("n3")
+    _taken, failed = take_steps("replace_disks", host_with(*[REPORTING] * 3, STOPPED), **LAST, **inventory(n3))
+    assert "n3 was not wiped: its service is running" in failed
+    assert n3.changes == [{"name": "nats-server", "state": "stopped", "enabled": False}]
+
+
+def test_only_a_dead_server_leaves_without_a_stop():
+    own = {"servers": ["n3"], **inventory(Machine("n3", NO_SERVICE))}
+    assert play("scale_down", host_with(WHOLE), **own)["outcome"] == "refused"
+    report = play("scale_down", host_with(STOPPED), **own)
+    assert report["outcome"] == "planned"
+    assert "CANNOT BE FENCED" in steps(report, "plan")[0]
+    assert "n3 cannot be fenced. Cannot control the service nats-server" in report["sentence"]
+
+
+def test_a_fence_never_stops_the_survivor():
+    machines = [Machine(name, ansible_connection="local") for name in ("n1", "n2", "n3")]
+    report = play("quorum_loss", host_with(picture(dead=["n2", "n3"])), **LOST, **inventory(*machines))
+    assert report["outcome"] == "refused"
+    assert "gives n2 and n1 the same service, nats-server on the controller" in report["sentence"]
+
+
+def test_without_working_hosts_quorum_loss_prints_the_steps():
+    machines = [Machine(name, NO_SERVICE) for name in ("n1", "n2", "n3")]
+    report = play(
+        "quorum_loss", host_with(picture(dead=["n2", "n3"], version="2.12.15")), **LOST, **inventory(*machines)
+    )
+    assert report["details"]["action"] == "manual"
+    assert "The store of n1 is not copied" in report["warnings"][0]
+    assert "You have to start n2. Cannot control" in " ".join(report["warnings"])
+
+
+def test_a_call_on_a_host_has_a_time_limit():
+    with pytest.raises(Overdue), time_limit(0.01):
+        time.sleep(600)
