@@ -17,6 +17,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.files impo
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import shown
 from ansible_collections.natsops.jetstream.plugins.module_utils._render.report import last, markdown, terminal
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.aside import taken_back
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.backup_host import notified
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.evidence import is_fatal
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import engine, failures
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.action import RunbookAction
@@ -151,14 +152,16 @@ class ActionModule(RunbookAction):
     def _notify(self, report: Report, stem: str, task_vars: Json) -> Json:
         """Send the report to people. If the host cannot, the controller does."""
         options = self._task.args.get("notify")
-        if not options:
+        failed = report["outcome"] in ("refused", "failed")
+        if not options or (failed and notified.recently()):
             return {}
         if not isinstance(options, t.Mapping):
             return _no_dictionary("jetstream_notifications")
         content = {**report, "streams": [], "details": {}, "warning_details": []}
         done = self._module("jetstream_notify", {**options, "about": f"{stem}.json" if stem else content}, task_vars)
         judged = _judged(done, "The report was not sent")
-        undelivered = done.get("warnings") and not done.get("sent") and self._connection.transport != "local"
+        sent = done.get("sent")
+        undelivered = done.get("warnings") and not sent and self._connection.transport != "local"
         if done.get("failed") or undelivered:
             # It imports the libraries for HTTP and mail, which a run seldom needs.
             from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import (  # noqa: PLC0415
@@ -166,7 +169,10 @@ class ActionModule(RunbookAction):
             )
 
             failures.fail(t.cast("Report", content), [judged["msg"]] if judged["fatal"] else [])
-            judged["warnings"] += notifications.send_from_controller({**plain(options), "about": content})
+            sent, warnings = notifications.send({**plain(options), "about": content})
+            judged["warnings"] += [*(f"The controller sent the report to {name}." for name in sent), *warnings]
+        if failed and sent:
+            notified.record()
         return judged
 
     def _module(self, name: str, options: Json, task_vars: Json) -> Json:

@@ -38,6 +38,8 @@ BRANCHES = {
         "restore": "If only the restore is left",
     },
 }
+#: Roles with too many tasks to list, and the file that is their table of contents.
+OUTLINES = {"backup_host": "tasks/present.yml"}
 _MARKUP = re.compile(r"\b[CVOM]\(((?:[^()\\]|\\.)*)\)")
 
 
@@ -80,6 +82,8 @@ def guide(verb):
 
 def steps(role: Path, file: str = "main") -> list[str]:
     """Return the steps of a task file in their order, with those of the files that it takes in."""
+    if role.name in OUTLINES:
+        return [f"{task['name']}." for task in yaml.safe_load((role / OUTLINES[role.name]).read_text("utf-8"))]
     found = []
     for task in yaml.safe_load((role / "tasks" / f"{file}.yml").read_text(encoding="utf-8")):
         shared = task.get("ansible.builtin.import_role", {}).get("tasks_from")

@@ -17,9 +17,9 @@ from tools import checkout, role_readmes
 
 ROOT = checkout.ROOT
 ROLES = sorted(path for path in (ROOT / "roles").iterdir() if path.is_dir())
-#: Those that are no runbooks: what all share, what puts them into a controller, and what sends messages.
-SHARED, CONTROLLER, NOTIFY = "common", "controller_content", "notify"
-VERBS = [path for path in ROLES if path.name not in (SHARED, CONTROLLER, NOTIFY)]
+#: No runbooks: what all share, what puts them into a controller or on a host, and what sends messages.
+SHARED, CONTROLLER, HOST, NOTIFY = "common", "controller_content", "backup_host", "notify"
+VERBS = [path for path in ROLES if path.name not in (SHARED, CONTROLLER, HOST, NOTIFY)]
 PLAYBOOKS = sorted((ROOT / "playbooks").glob("*.yml"))
 SCENARIOS = sorted(path.parent for path in (ROOT / "extensions" / "molecule").glob("*/molecule.yml"))
 
@@ -152,6 +152,7 @@ def test_runbook_names_every_option(role: Path) -> None:
 def test_every_playbook_is_of_a_role() -> None:
     assert {path.stem for path in PLAYBOOKS} <= {role.name for role in VERBS} | {
         CONTROLLER,
+        HOST,
         NOTIFY,
         "report",
         "account_backup",
@@ -171,7 +172,7 @@ def looks(scenario: Path) -> list[dict[str, Any]]:
     ]
 
 
-@pytest.mark.parametrize("scenario", SCENARIOS, ids=lambda path: path.name)
+@pytest.mark.parametrize("scenario", [one for one in SCENARIOS if one.name != HOST], ids=lambda path: path.name)
 def test_every_scenario_assesses_the_fault_a_wrong_repair_and_the_full_one(scenario: Path) -> None:
     said = looks(scenario)
     assert [bool(one.get("wrong")) for one in said][-3:] == [True, True, False]

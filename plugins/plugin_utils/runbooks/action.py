@@ -180,9 +180,10 @@ def _readable(result: t.Any) -> Json:
 
 
 def shared_run(task_vars: Json) -> str:
-    """A text that is the same on all hosts of this run, also in the slices of a job of AWX."""
+    """A text that is the same on all hosts of this run, also in the slices of a job of AWX and under timers."""
+    shared = task_vars.get("awx_workflow_job_id") or os.environ.get("NATSOPS_SHARD_RUN")
     # Ansible makes this directory once for each run.
-    return str(task_vars.get("awx_workflow_job_id") or os.path.basename(constants.DEFAULT_LOCAL_TMP))
+    return str(shared or os.path.basename(constants.DEFAULT_LOCAL_TMP))
 
 
 def unread_variables(task_vars: Json) -> str:

@@ -64,15 +64,19 @@ def read_hooks(given: t.Any) -> tuple[list[Hook], str]:
     return hooks, " ".join(errors)
 
 
+def points_of(verb: str) -> list[str]:
+    """The values of `at` that belong to a runbook."""
+    return [f"{when}_{name}" for name in (verb, *_PARTS.get(verb, ())) for when in ("before", "after")]
+
+
 def task_files(verb: str, hooks: t.Iterable[Hook], load: t.Callable[[str], t.Any]) -> tuple[dict[str, Json], str]:
     """The runbook's hooks with task files, by the names of their steps, and what is wrong with the files.
 
     Ansible would notice a wrong file only in the middle of the runbook. `load` parses a file.
     """
-    points = [f"{when}_{name}" for name in (verb, *_PARTS.get(verb, ())) for when in ("before", "after")]
     found, wrong = {}, []
     for index, one in enumerate(hooks):
-        if not one["tasks"] or one["at"] not in points:
+        if not one["tasks"] or one["at"] not in points_of(verb):
             continue
         # Ansible would look for a relative path in this collection.
         path = os.path.abspath(one["tasks"])

@@ -17,15 +17,14 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors imp
 from .report import Json
 
 
-def send_from_controller(options: Json) -> list[str]:
-    """Do the work of jetstream_notify in this process, which needs no disk and no connection. Returns its warnings."""
+def send(options: Json) -> tuple[list[str], list[str]]:
+    """Do the work of jetstream_notify in this process, without a disk. Returns who got the message, and warnings."""
     arguments = read_options(NOTIFY.argument_spec, options)
     checked = ArgumentSpecValidator(**NOTIFY.to_kwargs()).validate(arguments.read)
     if arguments.errors or checked.error_messages:
-        return ["The controller did not send the report: jetstream_notifications has invalid options."]
+        return [], ["The controller did not send the report: jetstream_notifications has invalid options."]
     try:
         outcome = asyncio.run(notify(Context(checked.validated_parameters, check_mode=False, options=None)))
     except OptionsError as exc:
-        return [f"The controller did not send the report: {exc}"]
-    sent = [f"The controller sent the report to {name}." for name in outcome.values["sent"]]
-    return [*sent, *(f"From the controller: {warning}" for warning in outcome.warnings)]
+        return [], [f"The controller did not send the report: {exc}"]
+    return outcome.values["sent"], [f"From the controller: {warning}" for warning in outcome.warnings]

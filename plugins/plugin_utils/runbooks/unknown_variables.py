@@ -53,7 +53,7 @@ def unknown_variables(
     warnings: list[str] = []
     refusals: list[str] = []
     for name in sorted(map(str, variables.keys() - aliases - used)):
-        own = name.startswith(f"{verb}_")
+        own = name.startswith(f"{verb}_") and not (verb == "backup" and name.startswith("backup_host_"))
         if not (own or name in typed or name.startswith(("jetstream_", "natsops_"))) or _is_result(variables[name]):
             continue
         meant = _misspelt(name, known)

@@ -38,6 +38,7 @@ CALM = [
 LOSSES = {f"{RUNBOOKS}node_loss.md", f"{REPAIR}#salvage", f"{RUNBOOKS}quorum_loss.md"}
 ELSEWHERE = {
     "README.md": "test_quick_start.py runs them",
+    "docs/backup_host.md": "they need a disposable host; test_role_backup_host.py runs them",
     "docs/sites.md": "they need two sites; test_role_sites.py runs the playbooks",
     "docs/state.md": "they need a declaration; test_role_state.py runs the playbook",
     f"{REPAIR}#replace_disks": "they need a supervisor; test_role_replace_disks.py runs the playbook",

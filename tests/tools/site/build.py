@@ -28,7 +28,18 @@ RELATIVE = re.compile(r"\[([^\[\]]*)\]\((?!https?:|#|mailto:)([^)#\s]+)(#[^)\s]*
 TOP_PAGES = {"README.md": "index.md", "CHANGELOG.md": "changelog.md"}
 
 # The guides that people need first. The others follow by name.
-FIRST = ("setup", "permissions", "backup", "copies", "verify", "restore", "repair", "kubernetes", "sites")
+FIRST = (
+    "setup",
+    "permissions",
+    "backup",
+    "backup_host",
+    "copies",
+    "verify",
+    "restore",
+    "repair",
+    "kubernetes",
+    "sites",
+)
 REFERENCE = "Modules, roles and filters"
 DEVELOPING = ("development", "architecture")
 

@@ -1,0 +1,100 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The first task of the role backup_host: check the variables, and stage the files for the host."""
+
+from __future__ import annotations
+
+import json
+import os
+import typing as t
+import uuid
+
+from ansible import constants, context
+from ansible.plugins.action import ActionBase
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.files import write_new
+from ansible_collections.natsops.jetstream.plugins.module_utils._store.place import StoreError
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.backup_host.payload import pack
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.backup_host.plan import Plan, layout
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.backup_host.variables import Variables
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.play_hosts import misplaced_hosts
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report import Json
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.unknown_variables import (
+    cut_values,
+    unknown_variables,
+)
+
+_ROLE = "backup_host"
+# A removal reads only these, so it needs no vault.
+_BASIC = [f"{_ROLE}_{name}" for name in ("state", "user", "path", "config_path", "home")]
+
+
+class ActionModule(ActionBase):  # type: ignore[misc]
+    """See the documentation in plugins/modules/runbook_schedule.yml."""
+
+    _requires_connection = False
+    _supports_check_mode = True
+    _VALID_ARGS = frozenset({"unreadable", "has_server"})
+
+    def run(self, tmp: t.Any = None, task_vars: t.Any = None) -> Json:
+        """Return the plan. Secrets are only in the staged files, so no task needs no_log."""
+        result = dict(super().run(tmp, task_vars), changed=False)
+        try:
+            return {**result, **self._plan(task_vars)}
+        except (InputError, StoreError) as exc:
+            return {**result, "failed": True, "msg": str(exc)}
+
+    def _plan(self, task_vars: Json) -> Json:
+        typed = [str(one) for one in context.CLIARGS.get("extra_vars") or ()]
+        if wrong := misplaced_hosts(task_vars) or cut_values("backup", typed):
+            raise InputError(wrong)
+        variables, args = Variables(task_vars, self._templar, self._loader), self._task.args
+        warnings = _unknown(_ROLE, variables, task_vars)
+        own = variables.effective(_ROLE, _BASIC)
+        paths = layout(own)
+        python = self._templar.template(task_vars.get("ansible_python_interpreter", constants.INTERPRETER_PYTHON))
+        # For manual runs, the inventory names the environment that this role creates and removes.
+        interpreter = "auto_silent" if python.startswith(os.path.join(own["path"], "")) else python
+        found = {"state": own["state"], "paths": paths, "interpreter": interpreter}
+        if own["state"] == "absent":
+            return found
+
+        own = variables.effective(_ROLE)
+        plan = Plan(own, variables, self._loader, args.get("unreadable", ()), has_server=args.get("has_server", True))
+        warnings += [one for runbook in plan.jobs for one in _unknown(runbook, variables, task_vars)]
+        if self._connection.transport == "local":
+            lost = sorted(name for name in os.environ if name.startswith("NATS_") and name not in own["environment"])
+            warnings += [f"The jobs do not inherit {name}. See backup_host_environment." for name in lost]
+        digest, archive = pack()
+        return {
+            **found,
+            **plan.public(),
+            "warnings": warnings,
+            "release": f"{paths['releases']}/{digest}",
+            "archive": _stage(archive, ".tar.gz"),
+            "configuration": {f"{paths['config']}/{name}": _stage(one.encode()) for name, one in plan.contents.items()},
+            "given": {os.path.normpath(path): _stage(_content(one)) for path, one in own["files"].items()},
+        }
+
+
+def _unknown(role: str, variables: Variables, task_vars: Json) -> list[str]:
+    """A misspelt variable does not reach the host, so the jobs cannot warn about it."""
+    unknown = unknown_variables(role, variables.options(role), task_vars, ())
+    if unknown.refusal:
+        raise InputError(unknown.refusal)
+    return unknown.warnings
+
+
+def _content(value: t.Any) -> bytes:
+    """Before 2.19, Ansible parses text that looks like JSON. Its file lookup strips the newline that ends a key."""
+    text = value if isinstance(value, str) else json.dumps(value)
+    return text.removesuffix("\n").encode() + b"\n"
+
+
+def _stage(content: bytes, suffix: str = "") -> str:
+    """Write a file where the module copy keeps its `content`. Ansible removes that directory when it ends."""
+    path = os.path.join(constants.DEFAULT_LOCAL_TMP, uuid.uuid4().hex + suffix)
+    write_new(path, content)
+    return path

@@ -1,0 +1,55 @@
+---
+# The stamp, unlike a handler, outlasts a failed or interrupted run.
+- name: Back up once with each new configuration
+  vars:
+    __backup_host_inputs: >-
+      {{ [__backup_host_paths.launcher] + __backup_host_plan.configuration | sort + __backup_host_plan.given | sort
+         + __backup_host_plan.files | map(attribute='duplicate') | select | list }}
+    __backup_host_digest: sha256sum {{ __backup_host_inputs | map('quote') | join(' ') }}
+    __backup_host_due: >-
+      {{ __backup_host_proven.rc != 0 or __backup_host_pip is changed or __backup_host_account is changed
+         or __backup_host_directories.results | select('changed') | list is truthy }}
+  block:
+    - name: Check whether a backup has succeeded with this configuration
+      ansible.builtin.shell: test -f {{ __backup_host_stamp }} && test "$({{ __backup_host_digest }})" = "$(cat {{ __backup_host_stamp }})"
+      register: __backup_host_proven
+      check_mode: false
+      changed_when: __backup_host_proven.rc != 0
+      failed_when: false
+
+    - name: Forget the last success
+      ansible.builtin.file:
+        path: "{{ __backup_host_stamp }}"
+        state: absent
+      when: __backup_host_due
+
+    - name: Take a backup with the command of the timer
+      ansible.builtin.command:
+        cmd: "{{ 'sh -s natsops-backup.service' if __backup_host_booted else 'env -i ' ~ __backup_host_command ~ ' natsops.jetstream.backup' }}"
+        stdin: "{{ lookup('ansible.builtin.file', 'run_unit.sh') if __backup_host_booted else omit }}"
+      register: __backup_host_backup
+      changed_when: true
+      # One account's failure must not keep the continuous backups of the others from starting.
+      failed_when: false
+      when: __backup_host_due and not ansible_check_mode
+
+    - name: Start the continuous backups
+      ansible.builtin.systemd_service:
+        name: "{{ item }}"
+        state: "{{ 'restarted' if __backup_host_due else 'started' }}"
+      loop: "{{ __backup_host_followers }}"
+      when: __backup_host_booted and (item in __backup_host_installed_units or not ansible_check_mode)
+
+    - name: Require that the backup has succeeded
+      ansible.builtin.fail:
+        msg: >-
+          The jobs are installed, but the first backup failed. Remove the cause, and run this playbook again.
+          {{ __backup_host_output | select('match', 'fatal: ') | list | last | default(__backup_host_output[-15:] | join(' ')) }}
+      vars:
+        __backup_host_output: "{{ __backup_host_backup.stdout_lines | default([]) + __backup_host_backup.stderr_lines | default([]) }}"
+      when: __backup_host_backup is not skipped and __backup_host_backup.rc | default(1) != 0
+
+    - name: Record the success
+      ansible.builtin.shell:
+        cmd: umask 077 && {{ __backup_host_digest }} > {{ __backup_host_stamp }}
+        creates: "{{ __backup_host_stamp }}"

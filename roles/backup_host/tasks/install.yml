@@ -1,0 +1,34 @@
+---
+# Not the module pip: it needs libraries in the system's Python, and keeps an environment whose Python was upgraded.
+- name: Create the virtual environment
+  ansible.builtin.shell:
+    cmd: umask 022 && {{ __backup_host_python.stdout_lines.0 | default('') | quote }} -Im venv --clear {{ __backup_host_paths.venv }}
+    creates: "{{ __backup_host_paths.venv }}/lib/python{{ __backup_host_python.stdout_lines.1 | default('') }}/site-packages/pip-*"
+
+- name: Install the libraries
+  ansible.builtin.shell: >-
+    umask 022 && {{ __backup_host_paths.venv }}/bin/python -Im pip install --disable-pip-version-check --no-input --no-cache-dir
+    --requirement {{ __backup_host_paths.config }}/requirements.txt
+  register: __backup_host_pip
+  changed_when: "'Successfully installed' in __backup_host_pip.stdout"
+  when: not ansible_check_mode
+
+# Each version has its own directory, so an upgrade neither mixes files nor disturbs a running job.
+- name: Create the directory for this version of the collection
+  ansible.builtin.file:
+    path: "{{ __backup_host_plan.release }}"
+    state: directory
+    mode: "0755"
+
+- name: Copy the collection from the controller
+  ansible.builtin.unarchive:
+    src: "{{ __backup_host_plan.archive }}"
+    dest: "{{ __backup_host_plan.release }}"
+  diff: false
+  when: not ansible_check_mode
+
+- name: Install the launcher
+  ansible.builtin.template:
+    src: natsops-run.j2
+    dest: "{{ __backup_host_paths.launcher }}"
+    mode: "0755"

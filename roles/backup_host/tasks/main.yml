@@ -1,0 +1,16 @@
+---
+- name: Check the variables
+  natsops.jetstream.runbook_schedule:
+  register: __backup_host_checked
+
+- name: Install or remove the jobs
+  become: true
+  vars:
+    ansible_become_user: root
+    ansible_python_interpreter: "{{ __backup_host_checked.interpreter }}"
+  block:
+    - name: Inspect the host
+      ansible.builtin.import_tasks: inspect.yml
+
+    - name: Bring the host into the requested state
+      ansible.builtin.include_tasks: "{{ __backup_host_checked.state }}.yml"

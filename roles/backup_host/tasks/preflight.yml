@@ -1,0 +1,73 @@
+---
+- name: Have systemd check the schedules
+  ansible.builtin.command:
+    argv: "{{ ['systemd-analyze', 'calendar', '--'] + __backup_host_calendars | default(['daily'], true) }}"
+  vars:
+    __backup_host_calendars: "{{ __backup_host_checked.units | selectattr('kind', 'eq', 'timer') | map(attribute='schedule') | list }}"
+  register: __backup_host_calendar
+  check_mode: false
+  changed_when: false
+  failed_when: false
+
+- name: Require systemd and valid schedules
+  ansible.builtin.fail:
+    msg: >-
+      The host needs systemd, and each schedule must be a calendar expression with a time in the future, such as "*-*-* 02:00".
+      Nothing was touched. {{ __backup_host_calendar.stderr or __backup_host_calendar.stdout or __backup_host_calendar.msg }}
+  when: __backup_host_calendar.rc != 0 or 'never' in __backup_host_calendar.stdout
+
+- name: Check the files of the host
+  vars:
+    __backup_host_claimed: >-
+      {{ __backup_host_paths.values() | list + [__backup_host_unit_path]
+         | product(__backup_host_checked.units | map(attribute='name') | reject('in', __backup_host_installed_units)) | map('path_join') | list }}
+    __backup_host_foreign: "{{ __backup_host_claimed | intersect(__backup_host_existing) | difference(__backup_host_created) }}"
+  block:
+    - name: See which files exist
+      ansible.builtin.stat:
+        path: "{{ item }}"
+        follow: true
+        get_checksum: false
+      loop: "{{ __backup_host_claimed | reject('in', __backup_host_created) | list + __backup_host_checked.files | map(attribute='path') | list }}"
+      register: __backup_host_stats
+
+    - name: Refuse to replace somebody else's files
+      ansible.builtin.fail:
+        msg: This role did not create {{ __backup_host_foreign | sort | join(', ') }}. Move that away. Nothing was touched.
+      when: __backup_host_foreign is truthy
+
+- name: Require the files that variables name
+  ansible.builtin.fail:
+    msg: >-
+      {{ item.variable }} names {{ item.path }}, which {{ inventory_hostname }} does not have. Put it there, or give its content
+      in backup_host_files, from a vault or with lookup('file', ...). Nothing was touched.
+  loop: "{{ __backup_host_checked.files | rejectattr('path', 'in', __backup_host_existing + __backup_host_checked.given | list) | list }}"
+  loop_control:
+    label: "{{ item.path }}"
+
+- name: Look for Python
+  ansible.builtin.import_tasks: python.yml
+
+- name: Install Python
+  when: __backup_host_python.rc != 0 and backup_host_python is falsy
+  block:
+    - name: Identify the distribution
+      ansible.builtin.setup:
+        gather_subset: [min]
+
+    - name: Install the package for virtual environments
+      ansible.builtin.package:
+        name: "{{ __backup_host_python_packages[ansible_facts.os_family] | default('python3') }}"
+        update_cache: true
+      # Without python3-apt, the module fails in check mode.
+      when: not ansible_check_mode
+
+    - name: Look for Python again
+      ansible.builtin.include_tasks: python.yml
+
+- name: Require Python
+  ansible.builtin.fail:
+    msg: >-
+      The jobs need Python 3.10 or newer with the modules venv and ensurepip (on Debian, the package python3-venv).
+      Install it, and name it in backup_host_python.
+  when: __backup_host_python.rc != 0 and (backup_host_python is truthy or not ansible_check_mode)

@@ -1,0 +1,33 @@
+---
+- name: Check the schedules, the files and Python
+  ansible.builtin.import_tasks: preflight.yml
+
+- name: Create the service user and its directories
+  ansible.builtin.import_tasks: user.yml
+
+- name: Write the credentials and the configuration
+  ansible.builtin.import_tasks: configure.yml
+
+- name: Install the libraries and this collection
+  ansible.builtin.import_tasks: install.yml
+
+- name: Download nats-server
+  ansible.builtin.include_tasks: server.yml
+  when: backup_host_server_url is truthy
+
+- name: Install the units, and start the timers
+  ansible.builtin.import_tasks: units.yml
+
+- name: Take a first backup, and start the continuous backups
+  ansible.builtin.import_tasks: first_backup.yml
+
+- name: Remove what is no longer needed
+  ansible.builtin.import_tasks: clean.yml
+
+- name: Say what is scheduled
+  ansible.builtin.debug:
+    msg: "{{ __backup_host_schedules + __backup_host_followers + __backup_host_plan.notices + ([] if __backup_host_booted else [__backup_host_idle]) }}"
+  vars:
+    __backup_host_schedules: >-
+      {{ __backup_host_timers | zip(__backup_host_plan.units | selectattr('kind', 'eq', 'timer') | map(attribute='schedule')) | map('join', ': ') | list }}
+    __backup_host_idle: NO TIMER IS RUNNING, because systemd is not running on this host. Enabled units start when it boots with systemd.

@@ -1,0 +1,66 @@
+---
+- name: Install nats-server
+  vars:
+    __backup_host_source: "{{ (backup_host_server_url ~ backup_host_server_checksum) | hash('sha256') }}"
+    __backup_host_download: "{{ __backup_host_paths.server }}/download"
+    __backup_host_suffix: "{{ backup_host_server_url | urlsplit('path') | regex_findall('[.](?:tar[.][a-z0-9]+|tgz|zip)$') | join }}"
+  block:
+    - name: Check whether this nats-server is installed
+      ansible.builtin.shell: cd {{ __backup_host_paths.server }} && test -x nats-server && cat source
+      register: __backup_host_server_source
+      check_mode: false
+      changed_when: __backup_host_server_source.stdout != __backup_host_source
+      failed_when: false
+
+    - name: Download and unpack it
+      when: __backup_host_server_source.stdout != __backup_host_source and not ansible_check_mode
+      block:
+        - name: Create the directory for the download
+          ansible.builtin.file:
+            path: "{{ __backup_host_download }}"
+            state: directory
+            mode: "0755"
+
+        - name: Download nats-server, and compare its checksum
+          ansible.builtin.get_url:
+            url: "{{ backup_host_server_url }}"
+            checksum: "{{ backup_host_server_checksum }}"
+            dest: "{{ __backup_host_download }}/nats-server{{ __backup_host_suffix }}"
+            mode: "0600"
+
+        - name: Unpack the archive
+          ansible.builtin.unarchive:
+            src: "{{ __backup_host_download }}/nats-server{{ __backup_host_suffix }}"
+            remote_src: true
+            dest: "{{ __backup_host_download }}"
+            owner: root
+            mode: "0700"
+          when: __backup_host_suffix is truthy
+
+        - name: Require one program named nats-server in it
+          ansible.builtin.find:
+            paths: "{{ __backup_host_download }}"
+            patterns: nats-server
+            recurse: true
+          register: __backup_host_programs
+          failed_when: __backup_host_programs.matched != 1
+
+        - name: Install the program, if it runs on this host
+          ansible.builtin.copy:
+            src: "{{ __backup_host_programs.files.0.path }}"
+            remote_src: true
+            dest: "{{ __backup_host_paths.server }}/nats-server"
+            mode: "0755"
+            validate: "%s --version"
+
+        - name: Record its source
+          ansible.builtin.copy:
+            content: "{{ __backup_host_source }}"
+            dest: "{{ __backup_host_paths.server }}/source"
+            mode: "0600"
+
+      always:
+        - name: Remove the download
+          ansible.builtin.file:
+            path: "{{ __backup_host_download }}"
+            state: absent

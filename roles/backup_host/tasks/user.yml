@@ -1,0 +1,66 @@
+---
+- name: Look for the service user
+  ansible.builtin.command:
+    argv: [id, "{{ backup_host_user }}"]
+  register: __backup_host_id
+  check_mode: false
+  changed_when: false
+  failed_when: false
+
+- name: Create its group
+  ansible.builtin.group:
+    name: "{{ backup_host_user }}"
+    system: true
+  when: __backup_host_id.rc != 0
+
+- name: Create the service user
+  ansible.builtin.user:
+    name: "{{ backup_host_user }}"
+    system: true
+    create_home: false
+    group: "{{ backup_host_user if __backup_host_id.rc else omit }}"
+    home: "{{ backup_host_home if __backup_host_id.rc else omit }}"
+    shell: "{{ '/usr/sbin/nologin' if __backup_host_id.rc else omit }}"
+    groups: "{{ backup_host_groups or omit }}"
+    append: "{{ backup_host_groups is truthy }}"
+  register: __backup_host_account
+
+# The module file would also change directories that exist, such as /etc/nats.
+- name: Create missing parent directories
+  ansible.builtin.command:
+    argv: [install, -d, "{{ item }}"]
+    creates: "{{ item }}"
+  loop: >-
+    {{ ([__backup_host_paths.launcher, __backup_host_paths.config, __backup_host_paths.work | dirname] + __backup_host_checked.given | list)
+       | map('dirname') | unique | list }}
+
+- name: Record what the role creates
+  ansible.builtin.copy:
+    content: "{{ __backup_host_managed | to_nice_json }}\n"
+    dest: "{{ __backup_host_record }}"
+    mode: "0600"
+
+- name: Create the directories of the jobs
+  ansible.builtin.file:
+    path: "{{ item.path }}"
+    state: directory
+    owner: "{{ item.owner }}"
+    group: "{{ __backup_host_group }}"
+    mode: "{{ item.mode }}"
+  loop:
+    - {path: "{{ backup_host_home }}", owner: "{{ __backup_host_owner }}", mode: u+rwx}
+    - {path: "{{ __backup_host_paths.config }}", owner: root, mode: "0750"}
+  loop_control:
+    label: "{{ item.path }}"
+
+- name: Let the service user write backups, reports and metrics
+  ansible.builtin.command:
+    argv: [sh, -s, "{{ 'check' if ansible_check_mode else 'apply' }}", "{{ backup_host_user }}", "{{ item.1 }}", "{{ item.0 }}"]
+    stdin: "{{ lookup('ansible.builtin.file', 'directory.sh') }}"
+    expand_argument_vars: false
+  loop: "{{ __backup_host_checked.directories | dictsort | map('list') | list }}"
+  loop_control:
+    label: "{{ item.0 }}"
+  register: __backup_host_directories
+  check_mode: false
+  changed_when: __backup_host_directories.stdout is truthy

@@ -1,0 +1,78 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""What the role backup_host derives from a configuration, and when its units notify."""
+
+import io
+import json
+import os
+import re
+import tarfile
+
+import pytest
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.backup_host import needs, notified, payload, stopped
+
+from servers.receivers import Webhook, receiver
+
+JOB = {"repository": "/backups", "reports": "/reports", "identity_file": "", "identity_command": ""}
+
+
+@pytest.mark.parametrize(
+    ("job", "variables", "optional"),
+    [
+        ({}, {}, set()),
+        ({"repository": "s3://bucket/nats"}, {}, {"obstore", "boto3"}),
+        ({"copies": [{"dest": "/mnt/copy", "recipients": ["age1"]}]}, {}, {"obstore", "pyrage"}),
+        ({"repository": "nats-object://bucket", "identity_command": "key"}, {}, {"pyrage"}),
+        ({}, {"NATS_URL": "wss://n1", "jetstream_metrics": {"dest": "/a.prom"}}, {"aiohttp", "prometheus-client"}),
+    ],
+)
+def test_libraries(job, variables, optional):
+    names = {re.match(r"[\w-]+", line)[0] for line in needs.requirements({"backup": JOB | job}, variables)}
+    assert names == {"ansible-core", "nats-py", "google-crc32c", *optional}
+
+
+def test_only_local_directories_are_created():
+    job = JOB | {"repository": "s3://bucket", "fetch_path": "/fetched", "copies": [{"dest": "file:///a%20b/"}]}
+    found = needs.directories({"backup": job}, "/metrics/nats.prom")
+    assert found == {"/metrics": "public", "/reports": "private", "/fetched": "private", "/a b": "private"}
+
+
+def test_a_secret_in_place_of_a_path_is_not_shown():
+    with pytest.raises(InputError, match=r"^accounts\[0\]\.nkey_seed must be an absolute path") as raised:
+        needs.with_files({"accounts": [{"nkey_seed": "SUASECRET"}]}, lambda _name, path: path)
+    assert "SUASECRET" not in str(raised.value)
+
+
+def test_the_archive_depends_only_on_the_code(tmp_path):
+    for name in ("plugins/a.py", "plugins/__pycache__/a.pyc", ".cache/b.py", "playbooks/backups/backup.json"):
+        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
+        (tmp_path / name).write_text("1")
+    digest, packed = payload.pack(tmp_path)
+    with tarfile.open(fileobj=io.BytesIO(packed)) as archive:
+        assert [one.name for one in archive if one.isfile()] == ["ansible_collections/natsops/jetstream/plugins/a.py"]
+    os.utime(tmp_path / "plugins/a.py", (0, 0))
+    assert payload.pack(tmp_path)[0] == digest
+    (tmp_path / "plugins/a.py").write_text("2")
+    assert payload.pack(tmp_path)[0] != digest
+
+
+@pytest.mark.parametrize(
+    ("runbook", "results", "messages"),
+    [
+        ("backup", ["success"], 0),
+        ("backup", ["timeout", "signal"], 2),
+        ("archive", ["signal", "signal"], 1),
+        ("archive", ["signal", "success", "signal"], 2),
+    ],
+)
+def test_notifications_after_a_unit(runbook, results, messages, tmp_path, monkeypatch):
+    monkeypatch.setenv(notified.VARIABLE, str(tmp_path / "notified"))
+    monkeypatch.setattr(stopped, "_RETRY_PAUSE", 0)
+    with receiver(Webhook) as hook:
+        (tmp_path / "options").write_text(json.dumps({"webhook": f"{hook.url}/200"}))
+        for result in results:
+            monkeypatch.setenv("SERVICE_RESULT", result)
+            stopped.main("natsops-test.service", runbook, str(tmp_path / "options"))
+    assert [content["title"] for _header, content in hook.taken] == [f"{runbook}: failed"] * messages
