@@ -59,6 +59,8 @@ ARCHIVE = ArgumentSpec(
 _LEAST, _MOST = 5.0, 3600.0
 # Seconds between two looks whether somebody still waits for the result.
 _LOOK = 1.0
+# Seconds in which signals count as one. systemd signals every process, and Ansible passes its own signal on.
+_SAME_SIGNAL = 2.0
 # Seconds between two writes of the figures.
 _RENEW = 15.0
 
@@ -145,11 +147,13 @@ async def _follow(context: Context, repository: Repository, options: AccountOpti
 
 @contextlib.contextmanager
 def _signals(stop: asyncio.Event) -> t.Iterator[None]:
-    """Let the first signal end the run after one more interval. A second one ends it at once."""
+    """Let the first signal end the run after one more interval. A later one ends it at once."""
     loop, task = asyncio.get_running_loop(), asyncio.current_task()
+    received: list[float] = []
 
     def interrupt() -> None:
-        if stop.is_set() and task is not None:
+        received.append(loop.time())
+        if received[-1] - received[0] > _SAME_SIGNAL and task is not None:
             task.cancel()
         stop.set()
 

@@ -12,5 +12,10 @@
     - name: Inspect the host
       ansible.builtin.import_tasks: inspect.yml
 
-    - name: Bring the host into the requested state
-      ansible.builtin.include_tasks: "{{ __backup_host_checked.state }}.yml"
+    - name: Install them
+      ansible.builtin.include_tasks: present.yml
+      when: __backup_host_checked.state == 'present'
+
+    - name: Remove them
+      ansible.builtin.include_tasks: absent.yml
+      when: __backup_host_checked.state == 'absent'
