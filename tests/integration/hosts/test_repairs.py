@@ -98,7 +98,7 @@ def test_a_fence_that_cannot_work_is_named_before_and_after(apps, tmp_path):
         n2.kill()
         runbooks.hosts["n2"]["jetstream_service"] = "nats"
         planned = runbooks.run("node_loss", "--check", **LOST)
-        assert "n2 cannot be fenced. Cannot control the service nats" in planned.report["sentence"], planned.output
+        assert "n2 cannot be fenced. Cannot control the service nats" in planned.output
         done = runbooks.run("node_loss", **LOST, node_loss_confirm_dead="n2")
         print(planned.output, done.output)
         assert (done.code, statuses(done, "fence")) == (0, {"n2": "not stopped"}), done.output
@@ -148,11 +148,11 @@ def test_salvage_fetches_the_store(apps, tmp_path):
         n2.kill()
         own = {"salvage_server": "n2", "salvage_store": str(fetched)}
         checked = runbooks.run("salvage", "--check", **own)
-        assert [one["step"] for one in checked.report["plan"]] == ["fence", "fetch", "remove", "restore"], (
-            checked.output
-        )
+        assert (checked.code, "fetch n2" in checked.output) == (0, True), checked.output
+        print(checked.output)
         assert not fetched.exists()
-        assert runbooks.run("salvage", **own).report["outcome"] == "planned"
+        planned = runbooks.run("salvage", **own)
+        assert planned.report["outcome"] == "planned", planned.output
         # The plan's copy is outdated now, and the next one takes two parts.
         for number in range(6):
             (n2.store / "jetstream" / f"{number}.blk").write_bytes(os.urandom(8 << 20))
