@@ -102,6 +102,8 @@ class Host:
             "ansible_python_interpreter": PYTHON,
             # Ansible's default. The environment of test playbooks names a directory of this machine.
             "ansible_remote_tmp": "~/.ansible/tmp",
+            # A directory of pytest is too long for a socket.
+            "ansible_control_path_dir": str(self._directory),
         }
 
     def path(self, path: str | Path) -> Path:

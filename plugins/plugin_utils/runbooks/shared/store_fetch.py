@@ -44,10 +44,10 @@ def fetch(ask: Ask, own: ClusterVariables, server: str, directory: str, *, membe
         )
     try:
         fingerprint = source.read()["fingerprint"]
-    except UnreachableError:
+    except UnreachableError as exc:
         if earlier:
             return False
-        raise
+        raise InputError(f"Nothing was touched. {exc} Mount the store of {server} at {directory}.") from None
     name = f"{_COPY}{fingerprint}"
     if name == earlier:
         return False
