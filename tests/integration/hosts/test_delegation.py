@@ -51,7 +51,6 @@ def assert_fences(controller, host):
     words = ["-i", inventory, "-c", "local", "--become-user", "nobody", "--limit", "localhost", "-vvv"]
     words += ["--become-password-file", controller.write("sudo", SUDO)]
     played = controller.play([{"natsops.jetstream.runbook_act": fence}], {}, *words)
-    print(played.results)
     assert [one["status"] == "done" for one in played.results[0]["steps"]] == [True, True, False, False], played.output
     assert [bool(host.pids(f"nats-{name}")) for name in SERVERS] == [False, False, True, True]
     assert SUDO not in played.output

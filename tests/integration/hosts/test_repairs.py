@@ -100,7 +100,6 @@ def test_a_fence_that_cannot_work_is_named_before_and_after(apps, tmp_path):
         planned = runbooks.run("node_loss", "--check", **LOST)
         assert "n2 cannot be fenced. Cannot control the service nats" in planned.output
         done = runbooks.run("node_loss", **LOST, node_loss_confirm_dead="n2")
-        print(planned.output, done.output)
         assert (done.code, statuses(done, "fence")) == (0, {"n2": "not stopped"}), done.output
         assert "n2 was not fenced" in done.report["sentence"]
         assert (n2.service(), app.lost("ONE")) == (["inactive", "enabled"], [])
@@ -132,7 +131,6 @@ def test_quorum_loss(apps, tmp_path, version, step, expected, service):
         if step == "fence":
             n3.machine.power_off()
         done = runbooks.run("quorum_loss", quorum_loss_dead=["n2", "n3"], quorum_loss_confirm_dead=["n2", "n3"])
-        print(done.output)
         assert (done.code, statuses(done, step), n2.service()) == (0, expected, service), done.output
         (copy,) = n1.store.glob("jetstream.copy-*")
         block = "APP/streams/MINE/msgs/1.blk"
@@ -149,7 +147,6 @@ def test_salvage_fetches_the_store(apps, tmp_path):
         own = {"salvage_server": "n2", "salvage_store": str(fetched)}
         checked = runbooks.run("salvage", "--check", **own)
         assert (checked.code, "fetch n2" in checked.output) == (0, True), checked.output
-        print(checked.output)
         assert not fetched.exists()
         planned = runbooks.run("salvage", **own)
         assert planned.report["outcome"] == "planned", planned.output

@@ -14,6 +14,7 @@ import base64
 import os
 
 from ansible import constants
+from ansible.utils.display import Display
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.files import write_new
 
@@ -51,19 +52,26 @@ def fetch(ask: Ask, own: ClusterVariables, server: str, directory: str, *, membe
     name = f"{_COPY}{fingerprint}"
     if name == earlier:
         return False
-    if not own["check_mode"]:
-        _transfer(ask, source, fingerprint, f"{directory}/{name}")
-        checked(ask(FILE, {"path": link, "src": name, "state": "link", "follow": False}))
-    return own["check_mode"]
+    if own["check_mode"]:
+        return True
+    target = f"{directory}/{name}"
+    checked(ask(FILE, {"path": target, "state": "directory", "mode": "0700"}))
+    try:
+        _transfer(ask, source, fingerprint, target)
+    except InputError:
+        # It may have filled the disk.
+        ask(FILE, {"path": target, "state": "absent"})
+        raise
+    checked(ask(FILE, {"path": link, "src": name, "state": "link", "follow": False}))
+    return False
 
 
 def _transfer(ask: Ask, source: HostedServer, fingerprint: str, target: str) -> None:
-    checked(ask(FILE, {"path": target, "state": "directory", "mode": "0700"}))
     first: int | None = 0
     while first is not None:
+        Display().display(f"Fetching the store from {source.host.name}: {first} files so far")
         part = source.read(first)
         if part["fingerprint"] != fingerprint:
-            checked(ask(FILE, {"path": target, "state": "absent"}))
             raise InputError(
                 f"Nothing was touched: {source.host.name}:{part['store']} changed while it was copied. Stop and disable"
                 " the service that writes there, and run this again."
