@@ -54,6 +54,9 @@ class ActionModule(RunbookAction):
         own = self.own(task_vars, plan["paths"])
         report, stats, files = self._conclude(plan, own, task_vars)
         add_warnings(report, plain(plan["unknown"]), first=True)
+        job = task_vars.get("common_job")
+        if job == "approved" and not check:
+            failures.refuse_unconfirmed(report, plan["decision"])
         report = complete(report, call_of(verb, task_vars, plain(plan["paths"])))
 
         stem, warnings = "", list[str]()
@@ -82,7 +85,8 @@ class ActionModule(RunbookAction):
                 "NATSOPS_REPORT": file,
             },
             content=report,
-            lines=terminal(report, f"{stem}.md" if stem else ""),
+            # The files of a job may vanish with it, and approvers have only its output.
+            lines=terminal(report, f"{stem}.md" if stem else "", unabridged=bool(job)),
             host_unreachable=self.host_unreachable or (check and bool(plan.get("host_unreachable"))),
             ansible_stats={"data": {f"natsops_{verb}": {**outcome, **stats}}, "per_host": False, "aggregate": False},
             _ansible_verbose_override=True,

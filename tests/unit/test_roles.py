@@ -96,6 +96,8 @@ def test_every_variable_carries_the_name_of_the_role(role: Path) -> None:
     for path in task_files(role):
         for task in tasks_in(load(path)):
             set_here |= set(task.get("ansible.builtin.set_fact") or {}) - {"cacheable"}
+    # In the job of a controller, the shared role sets options of the runbook.
+    set_here -= {"{{ common_name }}", "{{ common_verb }}_identity_file"}
     assert all(name.startswith((f"__{role.name}_", f"__{SHARED}_")) for name in set_here), set_here
     used = set(re.findall(rf"(?<!_)\b{role.name}_\w+", text))
     inner = {name for path in task_files(role) for task in tasks_in(load(path)) for name in task.get("vars") or {}}
@@ -155,6 +157,7 @@ def test_every_playbook_is_of_a_role() -> None:
         HOST,
         NOTIFY,
         "report",
+        "workflow_failed",
         "account_backup",
         "account_restore",
     }

@@ -109,8 +109,8 @@ def _list(name: str, sentences: t.Sequence[str]) -> list[str]:
     return [f"## {_LISTS[name]}", "", *(f"- {inline(sentence)}" for sentence in sentences)]
 
 
-def terminal(report: t.Mapping[str, t.Any], place: str = "") -> list[str]:
-    """At most MOST lines, the worst first, the sentence last. `place`: where the whole report is."""
+def terminal(report: t.Mapping[str, t.Any], place: str = "", *, unabridged: bool = False) -> list[str]:
+    """At most MOST lines unless `unabridged`, the worst first, the sentence last. `place`: where the report is."""
     # A part of a command must never be pasted.
     closing = [
         "next: (this command is too long for a terminal; copy it from the report)"
@@ -133,7 +133,7 @@ def terminal(report: t.Mapping[str, t.Any], place: str = "") -> list[str]:
         lines += [_cut(f"fact: {fact}") for fact in report["evidence"]]
     closing[:0] = [f"note: {sentence}" for sentence in about_names([*lines[:MOST], *closing])]
     room = MOST - len(closing)
-    if len(lines) > room:
+    if len(lines) > room and not unabridged:
         lines = [*lines[: room - 1], f"... and {len(lines) - room + 1} more lines in the report"]
     return lines + closing
 

@@ -55,6 +55,14 @@ def _results(registered: t.Any) -> t.Iterator[Json]:
         yield from _results(registered.get("results"))
 
 
+def refuse_unconfirmed(report: Report, decision: Json) -> None:
+    """Fail an approved job that has stopped at its plan: its workflow would pass for a finished repair."""
+    idle = report["outcome"] == "nothing_to_do" and decision.get("impossible")
+    if report["outcome"] == "planned" or idle:
+        cause = "The answers to the survey do not confirm a plan that this job can carry out."
+        report.update({"outcome": "refused", "changed": False, "sentence": f"{cause} {report['sentence']}"})
+
+
 def fail(report: Report, problems: t.Sequence[str]) -> None:
     """Let the report fail for these problems, and name them in its closing message."""
     if not problems:

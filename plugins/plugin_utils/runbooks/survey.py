@@ -60,9 +60,9 @@ def launch(verb: str, variables: t.Mapping[str, t.Any]) -> str:
     for name, value in variables.items():
         own = name.removeprefix(f"{verb}_")
         question = own.replace("_", " ").capitalize()
-        if own == "repository":
+        if own == "repository" and verb not in _WORKFLOWS:  # a workflow ignores credentials given at launch
             others.append(f"a credential for the repository {_answer(value)}")
-        elif own in ("options", "path"):
+        elif own in ("options", "path", "repository"):
             others.append(f"the inventory variable {name}: {json.dumps(value)}")
         elif isinstance(value, list):
             answers.append(f"{question}{' (one per line)' if len(value) > 1 else ''}: {', '.join(map(_answer, value))}")

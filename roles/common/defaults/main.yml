@@ -1,5 +1,8 @@
 ---
 common_done: {}
+common_job: ""
+common_job_defaults: {}
+common_recovery_key: ""
 
 # What the credentials of a controller give a job, see roles/controller_content/files/credential_types.yml. Without
 # credentials, the shared variables stay undefined.

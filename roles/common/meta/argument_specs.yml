@@ -18,6 +18,19 @@ argument_specs:
         description: What the tasks of the role have registered. The report is made from it.
         type: dict
         default: {}
+      common_job:
+        description: Set by the job templates of controller_content. With V(approved), a run that only plans fails.
+        type: str
+        choices: ["", routine, approved]
+        default: ""
+      common_job_defaults:
+        description: Variables that a job template sets unless the inventory does.
+        type: dict
+        default: {}
+      common_recovery_key:
+        description: File that the credential with the recovery key injects.
+        type: str
+        default: ""
   steps:
     short_description: Stop, wipe and start servers, as the plan says
     description:

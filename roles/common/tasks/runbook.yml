@@ -7,6 +7,9 @@
     common_set: "{{ query('ansible.builtin.varnames', '^' ~ common_verb ~ '_') | select('in', common_options) | list }}"
     common_given: "{{ dict(common_set | zip(query('ansible.builtin.vars', *common_set))) }}"
   block:
+    - name: Read the variables of a controller's job
+      ansible.builtin.import_tasks: "{{ 'job' if common_job | default('') else 'no_job' }}.yml"
+
     - name: Make the plan
       natsops.jetstream.runbook_plan:
         verb: "{{ common_verb }}"
@@ -42,10 +45,10 @@
       natsops.jetstream.runbook_report:
         verb: "{{ common_verb }}"
         # The plan may have failed at these variables. Before ansible-core 2.19, naming them is enough to fail again.
-        given: "{{ lookup('ansible.builtin.vars', 'common_given') if 'run' in __common_plan else {} }}"
+        given: "{{ lookup('ansible.builtin.vars', 'common_given') if __common_plan.run is defined else {} }}"
         options: "{{ common_options }}"
         kubernetes: "{{ jetstream_kubernetes | default({}) }}"
-        plan: "{{ __common_plan }}"
+        plan: "{{ __common_plan | default({}) }}"
         done: "{{ common_done if __common_plan.act | default(false) and not __common_failed.vetoed | default(false) else {} }}"
         failure: "{{ __common_failed.sentence | default('') }}"
         directory: "{{ lookup('ansible.builtin.vars', common_verb ~ '_reports') }}"

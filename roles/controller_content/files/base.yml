@@ -9,6 +9,7 @@ controller_labels:
 controller_execution_environments:
   - name: NATS JetStream
     description: Made from execution-environment.yml of the collection natsops.jetstream
+    organization: "{{ controller_content_organization }}"
     image: "{{ controller_content_image }}"
     pull: missing
 
@@ -24,16 +25,16 @@ controller_projects:
 
 controller_inventories:
   - name: NATS JetStream
-    description: The one host of the jobs is the execution node itself
+    description: The jobs run on localhost, which is the execution node itself
     organization: "{{ controller_content_organization }}"
     variables:
-      ansible_connection: local
-      ansible_python_interpreter: !unsafe "{{ ansible_playbook_python }}"
       # In a container group, the user of a job may not write below /var.
       jetstream_fetch_path: /tmp/natsops/fetched
 
 controller_hosts:
   - name: localhost
     inventory: NATS JetStream
+    # Not in the inventory's variables: servers that are added to it need their own connection.
     variables:
       ansible_connection: local
+      ansible_python_interpreter: !unsafe "{{ ansible_playbook_python }}"

@@ -3,6 +3,7 @@
 # so that no secret is ever a variable. A file that names another one has the longer name: they are made in that order.
 # The controller marks every variable as unsafe, so none can be a template. The role common reads the files.
 # A context sends a password beside a credentials file only if it is in the address.
+# The fields of a type in use cannot change, so an injector needs a default for each field that a release lacked.
 controller_credential_types:
   - name: NATS JetStream account
     description: One account whose streams are backed up and restored
@@ -246,3 +247,21 @@ controller_credential_types:
           ca_cert: !unsafe "{{ tower.filename.storeca if store_ca | default('') else '' }}"
           profile: !unsafe "{{ 'default' if access_key | default('') else '' }}"
         jetstream_copies_file: !unsafe "{{ tower.filename.copies }}"
+
+  - name: NATS recovery key
+    description: The secret key that decrypts messages, for the jobs that verify, drill, restore and repair
+    kind: cloud
+    inputs:
+      fields:
+        - id: identity
+          label: Secret key
+          type: string
+          multiline: true
+          secret: true
+          help_text: An age or SSH key whose public key is among the recipients
+      required: [identity]
+    injectors:
+      file:
+        template.recovery: !unsafe "{{ identity }}"
+      extra_vars:
+        common_recovery_key: !unsafe "{{ tower.filename.recovery }}"

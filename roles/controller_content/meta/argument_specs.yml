@@ -6,7 +6,9 @@ argument_specs:
       - Creates everything that the files below C(files) describe, with the modules of awx.awx.
       - These are the credential types, the execution environment, the project, the inventory, the job templates, the
         workflows, the schedules, the notification template, and the permissions of the teams.
-      - infra.aap_configuration can read the same files.
+      - A later run keeps what users have changed, and sets only what the role owns or what you pass.
+      - Only a superuser can create the credential types. The tag C(credential_types) selects that step.
+      - infra.aap_configuration can read the same files, but overwrites what users have changed.
       - The address of the controller and the login come from the environment or the configuration of awx.awx.
     options:
       controller_content_organization:
@@ -22,18 +24,19 @@ argument_specs:
         type: str
         default: ""
       controller_content_project_branch:
-        description: Branch, tag or commit of that repository.
+        description: Branch, tag or commit of that repository. If you do not set it, an existing project keeps its branch.
         type: str
         default: main
       controller_content_notify_url:
-        description: Address for notifications. The controller posts JSON with C(text) there. Without one, it sends none.
+        description: Address for notifications. The controller posts JSON with C(text) there. Without one, no notification template is created.
         type: str
         default: ""
       controller_content_credentials:
         description:
-          - Names of the default credentials of the job templates, C(account), C(system) and C(repository).
-          - They must have the credential types of this role. They must exist, unless O(controller_content_inputs)
-            creates them.
+          - Names of credentials. C(account), C(system), C(repository) and the optional C(recovery) are for the job templates.
+            The optional C(project) and C(registry) are for a private git repository and a private image.
+          - They must exist, unless O(controller_content_inputs) creates them. One that you name replaces the attached
+            credential of its type.
         type: dict
         default:
           account: NATS account
@@ -42,7 +45,7 @@ argument_specs:
       controller_content_inputs:
         description:
           - Creates the credentials, with the same keys. The values are the fields of their types, such as C(servers)
-            and C(credentials). Keep them in a vault.
+            and C(credentials). Keep them in a vault. A field that you leave out keeps its value.
         type: dict
         default: {}
       controller_content_operators_team:

@@ -21,176 +21,189 @@
   ansible.builtin.include_vars:
     dir: "{{ role_path }}/files"
     extensions: [yml]
+  tags: [credential_types]
 
-- name: Make the teams
-  awx.awx.team:
-    name: "{{ controller_content_item }}"
+# Each comparison returns the arguments for the tasks after it: only what has to change, merged with what the user has set.
+- name: Compare the credential types, and check the inputs
+  natsops.jetstream.controller_plan:
+    stage: types
     organization: "{{ controller_content_organization }}"
-  loop: "{{ [controller_content_operators_team, controller_content_approvers_team, controller_content_recovery_team] }}"
-  loop_control:
-    loop_var: controller_content_item
-
-- name: Make the labels
-  awx.awx.label:
-    name: "{{ controller_content_item.name }}"
-    organization: "{{ controller_content_item.organization }}"
-  loop: "{{ controller_labels }}"
-  loop_control:
-    loop_var: controller_content_item
-    label: "{{ controller_content_item.name }}"
+    credentials: "{{ controller_content_credentials }}"
+    inputs: "{{ controller_content_inputs }}"
+    content:
+      types: "{{ controller_credential_types }}"
+  register: __controller_content_plan
+  tags: [credential_types]
 
 - name: Make the credential types
   awx.awx.credential_type:
     name: "{{ controller_content_item.name }}"
-    description: "{{ controller_content_item.description }}"
-    kind: "{{ controller_content_item.kind }}"
-    inputs: "{{ controller_content_item.inputs }}"
-    injectors: "{{ controller_content_item.injectors }}"
-  loop: "{{ controller_credential_types }}"
-  loop_control:
+  module_defaults:
+    awx.awx.credential_type: "{{ controller_content_item }}"
+  loop: "{{ __controller_content_plan.calls.credential_type }}"
+  loop_control: &names
     loop_var: controller_content_item
     label: "{{ controller_content_item.name }}"
+  tags: [credential_types]
 
-- name: Make the credentials that are given
-  awx.awx.credential:
-    name: "{{ controller_content_credentials[controller_content_item] }}"
+- name: Compare what the templates need
+  natsops.jetstream.controller_plan:
+    stage: resources
     organization: "{{ controller_content_organization }}"
-    credential_type: "{{ controller_content_types[controller_content_item] }}"
-    inputs: "{{ controller_content_inputs[controller_content_item] }}"
-  loop: "{{ controller_content_inputs.keys() | sort }}"
-  loop_control:
-    loop_var: controller_content_item
-  no_log: true
-  vars:
-    controller_content_types:
-      account: NATS JetStream account
-      system: NATS system account
-      repository: NATS backup repository
+    credentials: "{{ controller_content_credentials }}"
+    inputs: "{{ controller_content_inputs }}"
+    content:
+      teams: "{{ [controller_content_operators_team, controller_content_approvers_team, controller_content_recovery_team] }}"
+      labels: "{{ controller_labels }}"
+      inventories: "{{ controller_inventories }}"
+      notifications: "{{ controller_notifications }}"
+      environments: "{{ controller_execution_environments }}"
+  register: __controller_content_plan
 
-- name: Make the execution environments
-  awx.awx.execution_environment:
+- name: Make the teams
+  awx.awx.team:
     name: "{{ controller_content_item.name }}"
-    description: "{{ controller_content_item.description }}"
-    image: "{{ controller_content_item.image }}"
-    pull: "{{ controller_content_item.pull }}"
-  loop: "{{ controller_execution_environments }}"
-  loop_control:
-    loop_var: controller_content_item
-    label: "{{ controller_content_item.name }}"
+  module_defaults:
+    awx.awx.team: "{{ controller_content_item }}"
+  loop: "{{ __controller_content_plan.calls.team }}"
+  loop_control: *names
 
-- name: Make the projects
-  awx.awx.project:
+- name: Make the labels
+  awx.awx.label:
     name: "{{ controller_content_item.name }}"
-    description: "{{ controller_content_item.description }}"
-    organization: "{{ controller_content_item.organization }}"
-    scm_type: "{{ controller_content_item.scm_type }}"
-    scm_url: "{{ controller_content_item.scm_url }}"
-    scm_branch: "{{ controller_content_item.scm_branch }}"
-    scm_update_on_launch: "{{ controller_content_item.scm_update_on_launch }}"
-    default_environment: "{{ controller_content_item.default_environment }}"
-  loop: "{{ controller_projects }}"
-  loop_control:
-    loop_var: controller_content_item
-    label: "{{ controller_content_item.name }}"
+  module_defaults:
+    awx.awx.label: "{{ controller_content_item }}"
+  loop: "{{ __controller_content_plan.calls.label }}"
+  loop_control: *names
+
+- name: Make the credentials, and say why if that fails
+  block:
+    - name: Make the credentials that are given
+      awx.awx.credential:
+        name: "{{ controller_content_item.name }}"
+        organization: "{{ controller_content_organization }}"
+        credential_type: "{{ controller_content_item.type }}"
+        inputs: "{{ controller_content_item.kept | combine(controller_content_inputs[controller_content_item.key]) }}"
+      register: __controller_content_written
+      loop: "{{ __controller_content_plan.calls.credential }}"
+      loop_control: *names
+      no_log: true
+
+  rescue:
+    # The module masks whole inputs in its message, but AWX also quotes the beginning of a key.
+    - name: Show why the controller refused a credential
+      ansible.builtin.fail:
+        msg: >-
+          {{ __controller_content_written.results | select('failed') | map(attribute='msg')
+          | map('regex_replace', '(?s)(?<=certificate or key):.*', '.') | join(' ') }}
 
 - name: Make the inventories
   awx.awx.inventory:
     name: "{{ controller_content_item.name }}"
-    description: "{{ controller_content_item.description }}"
-    organization: "{{ controller_content_item.organization }}"
-    variables: "{{ controller_content_item.variables }}"
-  loop: "{{ controller_inventories }}"
-  loop_control:
-    loop_var: controller_content_item
-    label: "{{ controller_content_item.name }}"
-
-- name: Make the hosts
-  awx.awx.host:
-    name: "{{ controller_content_item.name }}"
-    inventory: "{{ controller_content_item.inventory }}"
-    variables: "{{ controller_content_item.variables }}"
-  loop: "{{ controller_hosts }}"
-  loop_control:
-    loop_var: controller_content_item
-    label: "{{ controller_content_item.name }}"
+  module_defaults:
+    awx.awx.inventory: "{{ controller_content_item }}"
+  loop: "{{ __controller_content_plan.calls.inventory }}"
+  loop_control: *names
 
 - name: Make the notification templates
   awx.awx.notification_template:
     name: "{{ controller_content_item.name }}"
-    description: "{{ controller_content_item.description }}"
-    organization: "{{ controller_content_item.organization }}"
-    notification_type: "{{ controller_content_item.notification_type }}"
-    notification_configuration: "{{ controller_content_item.notification_configuration }}"
-    messages: "{{ controller_content_item.messages }}"
-  loop: "{{ controller_notifications if controller_content_notify_url else [] }}"
-  loop_control:
-    loop_var: controller_content_item
-    label: "{{ controller_content_item.name }}"
+  module_defaults:
+    awx.awx.notification_template: "{{ controller_content_item }}"
+  loop: "{{ __controller_content_plan.calls.notification_template }}"
+  loop_control: *names
+
+- name: Make the execution environments
+  awx.awx.execution_environment:
+    name: "{{ controller_content_item.name }}"
+  module_defaults:
+    awx.awx.execution_environment: "{{ controller_content_item }}"
+  loop: "{{ __controller_content_plan.calls.execution_environment }}"
+  loop_control: *names
+  register: __controller_content_environments
+  failed_when: __controller_content_environments.failed and 'already exists' not in __controller_content_environments.msg
+
+# Their names are unique in a controller, and an administrator does not see those of other organizations.
+- name: Add the organization to a name that is taken
+  awx.awx.execution_environment:
+    name: "{{ controller_content_item.name }} ({{ controller_content_organization }})"
+  module_defaults:
+    awx.awx.execution_environment: "{{ controller_content_item }}"
+  loop: "{{ __controller_content_environments.results | rejectattr('id', 'defined') | map(attribute='controller_content_item') | list }}"
+  loop_control: *names
+
+- name: Compare the templates
+  natsops.jetstream.controller_plan:
+    stage: templates
+    organization: "{{ controller_content_organization }}"
+    credentials: "{{ controller_content_credentials }}"
+    inputs: "{{ controller_content_inputs }}"
+    content:
+      environments: "{{ controller_execution_environments }}"
+      projects: "{{ controller_projects }}"
+      hosts: "{{ controller_hosts }}"
+      templates: "{{ controller_templates }}"
+      workflows: "{{ controller_workflows }}"
+      schedules: "{{ controller_schedules }}"
+      roles: "{{ controller_roles }}"
+  register: __controller_content_plan
+
+- name: Make the projects
+  awx.awx.project:
+    name: "{{ controller_content_item.name }}"
+  module_defaults:
+    awx.awx.project: "{{ controller_content_item }}"
+  loop: "{{ __controller_content_plan.calls.project }}"
+  loop_control: *names
+
+- name: Make the hosts
+  awx.awx.host:
+    name: "{{ controller_content_item.name }}"
+  module_defaults:
+    awx.awx.host: "{{ controller_content_item }}"
+  loop: "{{ __controller_content_plan.calls.host }}"
+  loop_control: *names
 
 - name: Make the job templates
   awx.awx.job_template:
     name: "{{ controller_content_item.name }}"
-    description: "{{ controller_content_item.description }}"
-    organization: "{{ controller_content_item.organization }}"
-    job_type: "{{ controller_content_item.job_type }}"
-    inventory: "{{ controller_content_item.inventory }}"
-    project: "{{ controller_content_item.project }}"
-    playbook: "{{ controller_content_item.playbook }}"
-    execution_environment: "{{ controller_content_item.execution_environment }}"
-    credentials: "{{ controller_content_item.credentials }}"
-    ask_credential_on_launch: "{{ controller_content_item.ask_credential_on_launch }}"
-    ask_variables_on_launch: "{{ controller_content_item.ask_variables_on_launch }}"
-    allow_simultaneous: "{{ controller_content_item.allow_simultaneous }}"
-    timeout: "{{ controller_content_item.timeout }}"
-    labels: "{{ controller_content_item.labels }}"
-    notification_templates_error: "{{ controller_content_item.notification_templates_error | default([]) if controller_content_notify_url else [] }}"
-    extra_vars: "{{ controller_content_item.extra_vars | default(omit) }}"
-    survey_enabled: "{{ controller_content_item.survey_enabled | default(omit) }}"
-    survey_spec: "{{ controller_content_item.survey_spec | default(omit) }}"
-    notification_templates_success: "{{ controller_content_item.notification_templates_success | default([]) if controller_content_notify_url else [] }}"
-  loop: "{{ controller_templates }}"
-  loop_control:
-    loop_var: controller_content_item
-    label: "{{ controller_content_item.name }}"
+  module_defaults:
+    awx.awx.job_template: "{{ controller_content_item }}"
+  loop: "{{ __controller_content_plan.calls.job_template }}"
+  loop_control: *names
 
 - name: Make the workflows
   awx.awx.workflow_job_template:
     name: "{{ controller_content_item.name }}"
-    description: "{{ controller_content_item.description }}"
-    organization: "{{ controller_content_item.organization }}"
-    ask_variables_on_launch: "{{ controller_content_item.ask_variables_on_launch }}"
-    allow_simultaneous: "{{ controller_content_item.allow_simultaneous }}"
-    labels: "{{ controller_content_item.labels }}"
-    notification_templates_approvals: "{{ controller_content_item.notification_templates_approvals | default([]) if controller_content_notify_url else [] }}"
-    destroy_current_nodes: "{{ controller_content_item.destroy_current_nodes }}"
-    workflow_nodes: "{{ controller_content_item.workflow_nodes }}"
-    survey_enabled: "{{ controller_content_item.survey_enabled | default(omit) }}"
-    survey_spec: "{{ controller_content_item.survey_spec | default(omit) }}"
-  loop: "{{ controller_workflows }}"
+  module_defaults:
+    awx.awx.workflow_job_template: "{{ controller_content_item }}"
+  loop: "{{ __controller_content_plan.calls.workflow_job_template }}"
+  loop_control: *names
+
+- name: Update the nodes of existing workflows
+  awx.awx.workflow_job_template_node:
+    identifier: "{{ controller_content_item.identifier }}"
+  module_defaults:
+    awx.awx.workflow_job_template_node: "{{ controller_content_item }}"
+  loop: "{{ __controller_content_plan.calls.workflow_job_template_node }}"
   loop_control:
     loop_var: controller_content_item
-    label: "{{ controller_content_item.name }}"
+    label: "{{ controller_content_item.workflow }}: {{ controller_content_item.identifier }}"
 
 - name: Make the schedules
   awx.awx.schedule:
     name: "{{ controller_content_item.name }}"
-    description: "{{ controller_content_item.description }}"
-    unified_job_template: "{{ controller_content_item.unified_job_template }}"
-    organization: "{{ controller_content_item.organization }}"
-    rrule: "{{ controller_content_item.rrule }}"
-    enabled: "{{ controller_content_item.enabled }}"
-  loop: "{{ controller_schedules }}"
-  loop_control:
-    loop_var: controller_content_item
-    label: "{{ controller_content_item.name }}"
+  module_defaults:
+    awx.awx.schedule: "{{ controller_content_item }}"
+  loop: "{{ __controller_content_plan.calls.schedule }}"
+  loop_control: *names
 
 - name: Give access
   awx.awx.role:
-    team: "{{ controller_content_item.team }}"
     role: "{{ controller_content_item.role }}"
-    workflows: "{{ controller_content_item.workflows | default(omit) }}"
-    job_templates: "{{ controller_content_item.job_templates | default(omit) }}"
-  loop: "{{ controller_roles }}"
+  module_defaults:
+    awx.awx.role: "{{ controller_content_item }}"
+  loop: "{{ __controller_content_plan.calls.role }}"
   loop_control:
     loop_var: controller_content_item
     label: "{{ controller_content_item.team }}: {{ controller_content_item.role }}"

@@ -10,17 +10,21 @@ import shutil
 from collections.abc import Iterator
 from pathlib import Path
 
+import pyrage
 import pytest
 import yaml
 
+from chaos.scenes import content, same
 from guides.blocks import ROOT, blocks
 from guides.workplace import Workplace
+from integration import faults
 from integration.topologies.shapes import super_cluster
 from servers import PASSWORD, Cluster, Options, Server
-from servers.fixtures import MakeCluster
+from servers.fixtures import MakeCluster, MakeServer
+from servers.object_store import ObjectStore
 from servers.oracle import Cli
-from tools.awx import collection, job, load
-from tools.awx.standin import StandIn
+from tools.awx import collection, launch
+from tools.awx.standin import SUPERUSER, StandIn
 
 EXAMPLES = ROOT / "examples"
 pytestmark = pytest.mark.timeout(900)
@@ -114,36 +118,54 @@ def test_operator_mode(tmp_path: Path, nats_cli: Cli) -> None:
         validate(tmp_path, nats_cli, server)
 
 
-def test_awx_a_job_runs_with_the_credentials_of_the_example(three: Cluster, tmp_path: Path) -> None:
-    place = prepare("awx", three, tmp_path)
-    ask = "ansible localhost -i inventory.yml -m ansible.builtin.copy -a 'dest={{ playbook_dir }}/inputs.json mode=0600"
-    done = place.run(ask + """ content="{{ controller_content_inputs | to_json }}"'""", where="awx")
-    assert done.returncode == 0, done.stdout
-    inputs = json.loads((tmp_path / "awx" / "inputs.json").read_text(encoding="utf-8"))
-    content = load.content()
-    kinds = {item["name"]: item for item in content["controller_credential_types"]}
-    (template,) = [item for item in content["controller_templates"] if item["name"] == "NATS backup"]
-    credentials = [
-        (kinds["NATS JetStream account"], inputs["account"]),
-        (kinds["NATS backup repository"], inputs["repository"]),
-    ]
-    private = tmp_path / "job"
-    private.mkdir()
-    ran = job.Job(template, credentials, {}, private).finish()
-    assert ran.status == "successful", ran.output
-    assert (tmp_path / "srv" / "nats" / "backups" / "APP" / "latest").is_dir()
-
-
 @pytest.mark.slow
 @pytest.mark.timeout(1800)
-def test_awx_the_content_arrives_in_a_controller(three: Cluster, tmp_path: Path) -> None:
-    place = prepare("awx", three, tmp_path)
-    with StandIn() as api:
+def test_awx_backs_up_drills_and_restores_without_a_volume(make_server: MakeServer, tmp_path: Path) -> None:
+    server = make_server()
+    for name in ("A", "SCRATCH"):
+        faults.fill(server, name, 1000, message=100)
+    wanted, (recovery, job_key) = content(server), (pyrage.x25519.Identity.generate() for _index in range(2))
+    with StandIn() as api, ObjectStore() as s3:
+        secrets = {"vault_recovery_key": str(recovery), "vault_job_key": str(job_key)}
+        secrets |= {f"vault_s3_{name}": s3.options[name] for name in ("access_key", "secret_key")}
+        place = prepare("awx", server, tmp_path, **secrets)
+        path = tmp_path / "awx" / "group_vars" / "all" / "content.yml"
+        variables = yaml.safe_load(path.read_text(encoding="utf-8"))
+        variables["controller_content_inputs"]["repository"] |= {
+            "endpoint": s3.options["endpoint"],
+            "store_ca": s3.tls.ca.read_text(),
+            "recipients": str(recovery.to_public()),
+            "metadata_recipients": str(job_key.to_public()),
+        }
+        path.write_text(json.dumps(variables), encoding="utf-8")
         api.add("organizations", {"name": "Operations"})  # the example has the name of one that exists
-        place.environment |= {"CONTROLLER_HOST": api.url, "CONTROLLER_OAUTH_TOKEN": "token"}
+        place.environment |= {"CONTROLLER_HOST": api.url, "CONTROLLER_OAUTH_TOKEN": SUPERUSER}
         place.environment["ANSIBLE_COLLECTIONS_PATH"] += f":{collection.fetch()}"
         (block,) = [one for one in blocks("sh") if one.page == "examples/awx/README.md"]
         # The collection comes from Galaxy, and the token is a placeholder: only the last command is left.
         done = place.run(block.text.splitlines()[-1], timeout=1700, where="awx")
         assert done.returncode == 0, done.stdout[-6000:]
-        assert "NATS nightly" in api.by_name("schedules")
+        inventory = {"jetstream_server_binary": str(server.program), "backup_exclude": ["SCRATCH"]}
+        inventory["jetstream_copies"] = [{"dest": f"file://{tmp_path}/off-site"}]
+        api.by_name("inventories")["NATS JetStream"]["variables"] = json.dumps(inventory)
+
+        def failed(name: str, **given: str) -> list[str]:
+            ran = launch.workflow(api, f"NATS {name}", {"extra_vars": given}, tmp_path)
+            output = "".join(one.output for one in ran.jobs.values())
+            print(output)
+            assert not any(secrets[one] in output for one in secrets if one != "vault_s3_access_key")
+            jobs = [node for node, one in ran.jobs.items() if one.code]
+            assert ran.status == ("failed" if jobs else "successful")
+            return jobs
+
+        assert failed("nightly") == failed("weekly drill") == []
+        faults.publish(server, "A", 3, 100, "a mistake")
+        assert failed("restore with approval", restore_on_conflict="replace") == ["restore"]
+        confirmed = {"restore_on_conflict": "replace", "restore_replace_confirm_text": "APP > A"}
+        assert failed("restore with approval", **confirmed) == []
+        same(content(server), wanted)
+        server.stop()
+        assert failed("nightly") == ["assess", "backup", "failed"]
+        keys = [one["Key"] for one in s3.client().list_objects_v2(Bucket="backups")["Contents"]]
+    assert {name.endswith(".age") for name in keys if "/data/" in name} == {True}
+    assert (tmp_path / "off-site" / "APP" / "sets").is_dir()

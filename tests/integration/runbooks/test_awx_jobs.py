@@ -155,6 +155,27 @@ def test_more_accounts_and_an_inventory_that_names_another_cluster(controller: C
     assert sorted(path.name for path in (controller.repository.parent / "copies").iterdir()) == ["APP", "OTHER"]
 
 
+def test_the_inventory_counts_unless_a_question_is_answered(controller: Controller, tmp_path: Path) -> None:
+    inventory = {"backup_exclude": ["EMPTY"], "backup_consistent": True, "backup_chain_max": "7"}
+    inventory |= {"backup_parallel": 2, "backup_verify": "full", "backup_lock": "file", "backup_streams": ["P*", "E*"]}
+    seen = "{{ {" + ", ".join(f"'{name}': {name}" for name in inventory) + "} | to_json }}"
+    task = {"ansible.builtin.copy": {"content": seen, "dest": f"{tmp_path}/seen.json"}}
+    (tmp_path / "hook.yml").write_text(json.dumps([task]))
+    hooks = [{"name": "variables", "at": "after_backup", "tasks": f"{tmp_path}/hook.yml"}]
+
+    def run(**given: Any) -> tuple[dict[str, Any], bool]:
+        ran = controller.run("NATS backup", given, inventory={**inventory, "jetstream_hooks": hooks})
+        assert ran.status == "successful", ran.output
+        return json.loads((tmp_path / "seen.json").read_text()), (controller.repository / "APP/latest/EMPTY").is_dir()
+
+    assert run() == run(backup_exclude_text=" \n", backup_chain_max_text="") == (inventory, False)
+    assert "KV_natsops-locks" not in oracle.stream_names(controller.server)
+    texts = {"backup_exclude_text": "X*\n{{ 1 }}*", "backup_consistent_text": "false", "backup_chain_max_text": "0"}
+    answered = {"backup_exclude": ["X*", "{{ 1 }}*"], "backup_consistent": False, "backup_chain_max": "0"}
+    answered |= {"backup_parallel": 1, "backup_streams": ["**"]}
+    assert run(**texts, backup_parallel=1, backup_streams_text="**") == (inventory | answered, True)
+
+
 def test_check_as_the_job_type_is_the_plan_only(controller: Controller) -> None:
     ran = controller.run("NATS backup", check=True)
     assert (ran.status, ran.artifacts["natsops_backup"]["changed"]) == ("successful", True), ran.output

@@ -44,6 +44,7 @@ def launch(controller: Controller, name: str, *, approve: bool = True, inventory
         return not ran.code, ran.artifacts
 
     ended = graph.execute(WORKFLOWS[f"NATS {name}"], run, approve=approve)
+    assert graph.status(WORKFLOWS[f"NATS {name}"], ended) == ("successful" if all(ended.values()) else "failed")
     return " ".join(node if succeeded else f"{node}!" for node, succeeded in ended.items())
 
 
@@ -52,7 +53,7 @@ def test_a_night_and_two_losses(make_server: MakeServer, tmp_path: Path) -> None
     for name in ("A", "B"):
         faults.fill(server, name, 1000, message=100)
     controller, wanted = Controller(server, tmp_path), content(server)
-    assert launch(controller, "nightly").endswith(" backup verify report")
+    assert launch(controller, "nightly") == "assess backup verify report"
     oracle.ask(server, "STREAM.DELETE.A")
     assert launch(controller, "restore with approval", approve=False) == "plan approval!"
     assert "A" not in oracle.stream_names(server)
@@ -61,6 +62,10 @@ def test_a_night_and_two_losses(make_server: MakeServer, tmp_path: Path) -> None
     server.kill()
     server.wipe()
     server.start()
+    stale = {"cluster_loss_confirm": server.name}
+    assert launch(controller, "cluster loss with approval", inventory=stale) == "plan approval cluster_loss!"
+    assert launch(controller, "cluster loss with approval", cluster_loss_confirm_text="another") == "plan!"
+    assert oracle.stream_names(server) == []
     ran = launch(controller, "cluster loss with approval", cluster_loss_confirm_text=server.name)
     assert ran == "plan approval cluster_loss verify"
     same(content(server), wanted)
@@ -71,13 +76,16 @@ def test_maintenance_and_a_lost_server(make_cluster: MakeCluster, tmp_path: Path
     faults.fill(cluster, "A", 1000, message=100, num_replicas=3)
     controller, wanted = Controller(cluster, tmp_path), content(cluster)
     assert not controller.run("NATS backup").code
+    assert launch(controller, "evacuation with approval", evacuate_server_text="n4") == "plan approval evacuate!"
     ran = launch(controller, "evacuation with approval", evacuate_server_text="n4", evacuate_confirm_text="n4")
     assert (ran, kit.server_of(cluster, "A")) == ("plan approval evacuate verify", ["n1", "n2", "n3"])
     cluster.node("n3").kill()
+    ran = launch(controller, "lost server", inventory={"assess_fail_on": "warning"}, node_loss_server_text="n3")
+    assert ran == "assess plan approval node_loss!"
     ran = launch(
         controller, "lost server", node_loss_server_text="n3", node_loss_confirm_dead_text="n3", node_loss_disk="lost"
     )
-    assert ran.endswith(" plan approval node_loss verify")
+    assert ran == "assess plan approval node_loss verify"
     assert kit.members(cluster) == kit.server_of(cluster, "A") == ["n1", "n2", "n4"]
     same(content(cluster), wanted)
 
@@ -108,6 +116,9 @@ def test_a_planned_switch(server_version: str, tmp_path: Path) -> None:
         faults.fill(sites.origin, "A", 1000, message=100)
         controller, wanted = TwoSites(sites, tmp_path), content(sites.origin)
         assert not controller.run("NATS site setup").code
+        assert (
+            launch(controller, "site switch with approval", site_switch_confirm_text="") == "plan approval site_switch!"
+        )
         ran = launch(controller, "site switch with approval", site_switch_confirm_text="A")
         assert ran == "plan approval site_switch verify"
         same(content(sites.standby), wanted)
@@ -161,6 +172,7 @@ def test_a_declared_state(make_server: MakeServer, tmp_path: Path) -> None:
     (tmp_path / "APP.yml").write_text("streams: [{name: A, max_msgs: 500}]", encoding="utf-8")
     given: Any = {"inventory": {"jetstream_declared": str(tmp_path)}, "state_confirm_text": "APP"}
     assert launch(controller, "state with approval", approve=False, **given) == "plan approval!"
+    assert launch(controller, "state with approval", inventory=given["inventory"]) == "plan approval state!"
     same(content(server), wanted)
     assert launch(controller, "state with approval", **given) == "plan approval state verify"
     wanted["A"]["config"]["max_msgs"] = 500
@@ -177,7 +189,7 @@ def test_a_weekly_drill_and_one_that_fails(make_server: MakeServer, tmp_path: Pa
     assert json.loads((backup / "drill.json").read_bytes())["status"] == "identical"
     (data,) = backup.glob("stream.*.s2")
     data.write_bytes(data.read_bytes()[:-20])
-    assert launch(controller, "weekly drill", inventory=inventory) == "drill! clean_up! report"
+    assert launch(controller, "weekly drill", inventory=inventory) == "drill! clean_up! failed! report"
 
 
 def test_a_controller_without_storage(make_server: MakeServer, tmp_path: Path) -> None:
@@ -195,7 +207,7 @@ def test_a_controller_without_storage(make_server: MakeServer, tmp_path: Path) -
             "store_ca": s3.tls.ca.read_text(),
         }
         controller.storage |= {"recipients": f"{key.to_public()}\n\n", "identity": str(key)}
-        assert launch(controller, "nightly").endswith(" backup verify report")
+        assert launch(controller, "nightly") == "assess backup verify report"
         faults.publish(server, "A", 3, 100, "a day later")
         assert launch(controller, "nightly") == "assess backup verify report"
         wanted = content(server)

@@ -44,13 +44,22 @@ def _within(name: str, size: float, low: float | None, high: float | None) -> li
     return [*found, *([f"'{name}' is too large (at most {high})"] if high is not None and size > high else [])]
 
 
+def questions(template: dict[str, Any]) -> list[dict[str, Any]]:
+    """Return the questions of a job template or workflow."""
+    return list(template.get("survey_spec", {}).get("spec", [])) if template.get("survey_enabled") else []
+
+
+def unasked(template: dict[str, Any], answers: dict[str, Any]) -> list[str]:
+    """Return why AWX would refuse these variables of a launch, a schedule or a node."""
+    names = sorted(set(answers) - {item["variable"] for item in questions(template)})
+    allowed = not names or template.get("ask_variables_on_launch")
+    return [] if allowed else [f"Variables {', '.join(names)} are not allowed on launch"]
+
+
 def launch(template: dict[str, Any], answers: dict[str, Any]) -> dict[str, Any]:
     """Return the extra variables of a job. Raises ValueError where AWX refuses the launch."""
-    spec = template.get("survey_spec", {}).get("spec", []) if template.get("survey_enabled") else []
-    problems = [problem for item in spec for problem in problems_of(item, answers)]
-    unasked = sorted(set(answers) - {item["variable"] for item in spec})
-    if unasked and not template.get("ask_variables_on_launch"):
-        problems.append(f"Variables {', '.join(unasked)} are not allowed on launch")
+    spec = questions(template)
+    problems = [problem for item in spec for problem in problems_of(item, answers)] + unasked(template, answers)
     if problems:
         raise ValueError("; ".join(problems))
     return {**template.get("extra_vars", {}), **defaults(spec), **answers}

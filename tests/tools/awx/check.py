@@ -87,7 +87,7 @@ def _access(content: Content) -> list[str]:
         for name in item.get("job_templates", []):
             if name not in templates:
                 found.append(f"access of {item['team']}: there is no job template {name}")
-            elif graph.destructive(templates[name]):
+            elif item["role"] != "read" and graph.destructive(templates[name]):
                 found.append(f"access of {item['team']}: {name} could be launched without an approval")
         for name in item.get("workflows", []):
             if name not in workflows:

@@ -23,13 +23,21 @@ FILES = checkout.ROOT / "roles" / "controller_content" / "files"
 ORGANIZATION = "{{ controller_content_organization }}"
 HEADING = "---\n# Made by `make generate` from the roles' argument_specs and tests/tools/awx/content.py.\n"
 ACCOUNT, SYSTEM, REPOSITORY = "NATS JetStream account", "NATS system account", "NATS backup repository"
-CREDENTIALS = {ACCOUNT: "account", SYSTEM: "system", REPOSITORY: "repository"}
+CREDENTIALS = {
+    ACCOUNT: "{{ controller_content_credentials.account | default('NATS account') }}",
+    SYSTEM: "{{ controller_content_credentials.system | default('NATS system account') }}",
+    REPOSITORY: "{{ controller_content_credentials.repository | default('NATS backup repository') }}",
+}
+FAILED = "NATS workflow failed"
 HOUR = 3600
 
 
 @dataclasses.dataclass(frozen=True)
 class Template:
-    """A job template. `needs`: types of its credentials; `role`: whose options it asks for."""
+    """A job template. `needs`: types of its credentials; `role`: whose options it asks for.
+
+    The variables in `extra` override the inventory, and those in `defaults` do not.
+    """
 
     name: str
     role: str
@@ -39,6 +47,7 @@ class Template:
     plan: bool = False
     timeout: int = 4 * HOUR
     extra: tuple[tuple[str, str], ...] = ()
+    defaults: tuple[tuple[str, str], ...] = ()
     asks: bool = True
 
 
@@ -52,6 +61,7 @@ class Node:
     success: tuple[str, ...] = ()
     always: tuple[str, ...] = ()
     failure: tuple[str, ...] = ()
+    answers: tuple[tuple[str, str], ...] = ()
 
 
 @dataclasses.dataclass(frozen=True)
@@ -69,10 +79,10 @@ ALL = (ACCOUNT, SYSTEM, REPOSITORY)
 SITES = (ACCOUNT, REPOSITORY)
 # A directory that outlives the job, and is outside of the repository. An object store takes them itself.
 OLD_STREAMS = "{{ '' if '://' in jetstream_repository else jetstream_repository ~ '-old-streams' }}"
-# What assess has kept; launched by itself, what the inventory names.
+# The cluster state that assess has saved earlier in the workflow.
 PICTURE = (
     "{{ natsops_assess.picture if (natsops_assess | default({})).outcome | default('') in ['done', 'nothing_to_do']"
-    " else jetstream_last_picture | default('') }}"
+    " else '' }}"
 )
 # If the repository is a place, the one beside it is encrypted in the same way.
 SAFETY_PLACE = (
@@ -90,14 +100,14 @@ ACCOUNTS = {"jetstream_accounts": "{{ common_credential_accounts }}"}
 LOCK = (("backup_lock", "kv"),)
 TEMPLATES = (
     Template("NATS assess", "assess", "Quorum, risks, and the age of the backups", ALL),
-    Template("NATS backup", "backup", "Back up what changed", ALL, timeout=8 * HOUR, extra=LOCK),
+    Template("NATS backup", "backup", "Back up what changed", ALL, timeout=8 * HOUR, defaults=LOCK),
     Template(
         "NATS archive",
         "archive",
         "Archive the new messages of an account every few seconds, for an hour",
         (ACCOUNT, REPOSITORY),
         timeout=HOUR + HOUR // 4,
-        extra=(("archive_lock", "kv"),),
+        defaults=(("archive_lock", "kv"),),
     ),
     Template(
         "NATS safety backup",
@@ -106,7 +116,8 @@ TEMPLATES = (
         (ACCOUNT, REPOSITORY),
         timeout=8 * HOUR,
         # Its sets must not mix with the copies of the repository.
-        extra=(*LOCK, *SAFETY),
+        extra=SAFETY,
+        defaults=LOCK,
         asks=False,
     ),
     Template("NATS verify", "verify", "Read the newest backups in full", (ACCOUNT, REPOSITORY), timeout=8 * HOUR),
@@ -117,7 +128,7 @@ TEMPLATES = (
         "Heal a cluster that has lost a server",
         ALL,
         destructive=True,
-        extra=(("node_loss_last_picture", PICTURE),),
+        defaults=(("jetstream_last_picture", PICTURE),),
     ),
     Template("NATS quorum loss", "quorum_loss", "Rescue a meta group that has lost its quorum", ALL, destructive=True),
     Template("NATS cluster loss", "cluster_loss", "Restore accounts into an empty cluster", ALL, destructive=True),
@@ -167,7 +178,7 @@ TEMPLATES = (
         "Switch streams to the standby site without loss",
         SITES,
         destructive=True,
-        extra=(("site_switch_safety_path", OLD_STREAMS),),
+        defaults=(("jetstream_safety_path", OLD_STREAMS),),
     ),
     Template(
         "NATS site failback",
@@ -176,9 +187,10 @@ TEMPLATES = (
         SITES,
         destructive=True,
         timeout=8 * HOUR,
-        extra=(("site_failback_safety_path", OLD_STREAMS),),
+        defaults=(("jetstream_safety_path", OLD_STREAMS),),
     ),
     Template("NATS report", "report", "Write the page about the repository", (REPOSITORY,), timeout=HOUR),
+    Template(FAILED, "workflow_failed", "Fail a workflow that has continued after a failed job", (), timeout=HOUR),
 )
 
 
@@ -225,7 +237,8 @@ WORKFLOWS = (
         _guarded(
             "node_loss",
             "NATS lost server: is it off, and may it be removed?",
-            Node("assess", "NATS assess", always=("plan",)),
+            # Findings are expected here, so they must not fail the workflow.
+            Node("assess", "NATS assess", always=("plan",), answers=(("assess_fail_on", "none"),)),
         ),
         "node_loss",
     ),
@@ -324,7 +337,7 @@ def templates() -> Iterator[Template]:
 
 def job_template(template: Template) -> dict[str, Any]:
     """Return a template as an item of controller_templates."""
-    questions = [one for one in surveys.survey(template.role) if one.option not in dict(template.extra)]
+    questions = [one for one in surveys.survey(template.role) if one.option not in dict(template.defaults)]
     # A launch by hand asks; a template that only a workflow uses has what its tables say.
     questions = questions if template.asks else []
     item: dict[str, Any] = {
@@ -336,24 +349,37 @@ def job_template(template: Template) -> dict[str, Any]:
         "project": "NATS JetStream",
         "playbook": f"playbooks/{template.role}.yml",
         "execution_environment": "NATS JetStream",
-        "credentials": [f"{{{{ controller_content_credentials.{CREDENTIALS[need]} }}}}" for need in template.needs],
+        "credentials": [CREDENTIALS[need] for need in template.needs],
         "ask_credential_on_launch": True,
         "ask_variables_on_launch": False,
         "allow_simultaneous": False,
         "timeout": template.timeout,
         "labels": ["NATS", "NATS destructive"] if template.destructive else ["NATS"],
-        "notification_templates_error": ["NATS JetStream"],
+        "notification_templates_error": [] if template.name == FAILED else ["NATS JetStream"],
     }
     if template.destructive:
         item["notification_templates_success"] = ["NATS JetStream"]
-    extra = {question.option: question.expression for question in questions if question.expression}
-    extra |= dict(template.extra) | (ACCOUNTS if ACCOUNT in template.needs else {})
-    if extra:
-        item["extra_vars"] = {name: Unsafe(text) if "{{" in text else text for name, text in extra.items()}
+    extra = _for_the_job(dict(template.extra) | (ACCOUNTS if ACCOUNT in template.needs else {}))
+    item["extra_vars"] = {"common_job": "approved" if template.destructive else "routine", **extra}
+    if template.defaults:
+        item["extra_vars"]["common_job_defaults"] = _for_the_job(dict(template.defaults))
     if questions:
         item["survey_enabled"] = True
         item["survey_spec"] = surveys.spec(template.name, template.description, questions)
     return item
+
+
+def _for_the_job(variables: dict[str, str]) -> dict[str, str]:
+    return {name: Unsafe(text) if "{{" in text else text for name, text in variables.items()}
+
+
+def nodes_of(workflow: Workflow) -> list[Node]:
+    """The nodes, with a last one that fails after every failure that AWX would count as handled."""
+    nodes = [
+        dataclasses.replace(node, failure=(*node.failure, "failed")) if node.always or node.failure else node
+        for node in workflow.nodes
+    ]
+    return [*nodes, Node("failed", FAILED)] if any(node.failure for node in nodes) else nodes
 
 
 def workflow_template(workflow: Workflow) -> dict[str, Any]:
@@ -366,8 +392,7 @@ def workflow_template(workflow: Workflow) -> dict[str, Any]:
         "allow_simultaneous": False,
         "labels": ["NATS"],
         "notification_templates_approvals": ["NATS JetStream"],
-        "destroy_current_nodes": True,
-        "workflow_nodes": [workflow_node(node) for node in workflow.nodes],
+        "workflow_nodes": [workflow_node(node) for node in nodes_of(workflow)],
     }
     questions = surveys.survey(workflow.role) if workflow.role else []
     if questions:
@@ -389,26 +414,32 @@ def workflow_node(node: Node) -> dict[str, Any]:
         job = {"name": node.template, "type": "job_template", "organization": {"name": ORGANIZATION}}
     edges = {"success_nodes": node.success, "always_nodes": node.always, "failure_nodes": node.failure}
     related = {edge: [{"identifier": name} for name in names] for edge, names in edges.items() if names}
-    return {"identifier": node.name, "unified_job_template": job, **({"related": related} if related else {})}
+    item = {"identifier": node.name, "unified_job_template": job, "extra_data": dict(node.answers), "related": related}
+    return {key: value for key, value in item.items() if value}
 
 
 def access() -> list[dict[str, Any]]:
-    """Who launches workflows, and who approves; nobody launches a template that changes something."""
+    """Who launches workflows, and who approves. Both read the jobs; nobody launches one that changes something."""
     operators = "{{ controller_content_operators_team }}"
-    quiet = [one.name for one in templates() if not one.destructive]
-    approving = [one for one in WORKFLOWS if any(node.approval for node in one.nodes)]
-    return [
+    quiet = [one.name for one in templates() if not one.destructive and one.name != FAILED]
+    found = [
         {"team": operators, "role": "execute", "workflows": [one.name for one in WORKFLOWS]},
         {"team": operators, "role": "execute", "job_templates": quiet},
-        *(
-            {
-                "team": APPROVERS.get(one.name, "{{ controller_content_approvers_team }}"),
-                "role": "approval",
-                "workflows": [one.name],
-            }
-            for one in approving
-        ),
+        {
+            "team": operators,
+            "role": "read",
+            "job_templates": [one.name for one in templates() if one.name not in quiet],
+        },
     ]
+    approving: dict[str, list[Workflow]] = {}
+    for one in WORKFLOWS:
+        if any(node.approval for node in one.nodes):
+            approving.setdefault(APPROVERS.get(one.name, "{{ controller_content_approvers_team }}"), []).append(one)
+    for team, workflows in approving.items():
+        jobs = sorted({node.template for one in workflows for node in nodes_of(one) if node.template})
+        found.append({"team": team, "role": "approval", "workflows": [one.name for one in workflows]})
+        found.append({"team": team, "role": "read", "job_templates": jobs})
+    return found
 
 
 class Unsafe(str):
@@ -442,7 +473,7 @@ def generated() -> dict[str, str]:
         "access.yml": {"controller_roles": access()},
     }
     return {
-        name: HEADING + yaml.dump(body, Dumper=_Dumper, sort_keys=False, allow_unicode=True, width=150)
+        name: HEADING + yaml.dump(body, Dumper=_Dumper, sort_keys=False, allow_unicode=True, width=130)
         for name, body in bodies.items()
     }
 

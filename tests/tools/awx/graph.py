@@ -14,7 +14,7 @@ Item = dict[str, Any]
 Problems = list[str]
 # What a job template that only looks, or only adds, runs.
 HARMLESS = {
-    *("archive", "assess", "backup", "drill", "report", "verify"),
+    *("archive", "assess", "backup", "drill", "report", "verify", "workflow_failed"),
     *("site_setup", "site_status", "site_sync"),
 }
 
@@ -89,10 +89,17 @@ def execute(workflow: Item, run: Callable[[Item, Item], tuple[bool, Item]], *, a
         ]
         if len(taken) < (len(ways) if nodes[name].get("all_parents_must_converge") else bool(ways)):
             continue
-        inherited = {key: value for parent in taken for key, value in artifacts[parent].items()}
+        inherited = {key: value for _kind, parent in ways for key, value in artifacts.get(parent, {}).items()}
         ended[name], own = (approve, {}) if is_approval(nodes[name]) else run(nodes[name], inherited)
         artifacts[name] = {**inherited, **own}
     return ended
+
+
+def status(workflow: Item, ended: dict[str, bool]) -> str:
+    """The status after `execute`. A failed node counts only if it has neither a failure path nor an always path."""
+    failed = [node for node in workflow["workflow_nodes"] if not ended.get(node["identifier"], True)]
+    unhandled = any(all(kind == "success_nodes" for kind, _to in edges(node)) for node in failed)
+    return "failed" if unhandled else "successful"
 
 
 def _order(nodes: dict[str, Item]) -> list[str] | None:

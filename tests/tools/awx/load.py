@@ -47,7 +47,9 @@ def _resolve(value: Any, defaults: dict[str, Any]) -> Any:
     if isinstance(value, list):
         return [_resolve(one, defaults) for one in value]
     if isinstance(value, str) and not isinstance(value, Unsafe):
-        return re.sub(r"\{\{ (\w+)(?:\.(\w+))? \}\}", lambda match: _default(match, defaults), value)
+        return re.sub(
+            r"\{\{ (\w+)(?:\.(\w+))?(?: \| default\(.*?\))? \}\}", lambda match: _default(match, defaults), value
+        )
     return str(value) if isinstance(value, Unsafe) else value
 
 

@@ -19,7 +19,7 @@ _WHEN = {"success_nodes": "", "always_nodes": " (in any case)", "failure_nodes":
 
 def steps(workflow: dict[str, Any], templates: dict[str, dict[str, Any]]) -> str:
     """Return the nodes of a workflow in their order; one that changes something is bold."""
-    nodes = workflow["workflow_nodes"]
+    nodes = [node for node in workflow["workflow_nodes"] if node["identifier"] != "failed"]
     when = {to: _WHEN[kind] for node in nodes for kind, to in graph.edges(node)}
     found = []
     for node in nodes:

@@ -15,18 +15,19 @@ import yaml
 from tools import checkout
 
 TEXT_MAX = 1024
-# What AWX has no type for, or does not hand over as it was typed, is asked for under another name; the job template
-# makes of it what the role takes.
+# What AWX has no type for, or does not hand over as it was typed, is asked for under another name.
+# roles/common/tasks/job.yml converts it.
 TEXT_SUFFIX = "_text"
+# Their defaults are shared variables, but launches of earlier releases answer them.
+_STILL_ASKED = ("node_loss_service", "salvage_server_binary")
 
 
 @dataclasses.dataclass(frozen=True)
 class Question:
-    """A question, and the variable of the template that is computed from its answer, if it has another type."""
+    """A question, and the option that its answer sets."""
 
     item: dict[str, Any]
     option: str
-    expression: str = ""
 
 
 def options(role: str, root: Path = checkout.ROOT) -> dict[str, dict[str, Any]]:
@@ -41,7 +42,7 @@ def is_asked(name: str, option: dict[str, Any]) -> bool:
     inventory = isinstance(option.get("default"), str) and "{{" in option["default"]
     structured = option.get("type") == "dict" or (option.get("type") == "list" and option.get("elements") != "str")
     secret = option.get("no_log", False) or name.endswith(("_key", "_password", "_token", "_seed"))
-    return not (inventory or structured or secret)
+    return name in _STILL_ASKED or not (inventory or structured or secret)
 
 
 def survey(role: str, root: Path = checkout.ROOT) -> list[Question]:
@@ -55,7 +56,7 @@ def survey(role: str, root: Path = checkout.ROOT) -> list[Question]:
 
 
 def question(name: str, option: dict[str, Any], role: str) -> Question:
-    """Return one option as a question."""
+    """Return one option as a question. It has no default, which would override the inventory."""
     required = bool(option.get("required", False))
     item: dict[str, Any] = {
         "question_name": name.removeprefix(f"{role}_").replace("_", " ").capitalize(),
@@ -68,36 +69,26 @@ def question(name: str, option: dict[str, Any], role: str) -> Question:
     if kind == "raw" and type(default) in (int, float):
         # A duration. Programs that launch the template send it as a number, which a question for a text would refuse.
         kind = type(default).__name__
-    expression = ""
     if kind == "bool":
         item |= {"variable": name + TEXT_SUFFIX, "type": "multiplechoice", "choices": ["true", "false"]}
-        item["default"] = "true" if default else "false"
-        expression = "{{ " + name + TEXT_SUFFIX + " | bool }}"
-    elif kind == "list" and choices:
-        item |= {"type": "multiselect", "choices": [str(choice) for choice in choices]}
-        item["default"] = "\n".join(default or [])
+    elif choices:
+        item |= {"type": "multiselect" if kind == "list" else "multiplechoice", "choices": list(map(str, choices))}
     elif kind == "list":
-        item |= {"variable": name + TEXT_SUFFIX, "type": "textarea", "min": 1 if required else 0, "max": TEXT_MAX * 16}
-        if not required:
-            item["default"] = ""
-        empty = f" Empty for {', '.join(default)}." if default else ""
-        item["question_description"] += f" One per line.{empty}"
-        fallback = f"({default!r})" if default else ""
-        expression = "{{ " + name + TEXT_SUFFIX + " | default('') | natsops.jetstream.survey_list" + fallback + " }}"
+        item |= {"variable": name + TEXT_SUFFIX, "type": "textarea", "min": int(required), "max": TEXT_MAX * 16}
+        item["question_description"] += " One per line."
     elif kind in ("int", "float"):
         item |= {"type": {"int": "integer", "float": "float"}[kind], "min": 0, "max": 2**31 - 1}
-        if default is not None:
-            item["default"] = default
-    elif choices:
-        item |= {"type": "multiplechoice", "choices": [str(choice) for choice in choices]}
-        if default is not None:
-            item["default"] = str(default)
     else:
-        item |= {"variable": name + TEXT_SUFFIX, "type": "text", "min": 1 if required else 0, "max": TEXT_MAX}
-        if default is not None:
-            item["default"] = str(default)
-        expression = "{{ " + name + TEXT_SUFFIX + " | default('') | natsops.jetstream.survey_text }}"
-    return Question(item, name, expression)
+        item |= {"variable": name + TEXT_SUFFIX, "type": "text", "min": int(required), "max": TEXT_MAX}
+    if default not in (None, "", []) and "{{" not in str(default):
+        item["question_description"] += f" Unanswered: the inventory's value, or {_typed(default)}."
+    return Question(item, name)
+
+
+def _typed(default: Any) -> str:
+    if isinstance(default, bool):
+        return str(default).lower()
+    return ", ".join(default) if isinstance(default, list) else str(default).removesuffix(".0")
 
 
 def plain(description: str | list[str]) -> str:

@@ -1,7 +1,7 @@
 # Copyright (c) 2026, The natsops.jetstream authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Every item is what the modules of awx.awx take, and the role hands all of it on."""
+"""Every item is what the modules of awx.awx take."""
 
 from __future__ import annotations
 
@@ -9,7 +9,6 @@ import copy
 from typing import Any
 
 import pytest
-import yaml
 
 from tools.awx import collection, load
 
@@ -45,18 +44,3 @@ def broken(of: str, values: dict[str, Any]) -> dict[str, Any]:
 def test_an_item_that_a_module_does_not_take_is_seen(kind: str, values: dict[str, Any], text: str) -> None:
     found = collection.problems(kind, broken(kind, values))
     assert any(text in one for one in found), found
-
-
-def test_the_role_hands_on_every_key() -> None:
-    tasks = yaml.safe_load((load.ROLE / "tasks" / "main.yml").read_text(encoding="utf-8"))
-    by_module = {key.rpartition(".")[2]: task for task in tasks for key in task if key.startswith("awx.awx.")}
-    if_notified = " if controller_content_notify_url else []"
-    for kind, module in collection.MODULES.items():
-        task = by_module[module]
-        assert task["loop"] == "{{ " + kind + (if_notified if kind == "controller_notifications" else "") + " }}"
-        for key in {key for item in CONTENT[kind] for key in item}:
-            always = all(key in item for item in CONTENT[kind])
-            given = f"controller_content_item.{key}" + ("" if always else " | default(omit)")
-            if key.startswith("notification_templates_"):
-                given = f"controller_content_item.{key} | default([]){if_notified}"
-            assert task[f"awx.awx.{module}"][key] == "{{ " + given + " }}", (module, key)

@@ -19,7 +19,7 @@ def test_every_workflow_is_listed_as_it_is() -> None:
 
 def test_a_changed_workflow_makes_another_table() -> None:
     first, *others = CONTENT["controller_workflows"]
-    edited = {**first, "workflow_nodes": first["workflow_nodes"][:-1]}
+    edited = {**first, "workflow_nodes": first["workflow_nodes"][1:]}
     assert page.written(PAGE, {**CONTENT, "controller_workflows": [edited, *others]}) != PAGE
 
 

@@ -183,4 +183,4 @@ def test_only_questions_of_the_survey_are_named() -> None:
         {"Stream name", "Replace confirm"} <= asked <= {one.item["question_name"] for one in surveys.survey("restore")}
     )
     assert lines[0].endswith('; the inventory variable restore_options: {"replicas": 1}')
-    assert lines[1].endswith("; a credential for the repository /r")
+    assert lines[1].endswith('; the inventory variable restore_repository: "/r"')

@@ -14,5 +14,18 @@ controller_content_inputs:
     username: sys
     password: "{{ vault_sys_password }}"
   repository:
-    repository: /srv/nats/backups
-    reports: /srv/nats/reports
+    repository: s3://backups/site-a
+    reports: /tmp/natsops/reports
+    endpoint: https://s3.example.net
+    access_key: "{{ vault_s3_access_key }}"
+    secret_key: "{{ vault_s3_secret_key }}"
+    recipients: age1-public-key-of-the-recovery-key
+    metadata_recipients: age1-public-key-of-the-job-key
+    identity: "{{ vault_job_key }}"
+  # Only the jobs that verify, drill, restore and repair get this key.
+  recovery:
+    identity: "{{ vault_recovery_key }}"
+  # Leave this out if the git repository is public.
+  project:
+    username: awx
+    password: "{{ vault_git_token }}"
