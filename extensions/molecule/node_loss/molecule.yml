@@ -5,5 +5,5 @@ provisioner:
       all:
         hosts:
           localhost:
-            servers_wanted: [--size, "4"]
+            servers_wanted: [--size, "4", --hosted]
             dead: "${MOLECULE_EPHEMERAL_DIRECTORY}/dead.json"

@@ -4,6 +4,18 @@
   gather_facts: false
   vars_files: ["{{ dead }}"]
   tasks:
+    - name: Reboot the host, which must not bring the removed server back
+      ansible.builtin.include_tasks: ../shared/tasks/do.yml
+      vars:
+        things:
+          - [power-off, "{{ lost }}"]
+          - [power-on, "{{ lost }}"]
+
+    - name: Check the services
+      ansible.builtin.include_tasks: ../shared/tasks/services.yml
+      vars:
+        fenced: ["{{ lost }}"]
+
     - name: Ask the servers themselves
       ansible.builtin.include_tasks: ../shared/tasks/do.yml
       vars:

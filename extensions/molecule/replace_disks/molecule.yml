@@ -1,0 +1,11 @@
+---
+provisioner:
+  inventory:
+    hosts:
+      all:
+        hosts:
+          localhost:
+            servers_wanted: [--size, "3", --hosted]
+            dead: "${MOLECULE_EPHEMERAL_DIRECTORY}/dead.json"
+  playbooks:
+    prepare: ../evacuate/prepare.yml
