@@ -1,5 +1,5 @@
-# Everything a developer or CI runs. `make help` lists it. Nothing needs root. Nothing is written outside .cache,
-# but what Go, pip, npm and micromamba keep in their own caches.
+# Everything a developer or CI runs. `make help` lists it. Only the test hosts need root. Nothing is written
+# outside .cache, but what Go, pip, npm and micromamba keep in their own caches.
 
 PYTHONS := sh tests/tools/python.sh
 VENV := .cache/venv

@@ -72,6 +72,8 @@ jobs:
         run: |
           sudo apt-get update
           sudo apt-get install --yes nftables
-      - run: echo "$TARGET" | xargs make
+      - run: echo "$AS_ROOT PATH=$PATH make $TARGET" | xargs env
         env:
+          # These parts boot test hosts.
+          AS_ROOT: ${{ contains(fromJSON('["coverage", "molecule", "integration-hosts"]'), matrix.part) && 'sudo -EH env' || '' }}
           TARGET: ${{ matrix.part == 'main' && 'test-main' || format('test-full PARTS={0}', matrix.part) }}

@@ -19,7 +19,7 @@ from pathlib import Path
 from typing import NoReturn
 
 from . import packages, process
-from .binaries import cache_dir
+from .binaries import cache_dir, requested
 from .server import ServerError, wait_for
 from .sshd import Sshd
 
@@ -58,6 +58,7 @@ class Host:
         self._boot: subprocess.Popen[bytes] | None = None
 
     def __enter__(self) -> Host:
+        requested.append("test host")
         if os.geteuid():
             _not_tested("root, because it has several users")
         if not all(map(os.path.exists, (_SYSTEMD, PYTHON))):

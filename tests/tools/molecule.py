@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import os
 import shutil
 import sys
 from concurrent.futures import ThreadPoolExecutor
@@ -23,6 +24,8 @@ def scenarios() -> list[str]:
 
 def run(name: str) -> steps.Outcome:
     """Run one scenario in a home of its own, so that several can run at once; show its output if it fails."""
+    if os.geteuid() and "--host" in (SCENARIOS / name / "molecule.yml").read_text(encoding="utf-8"):
+        return steps.Outcome(name, int(bool(os.environ.get("CI"))), 0, "NOT TESTED: its hosts need root")
     home = checkout.CACHE / "molecule" / name
     shutil.rmtree(home, ignore_errors=True)
     env = checkout.environment(home=home)
