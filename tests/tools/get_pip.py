@@ -12,20 +12,17 @@ that ansible-test supports.
 from __future__ import annotations
 
 import os
-import runpy
 import sys
+import sysconfig
+import zipfile
 
 
 def main() -> None:
-    """Run pip from its wheel to install itself."""
+    """Unpack the wheel. To install itself, pip would compile all its code twice in each environment."""
+    (name,) = (word.replace("==", "-") for word in sys.argv[1:] if word.startswith("pip=="))
     here = os.path.dirname(os.path.abspath(__file__))
-    own_options = ("--no-setuptools", "--no-wheel")
-    arguments = [word for word in sys.argv[1:] if word not in own_options]
-    names = [word.replace("==", "-") + "-py3-none-any.whl" for word in arguments if word.startswith("pip==")]
-    wheel = os.path.join(here, names[0])
-    sys.path.insert(0, wheel)
-    sys.argv = [wheel, "install", "--quiet", "--find-links", here, *arguments]
-    runpy.run_module("pip", run_name="__main__")
+    with zipfile.ZipFile(os.path.join(here, f"{name}-py3-none-any.whl")) as wheel:
+        wheel.extractall(sysconfig.get_path("purelib"))
 
 
 if __name__ == "__main__":

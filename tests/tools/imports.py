@@ -16,10 +16,11 @@ MODULE_UTILS = PLUGINS / "module_utils"
 PACKAGE = "ansible_collections.natsops.jetstream.plugins"
 
 
-def imported(source: str, package: str) -> set[str]:
-    """Return the absolute names a file of `package` imports, wherever in the file it does so."""
+def imported(source: str, package: str, *, unconditional: bool = False) -> set[str]:
+    """Return the absolute names a file of `package` imports: anywhere, or only in statements at its top level."""
     names: set[str] = set()
-    for node in ast.walk(ast.parse(source)):
+    tree = ast.parse(source)
+    for node in tree.body if unconditional else ast.walk(tree):
         if isinstance(node, ast.Import):
             names |= {alias.name for alias in node.names}
         elif isinstance(node, ast.ImportFrom):
@@ -43,3 +44,13 @@ def package_of(path: Path) -> str:
 def imported_by(path: Path) -> set[str]:
     """Return the absolute names that a file below plugins/ imports."""
     return imported(path.read_text(encoding="utf-8"), package_of(path))
+
+
+def loaded_by_others() -> list[Path]:
+    """Return the files of module_utils that a module or another such file imports whenever it is imported itself."""
+    files = sorted(MODULE_UTILS.rglob("*.py"))
+    names: set[str] = set()
+    for path in [*files, *PLUGINS.glob("modules/*.py")]:
+        names |= imported(path.read_text(encoding="utf-8"), package_of(path), unconditional=True)
+    names |= {name.rpartition(".")[0] for name in names}
+    return [path for path in files if f"{package_of(path)}.{path.stem}" in names]

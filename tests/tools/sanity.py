@@ -6,7 +6,8 @@
 ansible-test makes a virtual environment for each test under its home; that home is the project's (.cache/home), so the
 environments last from run to run and the user's home is left alone. A test that ansible-test would skip because
 something is missing fails the run. `python -m tools.sanity TEST …` runs some tests only. With `--fast`, they run on
-this Python alone, and leave out tests/, which is not shipped and takes pylint longer than all the rest.
+this Python alone, and leave out tests/, which is not shipped and takes pylint longer than all the rest. The test
+`import` then checks a file through those that import it, because it compiles all dependencies again for each file.
 """
 
 from __future__ import annotations
@@ -22,13 +23,13 @@ from pathlib import Path
 from types import SimpleNamespace
 
 from servers.binaries import BinaryError
-from tools import checkout, pythons
+from tools import checkout, imports, pythons
 
 HOME = checkout.CACHE / "home"
 # The oldest Python that the modules support.
 MINIMUM = (3, 9)
-# About half of the work: run beside all the others.
-HALF = ("compile", "import", "pep8", "validate-modules")
+# With `import`, about half of the work: run beside all the others.
+HALF = ("compile", "pep8", "validate-modules")
 
 
 def supported_versions() -> tuple[str, ...]:
@@ -111,6 +112,19 @@ def command(found: dict[str, Path], chosen: tuple[str, ...], left_out: tuple[str
     return words
 
 
+def commands(found: dict[str, Path], chosen: tuple[str, ...], *, fast: bool) -> list[list[str]]:
+    """Return the commands that share the work, the longest first."""
+    unshipped = ["--exclude=tests/"] if fast else []
+    if chosen:
+        return [command(found, chosen, ()) + unshipped]
+    covered = [f"--exclude={path.relative_to(checkout.ROOT)}" for path in imports.loaded_by_others()] if fast else []
+    return [
+        command(found, (), ("import", *HALF)) + unshipped,
+        command(found, ("import",), ()) + unshipped + covered,
+        command(found, HALF, ()) + unshipped,
+    ]
+
+
 def run(words: list[str], where: Path, found: dict[str, Path]) -> tuple[int, str]:
     """Run ansible-test; return its exit code and output."""
     # ansible-test looks its interpreters up on PATH again, where a version manager's wrappers would lead it astray.
@@ -140,10 +154,8 @@ def main() -> int:
     configure_pip()
     absent = [version for version in versions if version not in found]
     where = prepare(checkout.CACHE / "sanity")
-    parts = [command(found, chosen, ())] if chosen else [command(found, HALF, ()), command(found, (), HALF)]
-    if "--fast" in sys.argv:
-        parts = [[*words, "--exclude", "tests/"] for words in parts]
-    with ThreadPoolExecutor(len(parts)) as pool:
+    with ThreadPoolExecutor(2) as pool:
+        parts = commands(found, chosen, fast="--fast" in sys.argv)
         results = list(pool.map(lambda words: run(words, where, found), parts))
     output = "".join(text for code, text in results)
     print(output, end="")

@@ -5,12 +5,13 @@
 
 from __future__ import annotations
 
+import re
 import sys
 
 import pytest
 
 from tiers.rules import Rules
-from tools import checkout, full, steps
+from tools import checkout, full, imports, steps
 
 
 @pytest.mark.parametrize(
@@ -59,3 +60,17 @@ def test_a_failed_run_resumes_and_a_passed_run_starts_anew(tmp_path):
     (tmp_path / "fix").touch()
     assert (run(), run()) == (0, 0)
     assert (tmp_path / "ran").read_text() == "ab" + "a" + "a" + "ab"
+
+
+def test_only_the_part_that_runs_as_root_boots_hosts():
+    tests = checkout.ROOT / "tests"
+    sources = {path: path.read_text(encoding="utf-8") for path in tests.rglob("test_*.py")}
+    booting = {path.parent for path, text in sources.items() if re.search(r"^from servers\.host(ed)? ", text, re.M)}
+    assert booting == {tests / "integration" / "hosts"}
+    earlier = [*Rules().of("quick"), *Rules().of("ci")]
+    assert not [rule for rule in earlier if rule.startswith("integration/hosts/")]
+
+
+def test_fast_sanity_relies_only_on_imports_that_always_run():
+    source = "from . import a\nif x: import b\ntry: import c\nexcept ImportError: pass\ndef f(): import d"
+    assert imports.imported(source, "package", unconditional=True) == {"package.a"}
