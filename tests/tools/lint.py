@@ -29,7 +29,7 @@ def session(name: str, *words: str) -> steps.Step:
     return steps.Step(name, [*nox, "--session", name, "--", *words])
 
 
-def checks() -> list[steps.Step]:
+def checks(*, fast: bool) -> list[steps.Step]:
     """Return the checks in the order they run."""
     files = checkout.tracked_files()
     shell = [str(path) for path in files if path.suffix == ".sh" or str(path) == ".ci/run"]
@@ -37,8 +37,8 @@ def checks() -> list[steps.Step]:
     tool = checkout.BIN.joinpath
     return [
         *map(session, ("formatters", "codeqa", "typing", "yamllint", "license-check", "docs-check")),
-        # Its rule `yaml` would run yamllint a second time.
-        session("ansible-lint", "--skip-list", "yaml"),
+        # Its rule `yaml` would run yamllint a second time. The scenarios are 40 % of its syntax checks.
+        session("ansible-lint", "--skip-list", "yaml", *(["--exclude=extensions/molecule/"] if fast else [])),
         # The session finds YAML by its suffix.
         steps.Step("yamllint of settings", [tool("yamllint"), "--strict", ".ansible-lint", ".yamllint"]),
         steps.Step("shellcheck", [tool("shellcheck"), *shell]),
@@ -58,7 +58,7 @@ def main() -> int:
     env = checkout.environment(home=checkout.CACHE / "home", CI="true")
     chosen = [
         dataclasses.replace(check, environment=env)
-        for check in checks()
+        for check in checks(fast=words is FAST)
         if not words or any(word in check.name for word in words)
     ]
     return steps.run_all("lint", chosen, quiet=True)

@@ -65,7 +65,9 @@ def test_a_failed_run_resumes_and_a_passed_run_starts_anew(tmp_path):
 def test_only_the_part_that_runs_as_root_boots_hosts():
     tests = checkout.ROOT / "tests"
     sources = {path: path.read_text(encoding="utf-8") for path in tests.rglob("test_*.py")}
-    booting = {path.parent for path, text in sources.items() if re.search(r"^from servers\.host(ed)? ", text, re.M)}
+    booting = {
+        path.parent for path, text in sources.items() if re.search(r"^from servers\.host(ed)? ", text, re.MULTILINE)
+    }
     assert booting == {tests / "integration" / "hosts"}
     earlier = [*Rules().of("quick"), *Rules().of("ci")]
     assert not [rule for rule in earlier if rule.startswith("integration/hosts/")]
