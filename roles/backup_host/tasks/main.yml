@@ -12,10 +12,10 @@
     - name: Inspect the host
       ansible.builtin.import_tasks: inspect.yml
 
-    - name: Install them
-      ansible.builtin.include_tasks: present.yml
-      when: __backup_host_checked.state == 'present'
-
-    - name: Remove them
+    - name: Remove the jobs
       ansible.builtin.include_tasks: absent.yml
       when: __backup_host_checked.state == 'absent'
+
+    - name: Install the jobs
+      ansible.builtin.include_tasks: present.yml
+      when: __backup_host_checked.state == 'present'
