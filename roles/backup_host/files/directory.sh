@@ -14,8 +14,12 @@ change() {
   [ "$mode" = check ] || "$@"
 }
 
+has_mode() {
+  stat -c %a "$directory/." | grep -q "$1\$"
+}
+
 is_writable() {
-  if [ -n "$group" ]; then runuser -u "$user" -- test -w "$directory/."; else [ -k "$directory" ]; fi
+  if [ -n "$group" ]; then runuser -u "$user" -- test -w "$directory/."; else has_mode 7; fi
 }
 
 # Reports, metrics, pages and locks; the directory of an account or of reports; an empty directory.
@@ -27,7 +31,7 @@ is_ours() {
 }
 
 is_dedicated() {
-  [ ! -k "$directory" ] || return 1
+  ! has_mode 7 || return 1
   for entry in "$directory"/*; do
     [ ! -e "$entry" ] || is_ours "$entry" || return 1
   done
@@ -50,7 +54,7 @@ adopt() {
 
 # Only if the present group loses nothing, because it has the same rights as everybody.
 share() {
-  if ! is_writable && is_dedicated && stat -c %a "$directory/." | grep -q '55$'; then
+  if ! is_writable && is_dedicated && has_mode 55; then
     change chgrp "$group" "$directory/."
     change chmod g+w "$directory/."
   fi
@@ -69,5 +73,5 @@ if [ "$mode$changed" != checkyes ] && ! is_writable; then
     "directory above it. Give it to that user with chown, choose another directory, or set backup_host_user or" \
     "backup_host_groups." >&2
   # Check mode has not added the user to its groups.
-  [ "$mode" = check ] && stat -c %a "$directory/." | grep -q '7.$'
+  [ "$mode" = check ] && has_mode 7.
 fi
