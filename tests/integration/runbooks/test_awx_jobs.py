@@ -156,6 +156,7 @@ def test_more_accounts_and_an_inventory_that_names_another_cluster(controller: C
 
 
 def test_the_inventory_counts_unless_a_question_is_answered(controller: Controller, tmp_path: Path) -> None:
+    controller.storage = {"places": ""}
     inventory = {"backup_exclude": ["EMPTY"], "backup_consistent": True, "backup_chain_max": "7"}
     inventory |= {"backup_parallel": 2, "backup_verify": "full", "backup_lock": "file", "backup_streams": ["P*", "E*"]}
     seen = "{{ {" + ", ".join(f"'{name}': {name}" for name in inventory) + "} | to_json }}"
