@@ -1,4 +1,5 @@
 ---
 # Imported in place of job.yml, so that a run outside of a controller shows no skipped tasks.
 - name: Do nothing, without the warning about an empty file
-  block: []
+  ansible.builtin.meta: noop
+  tags: [never]
