@@ -5,6 +5,9 @@ images:
   base_image:
     name: ghcr.io/ansible-community/community-ee-minimal:latest
 dependencies:
+  ansible_runner:
+    # 2.4.0 warns about every line of progress that a runbook prints.
+    package_pip: ansible-runner>=2.4.3
   galaxy:
     collections:
       - name: collection/
