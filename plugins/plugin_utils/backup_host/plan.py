@@ -16,23 +16,26 @@ import typing as t
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError, one_of
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.files import read_text
-from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import hooks
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import backup, hooks
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report import Json
 
 from . import needs
 from .payload import SOURCE
+from .pitfalls import pitfalls
 from .variables import Variables, as_yaml
 
 _TIMERS = ("backup", "assess", "verify", "drill")
+# Their old reports are deleted. No runbook reads them, unlike those of restores and repairs.
+_HOURLY = ("assess", "archive")
 
 
 def layout(own: Json) -> dict[str, str]:
     """The paths that belong to the role, and that `absent` removes. Raises InputError."""
     for name in ("path", "config_path", "home"):
         # Units and scripts have them without quotes.
-        if not re.fullmatch(r"(/[\w.-]+)+/?", own[name]):
+        if not re.fullmatch(r"(/[\w.-]+)+/?", str(own[name])):
             raise InputError(f"backup_host_{name} must be an absolute path of letters, digits and the signs . _ -")
-    if not re.fullmatch(r"\w[\w.-]*", own["user"]):
+    if not re.fullmatch(r"\w[\w.-]*", own["user"] or ""):
         raise InputError("backup_host_user must be the name of a user.")
     return {
         **{name: os.path.join(own["path"], name) for name in ("venv", "releases", "server")},
@@ -63,6 +66,8 @@ class Plan:
         for runbook in (*_TIMERS, "archive"):
             if runbook == "backup" or own["continuous" if runbook == "archive" else f"{runbook}_schedule"]:
                 self._add_job(runbook, has_server=has_server)
+        backup.check_variables(t.cast("backup.Variables", self.jobs["backup"]))
+        self.notices += pitfalls(self.jobs)
         self._units = self._list_units()
         self._configure()
 
@@ -70,8 +75,7 @@ class Plan:
         """What the tasks of the role need to know."""
         metrics = (self._inventory.get("jetstream_metrics") or {}).get("dest", "")
         directories = needs.directories(self.jobs, metrics)
-        given = [needs.absolute("Each key of backup_host_files", path) for path in self._own["files"]]
-        for path in (*directories, *self._files, *given):
+        for path in (*directories, *self._files, *map(os.path.normpath, self._own["files"])):
             for managed in self._paths.values():
                 if pathlib.PurePath(path).is_relative_to(managed):
                     raise InputError(f"{path} is in {managed}, which the role replaces. Choose another path.")
@@ -81,6 +85,7 @@ class Plan:
             "files": [self._files[path] for path in sorted(self._files)],
             "server": "" if self._own["server_url"] else self.jobs.get("drill", {}).get("server_binary", ""),
             "sharded": bool(self.jobs["backup"]["shard_hosts"]),
+            "expiring": {name: self.jobs[name]["reports"] for name in _HOURLY if name in self.jobs},
             "notices": self.notices,
         }
 
@@ -114,6 +119,8 @@ class Plan:
             units.append({"name": f"natsops-{runbook}.service", "kind": "service", "runbook": runbook})
             if schedule := self._own[f"{runbook}_schedule"]:
                 units.append({**units[-1], "name": f"natsops-{runbook}.timer", "kind": "timer", "schedule": schedule})
+            else:
+                self.notices.append(f"{runbook} is not scheduled: backup_host_{runbook}_schedule is empty.")
         for account in dict.fromkeys(map(str, self._own["continuous"] or ())):
             if known := [one["name"] for one in self.jobs["archive"]["accounts"]]:
                 one_of(account, known, "backup_host_continuous")
@@ -180,6 +187,10 @@ def _check(own: Json) -> None:
     for name in ("environment", "files"):
         if not isinstance(own[name], dict):
             raise InputError(f"backup_host_{name} must be a dictionary.")
+    for path, content in own["files"].items():
+        needs.absolute("Each key of backup_host_files", path)
+        if not content:
+            raise InputError(f"backup_host_files has no content for {path}.")
     if not isinstance(own["requirements"], list):
         raise InputError("backup_host_requirements must be a list.")
     if not all(re.fullmatch(r"[A-Za-z_][A-Za-z0-9_]*", str(name)) for name in own["environment"]):

@@ -166,17 +166,8 @@ Keep = t.Mapping[str, object]
 def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
     """Gather the facts, and decide."""
     names = account_names(ask, own, "backup_accounts")
-    facts.update({"accounts": names, "mode": own["mode"], "repository": own["repository"], "run": own["run"]})
-    facts.update({"keep": own["keep"], "keep_by_account": own["keep_by_account"]})
-    facts.update({"emptied": own["emptied"], "given_up": own["given_up"], "consistent": own["consistent"]})
-    facts.update({"shard_hosts": own["shard_hosts"], "shard_host": own["shard_host"]})
-    # The entries also have the logins.
-    facts["places"] = [str(one["dest"]) for one in own["copies"]]
-    for one in own["copies"]:
-        check_keep(one.get("keep") or {}, f"keep of {one['dest']} in backup_copies")
-    facts["thinned"] = [str(one["dest"]) for one in own["copies"] if one.get("keep")]
-    if is_address(own["repository"]):
-        own = _without_directory(own, facts)
+    facts.update({"accounts": names, "run": own["run"]})
+    own = _read_variables(own, facts)
     asked = [*own["emptied"], *(str(one).rpartition(" > ")[0] for one in own["given_up"])]
     facts["called"] = sets_for_names(ask, own, asked, names)
     decision = decide(facts)
@@ -189,6 +180,28 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
     left_out = _excluded(facts)
     into = [[place, name] for place in (facts["repository"], *facts.get("others", ())) for name in names]
     return {**decision, "into": into, "exclude": {name: [*own["exclude"], *left_out.get(name, ())] for name in names}}
+
+
+def check_variables(own: Variables) -> None:
+    """Raise InputError for retention rules and shards that every run would refuse. It needs no server."""
+    facts: Facts = {"accounts": [str(one["name"]) for one in own["accounts"]] or list(own["keep_by_account"] or ())}
+    # These two may name an account by an id that only the repository knows.
+    _read_variables({**own, "emptied": [], "given_up": []}, facts)
+    decide(facts)
+
+
+def _read_variables(own: Variables, facts: Facts) -> Variables:
+    """Add the variables to the facts. Returns them with the login of the repository."""
+    facts.update({"mode": own["mode"], "repository": own["repository"]})
+    facts.update({"keep": own["keep"], "keep_by_account": own["keep_by_account"]})
+    facts.update({"emptied": own["emptied"], "given_up": own["given_up"], "consistent": own["consistent"]})
+    facts.update({"shard_hosts": own["shard_hosts"], "shard_host": own["shard_host"]})
+    # The entries also have the logins.
+    facts["places"] = [str(one["dest"]) for one in own["copies"]]
+    for one in own["copies"]:
+        check_keep(one.get("keep") or {}, f"keep of {one['dest']} in backup_copies")
+    facts["thinned"] = [str(one["dest"]) for one in own["copies"] if one.get("keep")]
+    return _without_directory(own, facts) if is_address(own["repository"]) else own
 
 
 def _without_directory(own: Variables, facts: Facts) -> Variables:

@@ -18,4 +18,4 @@
 
     - name: Install the jobs
       ansible.builtin.include_tasks: present.yml
-      when: __backup_host_checked.state == 'present'
+      when: __backup_host_checked.state != 'absent'

@@ -5,15 +5,16 @@
 - name: Create the service user and its directories
   ansible.builtin.import_tasks: user.yml
 
+# Before the configuration names it, so that a failed download leaves the jobs as they were.
+- name: Download nats-server
+  ansible.builtin.include_tasks: server.yml
+  when: backup_host_server_url is truthy
+
 - name: Write the credentials and the configuration
   ansible.builtin.import_tasks: configure.yml
 
 - name: Install the libraries and this collection
   ansible.builtin.import_tasks: install.yml
-
-- name: Download nats-server
-  ansible.builtin.include_tasks: server.yml
-  when: backup_host_server_url is truthy
 
 - name: Install the units, and start the timers
   ansible.builtin.import_tasks: units.yml

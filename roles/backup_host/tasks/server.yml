@@ -27,6 +27,17 @@
             checksum: "{{ backup_host_server_checksum }}"
             dest: "{{ __backup_host_download }}/nats-server{{ __backup_host_suffix }}"
             mode: "0600"
+          register: __backup_host_downloaded
+          # The URL may have a login or a token.
+          no_log: true
+          failed_when: false
+
+        - name: Require the download
+          ansible.builtin.fail:
+            msg: >-
+              The download failed. Check backup_host_server_url and backup_host_server_checksum.
+              {{ [__backup_host_downloaded.msg, __backup_host_downloaded.response | default('')] | join(' ') | regex_replace('[^ ]*[@?][^ ]*', 'HIDDEN') }}
+          when: __backup_host_downloaded.msg is not match('OK |file already exists')
 
         - name: Unpack the archive
           ansible.builtin.unarchive:

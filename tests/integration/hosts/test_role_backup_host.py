@@ -127,7 +127,7 @@ def download(tmp_path):
     with http.server.HTTPServer(("127.0.0.1", 0), handler) as web:
         threading.Thread(target=web.serve_forever, daemon=True).start()
         yield {
-            "backup_host_server_url": f"http://127.0.0.1:{web.server_port}/{file.name}",
+            "backup_host_server_url": f"http://user:t0ken@127.0.0.1:{web.server_port}/{file.name}?key=t0ken",
             "backup_host_server_checksum": f"sha256:{hashlib.sha256(file.read_bytes()).hexdigest()}",
         }
         web.shutdown()
@@ -157,6 +157,7 @@ def test_from_a_bare_host_to_its_removal(host, download, tmp_path):
         assert_untouched(host)
         assert "did not match" in controller.run("-e", f"backup_host_server_checksum=sha256:{'0' * 64}", code=2).output
         assert not units(host)
+        assert not host.path("/etc/natsops-backup/jobs/inventory.yml").exists()
 
         controller.run()
         assert (controller.changes(), controller.changes("--check")) == (0, 0)
@@ -170,10 +171,15 @@ def test_from_a_bare_host_to_its_removal(host, download, tmp_path):
         manual = controller.run("--become", playbook="backup")
         assert "has no variable" not in manual.output
         assert not host.run("find", "/srv/store/nats", "/var/log/natsops", "-user", "root").stdout
+        expired = ["assess-20200101T000000Z.json", "assess-20200101T000000Z.md"]
+        kept = ["assess-notes.md", "node_loss-20200101T000000Z.md"]
+        host.run("env", "-C", "/var/log/natsops", "touch", "-d", "32 days ago", *expired, *kept)
         for runbook in ("verify", "drill", "assess", "backup"):
             assert show(host, f"natsops-{runbook}.timer", "SubState") in ("waiting", "running")
             host.run("systemctl", "start", f"natsops-{runbook}.service")
             assert outcomes(host, runbook)
+        assert [name for name in expired + kept if host.path(f"/var/log/natsops/{name}").exists()] == kept
+        assert "Invoked with" not in host.run("journalctl", "-u", "natsops-backup").stdout
         assert "restore: nothing to do" in host.run(RUN, "ansible-playbook", "natsops.jetstream.restore").stdout
 
     controller.secrets, controller.variables["backup_host_state"] = "", "absent"
@@ -332,6 +338,11 @@ def test_refusals(host, server, tmp_path):
         ({"backup_host_path": "/srv/own"}, "did not create /srv/own/venv"),
         ({"backup_host_python": "/bin/false"}, "Python 3.10"),
         ({"backup_kep": {"last": 1}}, "Did you mean backup_keep"),
+        ({"backup_keep": {"dayly": 7}}, "backup_keep has no field dayly"),
+        ({"backup_keep_by_account": {"AP": {"last": 1}}}, "the accounts are APP"),
+        ({"backup_shard_hosts": ["other"]}, "lacks this host"),
+        ({"backup_host_files": {"/etc/app.creds": None}}, "no content for /etc/app.creds"),
+        ({"backup_host_user": None}, "the name of a user"),
         ({"jetstream_accounts": []}, "backup_host_environment"),
         ({"jetstream_system": {"password": "{{ vault_gone }}"}}, "'vault_gone' is undefined"),
         ({"jetstream_system": {"password": TOKEN}}, "!unsafe"),

@@ -12,10 +12,12 @@ import tarfile
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.backup_host import needs, notified, payload, stopped
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.backup_host.pitfalls import pitfalls
 
 from servers.receivers import Webhook, receiver
 
 JOB = {"repository": "/backups", "reports": "/reports", "identity_file": "", "identity_command": ""}
+ENCRYPTED = {"dest": "s3://b/", "recipients": ["age1"]}
 
 
 @pytest.mark.parametrize(
@@ -31,6 +33,24 @@ JOB = {"repository": "/backups", "reports": "/reports", "identity_file": "", "id
 def test_libraries(job, variables, optional):
     names = {re.match(r"[\w-]+", line)[0] for line in needs.requirements({"backup": JOB | job}, variables)}
     assert names == {"ansible-core", "nats-py", "google-crc32c", *optional}
+
+
+@pytest.mark.parametrize(
+    ("backup", "verify_key", "notice"),
+    [
+        ({}, "/key", ""),
+        ({}, "", "verify fails"),
+        ({"copies": [ENCRYPTED | {"metadata_recipients": ["age2"]}]}, "/key", "verify fails"),
+        ({"copies": [ENCRYPTED | {"metadata_recipients": ["age2"]}]}, "/other", ""),
+        ({"copies": []}, "/key", "not encrypted"),
+        ({"repository": "/backups"}, "/key", ""),
+        ({"emptied": ["APP"]}, "/key", "every scheduled backup"),
+    ],
+)
+def test_pitfalls(backup, verify_key, notice):
+    job = JOB | {"repository": "s3://b", "identity_file": "/key", "copies": [ENCRYPTED], "emptied": [], "given_up": []}
+    found = pitfalls({"backup": job | backup, "verify": job | {"identity_file": verify_key}})
+    assert [notice in one for one in found] == ([True] if notice else [])
 
 
 def test_only_local_directories_are_created():
