@@ -80,6 +80,7 @@ errors:
   no_meta_leader: test_words_cut_groups.py::test_nobody_can_be_elected
   no_quorum: test_words_through_each.py::test_three_of_five_are_dead
   no_routes: test_stale_survivor.py::test_a_stale_survivor_is_refused
+  no_space: test_runbook_server_store.py::test_a_refused_wipe_moves_nothing
   no_spare: test_words_through_each.py::test_before_a_loss
   no_suitable_peers: test_jetstream_peer_evacuate.py::test_no_spare_is_refused
   no_survivor: test_words_rare.py::test_only_a_leaf_of_the_cluster_is_left
@@ -100,6 +101,7 @@ errors:
   server_online: test_words_through_each.py::test_before_a_loss
   several_meta_groups: test_domains.py::test_the_same_names_in_two_domains
   stale_survivor: test_words_through_each.py::test_three_of_five_are_dead
+  store_invalid: test_runbook_server_store.py::test_a_refused_wipe_moves_nothing
   stream_not_found: test_jetstream_peer_remove.py::test_a_server_is_removed_from_one_stream
   stream_without_quorum: test_streams_without_quorum.py::test_two_of_five_dead_and_streams_without_quorum
   unknown_domain: test_domains.py::test_a_change_is_never_made_in_another_domain
