@@ -105,6 +105,8 @@ def plan(verb: str, own: BaseVariables, ask: Ask, *, check_mode: bool) -> Plan:
         check_repository(verb, own)
         own = {**own, "verb": verb, "check_mode": check_mode}
         decision = {"refusal": "", **runbook.look(ask, own, facts)}
+        if "fences" in facts:
+            decision["fences"] = facts["fences"]
         acts = _has_work(decision) and bool(decision["confirmed"]) and (runbook.runs_in_check_mode or not check_mode)
         if _has_work(decision):
             outputs = runbook.outputs(own, decision) if runbook.outputs else ()

@@ -8,9 +8,11 @@ import time
 
 import pytest
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.delegation import Overdue, time_limit
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import engine
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared.hosts import HostError
 
 from unit.report.clusters import picture
-from unit.report.playing import failure, play, steps, take_steps
+from unit.report.playing import failure, play, steps, take_steps, variables
 from unit.report.test_repair_steps import LAST, LOST, STOPPED, WHOLE, host_with
 
 pytestmark = pytest.mark.usefixtures("pauses")
@@ -31,6 +33,11 @@ class Machine:
     def run(self, _module, options, _seconds, *, check=False):
         self.changes += [] if check else [options]
         return self.result
+
+
+class Unusable(Machine):
+    def variable(self, name):
+        raise HostError(f"{name} of {self.name} is undefined.")
 
 
 def inventory(*machines):
@@ -73,6 +80,27 @@ def test_a_fence_never_stops_the_survivor():
     report = play("quorum_loss", host_with(picture(dead=["n2", "n3"])), **LOST, **inventory(*machines))
     assert report["outcome"] == "refused"
     assert "gives n2 and n1 the same service, nats-server on the controller" in report["sentence"]
+
+
+@pytest.mark.parametrize("status", ["not stopped", "unreachable"])
+@pytest.mark.parametrize(
+    ("verb", "state", "given"), [("quorum_loss", picture(dead=["n2", "n3"]), LOST), ("scale_down", STOPPED, LAST)]
+)
+def test_a_fence_that_the_plan_could_not_check_is_not_tried(verb, state, given, status):
+    """The inventory entry of n3 leads to the service of n1, which is alive."""
+    n3 = Machine("n3", ansible_host="n1")
+    if status == "unreachable":
+        n3.result = failure("No route to host", error="host_unreachable")
+    host, own = host_with(state), variables(verb, **given, **inventory(Unusable("n1"), n3))
+    decision = engine.plan(verb, own, host, check_mode=False)["decision"]
+    n3.result = {"changed": True}
+    done, failed = engine.act({**own, "verb": verb}, host, decision, print)
+    assert (n3.changes, failed) == ([], "")
+    (planned,), (result,) = (
+        [one for one in part if one["step"] == "fence"] for part in (decision["plan"], done["steps"])
+    )
+    assert result["status"] == status
+    assert planned["effect"] == f"CANNOT BE FENCED: {result['detail']}"
 
 
 def test_without_working_hosts_quorum_loss_prints_the_steps():

@@ -40,6 +40,8 @@ class BaseDecision(t.TypedDict, total=False):
     #: Why nothing is done, and the values that were probably meant.
     refusal: str
     corrected: Corrected
+    #: The engine copies them from the facts, so that the run skips the fences that the plan has ruled out.
+    fences: dict[str, Preview]
 
 
 def draft_of(decision: BaseDecision) -> Draft:
@@ -58,6 +60,8 @@ class BaseFacts(t.TypedDict, total=False):
     repository: str
     #: Where the backups from an object store were, one stream at a time.
     fetched_into: str
+    #: For each dead server that the run has a way to stop.
+    fences: dict[str, Preview]
     #: The engine adds these for the report. `acted`: whether the tasks of the role ran.
     decision: ReadOnly[BaseDecision]
     acted: bool
@@ -99,6 +103,7 @@ class Preview(t.TypedDict):
 
     effect: str
     problem: str
+    unreachable: bool
 
 
 class Recoveries(t.TypedDict, total=False):
@@ -139,8 +144,6 @@ class ClusterFacts(BaseFacts, total=False):
     cluster: Picture
     after: Picture
     kubernetes: PodSet
-    #: For each dead server that the run has a way to stop.
-    fences: dict[str, Preview]
     backups: Backups
     last_picture: str | None
     #: Whether there is a report of an earlier run.

@@ -67,7 +67,14 @@ class StepRunner(t.Generic[V_co, D_co]):
 
     def stop(self, server: str, *, dead: bool = False) -> None:
         name, tolerated = ("fence", NOT_STOPPED) if dead else ("stop", "")
-        self.step(name, server, lambda: self.supervisor.stop(server, dead=dead), tolerated=tolerated)
+        self.step(name, server, lambda: self._stop(server, dead=dead), tolerated=tolerated)
+
+    def _stop(self, server: str, *, dead: bool) -> str:
+        preview = self.decision.get("fences", {}).get(server)
+        if preview and preview["problem"]:
+            # The plan could not rule out that the service belongs to a live server.
+            raise (UnreachableError if preview["unreachable"] else HostError)(preview["problem"])
+        return self.supervisor.stop(server, dead=dead)
 
     def planned(self, step: str) -> list[str]:
         """The objects of the plan's steps of one kind."""

@@ -12,7 +12,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices im
 
 from . import cluster, commands
 from .facts import Preview
-from .hosts import HostedServer, HostError, hosted_server
+from .hosts import HostedServer, HostError, UnreachableError, hosted_server
 from .modules import COMMAND, Ask
 from .results import Picture, Server
 from .statefulset import StatefulSet
@@ -99,9 +99,9 @@ def previews(supervisor: Supervisor, verb: str, picture: Picture, servers: t.Ite
     def of(name: str) -> Preview:
         server: Server = {**cluster.server_of(picture, name), "name": name}
         try:
-            return {"effect": supervisor.preview(verb, server, picture), "problem": ""}
+            return {"effect": supervisor.preview(verb, server, picture), "problem": "", "unreachable": False}
         except HostError as exc:
-            return {"effect": "", "problem": str(exc)}
+            return {"effect": "", "problem": str(exc), "unreachable": isinstance(exc, UnreachableError)}
 
     return {name: of(name) for name in servers if supervisor.can(verb, name)}
 
