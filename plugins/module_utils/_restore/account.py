@@ -151,7 +151,7 @@ class AccountRestore:
                 name: [
                     Note(
                         "replicas_behind",
-                        f"stream {name}: its replicas and origins were not checked: {exc}",
+                        f"stream {name}: could not check its replicas and origin streams: {exc}",
                         cause="not_checked",
                         stream=name,
                     )
@@ -226,8 +226,8 @@ class AccountRestore:
         backup.require_valid()
         if backup.stream != member.name:
             raise InvalidBackupError(
-                f"The directory {member.path} holds a backup of the stream {backup.stream}. Give it that name, or"
-                " restore it with jetstream_stream_restore."
+                f"Directory {member.path} contains a backup of stream {backup.stream}. Rename the directory to match "
+                "the stream, or restore it with jetstream_stream_restore."
             )
         return backup
 
@@ -286,8 +286,8 @@ def find_members(path: str, options: AccountRestoreOptions, downloads: Downloads
         raise no_account(path)
     if looks_like_backup(path):
         raise PathError(
-            f"path {path} is the backup of one stream, not of an account. Use jetstream_stream_restore, or give the"
-            f" directory {os.path.dirname(path)}.",
+            f"path {path} is a stream backup, not an account backup. Use jetstream_stream_restore, or set path to "
+            f"{os.path.dirname(path)}.",
             error="path_not_backup",
         )
     described = load(path)
@@ -329,7 +329,7 @@ def _absent(path: str, selector: Selector, found: set[str], described: SetFile |
     for name in selector.named:
         if name not in found and (not described or name not in described.streams):
             raise OptionsError(
-                f"There is no backup of a stream {name} in {path}. Correct streams, or use another set.",
+                f"{path} contains no backup of stream {name}. Correct the streams option, or use another backup set.",
                 error="stream_not_found",
             )
     results = []
@@ -339,7 +339,8 @@ def _absent(path: str, selector: Selector, found: set[str], described: SetFile |
         directory = os.path.join(path, name)
         if member.status in ("current", "carried"):
             failure = InvalidBackupError(
-                f"stream {name}: its backup {directory} is missing, although the set's file lists it. Use another set."
+                f"Cannot restore stream {name}: the backup set lists it, but {directory} is missing. Use another "
+                "backup set."
             )
             results.append(RestoreResult(name, "failed", directory, reason=failure.message, failure=failure))
         else:
@@ -371,18 +372,18 @@ def _unusable(
 ) -> RestoreResult | None:
     """The result for a directory that is left out; None if its backup can be used."""
     if options.only_held:
-        return _left_out(selector, name, directory, "no backup of it reaches back to that moment")
+        return _left_out(selector, name, directory, "no backup covers the requested point in time")
     if left_empty(directory, described):
         return _left_out(selector, name, directory, REASON)
     if described is None or options.stale:
         return None
     member, cause = described.streams.get(name), None
     if member is None:
-        why = f"the stream no longer existed when the account was last backed up ({described.finished_at})"
+        why = f"the stream no longer existed at the last account backup ({described.finished_at})"
     elif member.status not in ("current", "carried"):
-        why = f"the last one ({described.finished_at}) failed with {member.reason or member.status!r}"
+        why = f"the latest backup attempt ({described.finished_at}) failed with {member.reason or member.status!r}"
         cause = SkipCause.NOT_BACKED_UP if member.refused else None
     else:
         return None
-    reason = f"this backup is outdated: {why}. Set stale to restore it all the same"
+    reason = f"this backup is outdated: {why}. Set stale to restore it anyway"
     return _left_out(selector, name, directory, reason, cause)

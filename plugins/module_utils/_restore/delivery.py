@@ -21,6 +21,7 @@ from array import array
 from .._base.directories import lacking_room, temporary_directory
 from .._base.files import scratch_file
 from .._base.notes import Note
+from .._base.text import count
 from .._base.threads import in_thread
 from .._base.times import format_ns
 from .._nats.account_limits import replicas_of
@@ -112,7 +113,7 @@ class Delivery:
             snapshot = await in_thread(lambda stop: open_snapshot(path, stop, backup.known_bytes))
         except FormatError as exc:
             # Servers read some snapshots that are beyond the bounds of this code.
-            text = f"the positions of its consumers and sources are restored as the archive has them ({exc.message})."
+            text = f"consumer and source positions are restored from the snapshot without adjustment ({exc.message})."
             self.notes.append(
                 Note("not_compared", f"stream {self._name}: {text}", cause="snapshot_unreadable", stream=self._name)
             )
@@ -127,8 +128,8 @@ class Delivery:
                 self._edits = await in_thread(lambda _stop: self._edited(path, snapshot))
         except FormatError as exc:
             raise InvalidBackupError(
-                f"The backup {backup.path} is damaged: {exc.error} ({exc.place}): {exc.message}. Nothing was restored."
-                " Use another backup."
+                f"Backup {backup.path} is damaged: {exc.error} ({exc.place}): {exc.message}. Nothing was restored. "
+                "Use another backup."
             ) from exc
 
     async def _may_mislead(self) -> bool:
@@ -178,8 +179,10 @@ class Delivery:
                 await self._js.delete_message(self._name, sequence)
             except UNSEEN as exc:
                 text = (
-                    f"stream {self._name}: up to {len(finished) - done} finished jobs stay, from sequence"
-                    f" {sequence} on, because they cannot be deleted ({exc}). They waited for a copy that is gone."
+                    f"stream {self._name}: could not delete up to "
+                    f"{count(len(finished) - done, 'acknowledged message')}, starting at sequence {sequence} "
+                    f"({exc}). The stream had retained messages for a mirror or sourcing stream that no longer "
+                    "exists."
                 )
                 self.notes.append(
                     Note(
@@ -206,7 +209,10 @@ class Delivery:
         for one in self._through_consumers:
             if is_local(one.source, domain) and not await pass_copied(self._js, one):
                 origin = one.source["name"]
-                text = f"it may copy messages of {origin} a second time: its consumer could not be moved."
+                text = (
+                    f"messages from {origin} may be sourced twice, because the source consumer could not be "
+                    "repositioned."
+                )
                 self.notes.append(
                     Note(
                         "duplicates_possible",
@@ -310,8 +316,9 @@ class Delivery:
         kept = states.keeping_given_up(consumer, marks=marks)
         if kept.state["delivered"] != consumer.state["delivered"]:
             text = (
-                f"consumer {self._name} > {consumer.name}: it had given up messages, and the server would delete them."
-                f" So it delivers the messages after sequence {kept.state['delivered']['stream_seq']} again."
+                f"consumer {self._name} > {consumer.name}: messages after sequence "
+                f"{kept.state['delivered']['stream_seq']} are redelivered. Otherwise the server would delete those "
+                "that reached max_deliver."
             )
             again = (kept.state["delivered"]["stream_seq"] + 1, consumer.state["delivered"]["stream_seq"])
             self.notes.append(
@@ -336,8 +343,8 @@ class Delivery:
             return consumer if copied is None else states.standing_at(consumer, min(copied, self.backup.up_to))
         if self.config.get("retention") == "interest" and _alone_holds(snapshot, consumer, others, stop):
             text = (
-                f"{begin}: it copies for stream {owner.stream}, which was not found. It is restored, because no other"
-                " consumer keeps its messages. If that stream does not come back, delete the consumer."
+                f"{begin} feeds stream {owner.stream}, which was not found. The consumer is restored because no "
+                "other consumer retains its messages. Delete it if that stream is permanently lost."
             )
             self.notes.append(
                 Note("consumer_changed", text, cause="owner_missing", stream=self._name, consumer=consumer.name)
@@ -345,17 +352,19 @@ class Delivery:
             return consumer
         if fate.lives is None:
             text = (
-                f"{begin}: it copies for stream {owner.stream} of account {owner.account}, which this user cannot see."
-                " Finished messages stay until that stream has copied them. If it does not come within five minutes,"
-                " the server deletes the consumer. If that stream is gone, delete the consumer now."
+                f"{begin} feeds stream {owner.stream} in account {owner.account}, which this user cannot see. "
+                "Acknowledged messages are retained until that stream has copied them. The server deletes the "
+                "consumer unless that stream connects within five minutes. If that stream no longer exists, "
+                "delete the consumer now."
             )
             self.notes.append(
                 Note("consumer_changed", text, cause="owner_unseen", stream=self._name, consumer=consumer.name)
             )
             return dataclasses.replace(consumer, config={**consumer.config, "inactive_threshold": _OWNER_COMES})
         text = (
-            f"{begin} is left out: no stream {owner.stream} copies from this one, and finished messages would wait for"
-            " it for ever. If that stream comes back, it creates its consumer again, and misses what is finished."
+            f"{begin} is not restored: no stream {owner.stream} copies from this stream, so the consumer would "
+            "retain acknowledged messages indefinitely. If that stream returns, it recreates its consumer and "
+            "misses the messages already acknowledged."
         )
         self.notes.append(
             Note("consumer_missing", text, cause="owner_missing", stream=self._name, consumer=consumer.name)
@@ -414,8 +423,8 @@ class Delivery:
         first = position.kept.copied.sequence + 1 if position.kept else 1
         return Note(
             "duplicates_possible",
-            f"stream {self._name}: it copies the messages {first} to {position.seq} of {position.source.get('name')} a"
-            f" second time, because {why}.",
+            f"stream {self._name}: sequences {first} to {position.seq} of {position.source.get('name')} will be "
+            f"sourced twice, because {why}.",
             cause="source_position_lost",
             stream=self._name,
             origin=position.source["name"],
@@ -425,14 +434,14 @@ class Delivery:
     async def _add_placeholders(self, snapshot: Snapshot, placeholders: tuple[Message, ...], temp_path: str) -> str:
         """Write the snapshot again, with these messages. Returns why that is impossible, if it is."""
         if not holders.has_space(self.config, self.backup.state, placeholders):
-            return "it is full, and has no room for a message with its position"
+            return "the stream is too full for a placeholder message that records the source position"
         if not await holders.may_delete(self._js, self._name):
-            return f"this user may not publish to {self._js.prefix}.STREAM.MSG.DELETE.{self._name}"
+            return f"this user has no permission to publish to {self._js.prefix}.STREAM.MSG.DELETE.{self._name}"
         return await self._rewrite(snapshot, placeholders, temp_path)
 
     async def _rewrite(self, snapshot: Snapshot, placeholders: tuple[Message, ...], temp_path: str) -> str:
         if not snapshot.knows_deleted:
-            return "its archive has no index"
+            return "the snapshot has no index"
         consumers = tuple(self._beside(one, placeholders) for one in self._consumers)
         whole = holders.WithPlaceholders(
             path=snapshot.path,
@@ -448,7 +457,7 @@ class Delivery:
         directory = temp_path or temporary_directory()
         try:
             if lacking_room(directory, self.backup.known_bytes + _HEADROOM):
-                return f"temp_path {directory} has no room for a copy of its archive"
+                return f"temp_path {directory} has too little free space for a copy of the snapshot"
             file = self._stack.enter_context(scratch_file(directory, "natsops-"))
             await in_thread(lambda stop: self._write(whole, file, stop))
         except OSError as exc:
@@ -506,15 +515,15 @@ def _notes_on_position(stream: str, position: Position) -> list[Note]:
     cause = "source_may_miss" if position.known else "source_may_repeat"
     doubtful = (position.certain + 1, position.seq) if position.known else (position.seq + 1, None)
     text = (
-        f"By the times of their messages, it goes on after sequence {position.seq}. If it was behind then, it misses"
-        " what it had not copied."
+        f"Based on message timestamps, sourcing resumes after sequence {position.seq}. If the stream was lagging at "
+        "backup time, it misses the messages that it had not yet sourced."
         if position.known
-        else f"It had copied at least up to sequence {position.seq}. It may copy later messages a second time."
+        else f"The stream had reached at least sequence {position.seq}. Later messages may be sourced twice."
     )
     return [
         Note(
             "position_unproven",
-            f"stream {stream}: the backup does not say how far it had copied {name}. {text}",
+            f"stream {stream}: the backup does not record its position in source {name}. {text}",
             cause=cause,
             stream=stream,
             origin=name,

@@ -9,7 +9,7 @@ from __future__ import annotations
 import typing as t
 
 from .._base.lookup import entries
-from .._base.text import and_more, listing
+from .._base.text import and_more, count, listing
 from .._nats.model import Json
 from .._repository.errors import PathError, RestoreError
 from .._repository.local.directory import looks_like_backup
@@ -36,8 +36,8 @@ def _nothing_restored(results: t.Sequence[RestoreResult]) -> RestoreError | None
     reasons = " ".join(f"stream {result.stream}: {result.reason.rstrip('.')}." for result in left_out[:5])
     more = and_more(len(left_out) - 5)
     return RestoreError(
-        f"Nothing was restored: none of the {len(results)} selected streams has a usable backup here. {reasons}{more}"
-        " Use an earlier set or backup.",
+        f"Nothing was restored: no selected stream has a usable backup. {reasons}{more} Use an earlier backup or "
+        "backup set.",
         error="nothing_restored",
     )
 
@@ -49,13 +49,13 @@ def _nothing_selected(results: t.Sequence[RestoreResult], selection: Selection) 
         return None
     if not selects_messages(selection):
         return None
-    count = sum(part["of_messages"] for part in parts)
-    remedy = "The streams now exist, but are empty. Correct the options, and set on_conflict to replace."
+    total = sum(part["of_messages"] for part in parts)
+    remedy = "Every restored stream is empty. Correct these options, and set on_conflict to replace."
     if any(result.merge is not None for result in results):
-        remedy = "The live messages are untouched. Correct the options."
+        remedy = "The live messages are unchanged. Correct these options."
     return RestoreError(
-        f"No message was restored: subjects, exclude_subjects, since and until select none of the {count} messages in"
-        f" the backups. {remedy}",
+        "No messages were restored: subjects, exclude_subjects, since and until match nothing in the backups "
+        f"({count(total, 'message')}). {remedy}",
         error="nothing_selected",
     )
 
@@ -65,8 +65,8 @@ def require_selected(stream: str, selection: Selection, summary: Json) -> None:
     if summary["messages"] or not summary["of_messages"] or not selects_messages(selection):
         return
     raise RestoreError(
-        f"stream {stream}: subjects, exclude_subjects, since and until select none of the {summary['of_messages']}"
-        " messages in the backup. Nothing was restored. Correct these options.",
+        f"Cannot restore stream {stream}: subjects, exclude_subjects, since and until match nothing in the backup "
+        f"({count(summary['of_messages'], 'message')}). Nothing was restored. Correct these options.",
         error="nothing_selected",
     )
 
@@ -83,13 +83,13 @@ def no_backup_there(path: str, described: SetFile | None) -> PathError:
     if there:
         names = listing(there, 10)
         return PathError(
-            f"No backup in {path} is of a selected stream. It has backups of {names}. Correct streams or exclude.",
+            f"{path} contains no backup of a selected stream, only of {names}. Correct the streams or exclude option.",
             error="path_not_backup",
         )
     if described is not None and not described.streams:
         return PathError(
-            f"The backup {path} is empty, because the account had no streams at that time ({described.finished_at})."
-            " Use an earlier set.",
+            f"Backup {path} is empty because the account had no streams at backup time ({described.finished_at}). Use "
+            "an earlier backup set.",
             error="nothing_restored",
         )
     return no_account(path)

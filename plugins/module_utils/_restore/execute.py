@@ -148,7 +148,7 @@ class Execution:
         requests = self.choice.requests
         if requests.pause and not self._paused:
             self._paused = True
-            with meter.waiting(f"Waiting until the cluster has released the space of {name}"):
+            with meter.waiting(f"Waiting for the cluster to release the storage reserved for {name}"):
                 await asyncio.sleep(requests.pause)
         config = delivery.request(self._with_starts(requests.restore))
         # Before the request: after it, the server waits only 5 s for data.
@@ -158,7 +158,7 @@ class Execution:
             answer = await Sender(js, name, subject, upload).send(
                 data.read, arrived, small=self.plan.backup.size <= SMALL
             )
-        self._arrived = StreamInfo.parse(read_answer(answer, f"restore of {name}", "the restore's end", STREAM))
+        self._arrived = StreamInfo.parse(read_answer(answer, f"restore of {name}", "the final restore request", STREAM))
         self.phase = Phase.FINALIZE
         await self._slot.aclose()
 
@@ -295,9 +295,9 @@ class Execution:
 
     def _notes_on_identity(self) -> list[Note]:
         text = (
-            f"stream {self.plan.name}: its replicas have different creation times until their servers restart. Until"
-            " then, sourcing streams copy new messages again whenever the leader changes. Restart the servers one by"
-            " one."
+            f"stream {self.plan.name}: its replicas have different creation times until their servers restart. "
+            "Until then, sourcing streams duplicate new messages at every leader change. Restart the servers one "
+            "at a time."
         )
         return (
             [Note("restart_needed", text, cause="creation_times_differ", stream=self.plan.name)]
@@ -323,8 +323,8 @@ class Execution:
             # Cleaning up would delete a copy that a server keeps under this name.
             self.announced = False
             raise RequestTimeoutError(
-                f"{exc.message} A server may keep a copy of this stream that the cluster does not know. Run again with"
-                " a login of the system account in the option system, so that this copy is not lost."
+                f"{exc.message} A server may have an orphaned replica of this stream. To avoid losing that replica, "
+                "run again with system account credentials in the system option."
             ) from exc
         except ApiError as exc:
             self.announced = False

@@ -60,9 +60,9 @@ def _health_notes(js: JetStream, info: StreamInfo) -> list[Note]:
     if not js.line.restore_fails_healthz or int(info.config.get("num_replicas") or 1) < 2:
         return []
     text = (
-        f"stream {info.name}: nats-server {js.line} has a fault (nats-server 7019). The server that took the restore"
-        ' fails /healthz with "monitor goroutine not running", although the stream works. Restart that server when all'
-        " replicas are current."
+        f"stream {info.name}: nats-server {js.line} has a known bug (nats-server 7019). The server that received "
+        'the restore fails /healthz with "monitor goroutine not running", although the stream works. Restart '
+        "that server once all replicas are current."
     )
     return [Note("restart_needed", text, cause="healthz", stream=info.name)]
 
@@ -75,8 +75,8 @@ def interest_notes(consumers: t.Mapping[str, Json], info: StreamInfo, wanted: Js
     return [
         Note(
             "restart_needed",
-            f"consumer {info.name} > {name}: it does not acknowledge, and the stream keeps the messages that it has"
-            " received until the server restarts. No message is lost, but the stream can fill up.",
+            f"consumer {info.name} > {name} has ack policy none, so the stream retains its delivered messages until "
+            "the server restarts. No messages are lost, but the stream can fill up.",
             cause="ack_none",
             stream=info.name,
             consumer=name,
@@ -113,9 +113,9 @@ def notes_on_loss(js: JetStream, backup: Backup, config: Json) -> list[Note]:
         notes.append(
             Note(
                 "duplicates_possible",
-                f"stream {name}: its de-duplication window ({window:g} s) starts empty. If a publisher sends a recent"
-                " message again with the same Nats-Msg-Id, the message is stored twice. To rebuild the window, restart"
-                " the server, or let the leader of a replicated stream step down.",
+                f"stream {name}: the duplicate window ({window:g} s) starts empty. If a publisher resends a recent "
+                "message with the same Nats-Msg-Id, the message is stored twice. To rebuild the window, restart the "
+                "server, or step down the leader of a replicated stream.",
                 cause="dedup_window_empty",
                 stream=name,
             )
@@ -131,14 +131,13 @@ def notes_on_loss(js: JetStream, backup: Backup, config: Json) -> list[Note]:
         unlisted = record.num_ack_pending and (clustered_v2 or record.name not in listed)
         # A mirror or a sourcing stream ignores what it is sent again.
         if record.in_archive and not feeds_copy(record.config) and (unlisted or (clustered_v2 and ahead)):
-            what = "the backup of a cluster" if clustered_v2 else "an increment"
+            what = "a backup taken from a cluster" if clustered_v2 else "an incremental backup"
             notes.append(
                 Note(
                     "messages_redelivered",
-                    f"consumer {name} > {record.name}: {count(record.num_ack_pending, 'message')}"
-                    f" {'was' if record.num_ack_pending == 1 else 'were'} waiting for"
-                    f" acknowledgement, and {what} does not say which. All messages after sequence"
-                    f" {record.ack_floor['stream_seq']} are delivered again, and their delivery counts start at 1.",
+                    f"consumer {name} > {record.name} had {count(record.num_ack_pending, 'pending acknowledgement')}, "
+                    f"but {what} does not record individual acknowledgements. All messages after sequence "
+                    f"{record.ack_floor['stream_seq']} are redelivered, and their delivery counts restart at 1.",
                     cause="pending_unknown",
                     stream=name,
                     consumer=record.name,

@@ -72,9 +72,9 @@ def _resumed(plan: Plan, replaced: ReplacedStream, *, forget: bool) -> Plan:
     """
     note = Note(
         "resumed",
-        f"stream {plan.name}: an earlier run deleted the old stream, and then did not finish. The old stream had"
-        f" {count(replaced.lost.get('messages', 0), 'message')} up to sequence {replaced.lost.get('last_seq', 0)}."
-        f" They are in the safety backup {replaced.path}.",
+        f"stream {plan.name}: an earlier run deleted the original stream and did not finish. Safety backup "
+        f"{replaced.path} contains its {count(replaced.lost.get('messages', 0), 'message')} up to sequence "
+        f"{replaced.lost.get('last_seq', 0)}.",
         cause="replace",
         stream=plan.name,
         messages=replaced.lost.get("messages"),
@@ -89,22 +89,26 @@ def _on_conflict(plan: Plan, existing: StreamInfo, options: RestoreOptions) -> P
     """Apply `on_conflict` to a stream that differs. Raises ConflictError if the stream may not be replaced."""
     text = "; ".join(plan.differences[:6])
     if options.on_conflict == "skip":
-        plan = plan.with_result(status="skipped", reason=f"it exists and differs: {text}", after=existing.config)
+        plan = plan.with_result(
+            status="skipped", reason=f"the stream exists and differs from the backup: {text}", after=existing.config
+        )
         return dataclasses.replace(plan, action=Action.NONE)
     if not options.replaces(existing):
-        not_empty = f" replace_empty does not replace it, because it has had messages (last_seq {existing.last_seq})."
+        not_empty = (
+            f" replace_empty does not apply, because the stream has had messages (last_seq {existing.last_seq})."
+        )
         raise ConflictError(
-            f"stream {plan.name} exists and differs from the backup {plan.backup.path}: {text}."
-            f"{not_empty if options.on_conflict == 'replace_empty' else ''} It was not changed. To get back what"
-            " it lacks and keep what it has, set on_conflict to merge. To delete it and restore the backup, set"
-            " on_conflict to replace. To do so only if it never had a message, set it to replace_empty. To keep it, set"
-            " it to skip, or restore the backup under another name.",
+            f"Stream {plan.name} exists and differs from backup {plan.backup.path}: "
+            f"{text}.{not_empty if options.on_conflict == 'replace_empty' else ''} The stream is unchanged. To "
+            "restore missing messages and keep the live ones, set on_conflict to merge. To delete the stream and "
+            "restore the backup, set on_conflict to replace. Use replace_empty to replace only streams that never "
+            "had a message. To keep the stream, use skip, or restore the backup under another name.",
             values={"differences": list(plan.differences), "ends_at": plan.backup.up_to},
         )
     consumers = [one.name for one in plan.existing_consumers]
     return plan.with_result(
         *application_notes(existing, plan.backup),
-        reason=f"it differs: {text}",
+        reason=f"the stream differs from the backup: {text}",
         would_lose={"messages": existing.state.messages, "last_seq": existing.last_seq, "consumers": consumers},
     )
 
@@ -117,9 +121,9 @@ def application_notes(existing: StreamInfo, backup: Backup) -> tuple[Note, ...]:
         found.append(
             Note(
                 "restart_needed",
-                f"stream {existing.name}: it goes back from sequence {now} to {last}. Running applications with ordered"
-                f" consumers or key-value watchers wait for higher sequences, and miss up to"
-                f" {count(now - last, 'new message')}. Restart these applications.",
+                f"stream {existing.name}: the restore rolls it back from sequence {now} to {last}. Running "
+                "applications with ordered consumers or key-value watchers wait for higher sequences and miss up to "
+                f"{count(now - last, 'new message')}. Restart these applications.",
                 cause="sequence_went_back",
                 stream=existing.name,
                 sequences=(last + 1, now),
@@ -130,9 +134,9 @@ def application_notes(existing: StreamInfo, backup: Backup) -> tuple[Note, ...]:
         found.append(
             Note(
                 "restart_needed",
-                f"stream {existing.name}: servers keep MQTT sessions and retained messages in memory, and do not notice"
-                " that their stream was replaced. Restart the servers one by one. Otherwise retained messages are not"
-                " delivered.",
+                f"stream {existing.name}: servers cache MQTT sessions and retained messages, and do not detect that "
+                "the stream was replaced. Restart the servers one at a time, or retained messages will not be "
+                "delivered.",
                 cause="mqtt",
                 stream=existing.name,
             )

@@ -199,7 +199,7 @@ async def _examine(js: JetStream, job: RestoreJob, create: Plan, existing: Strea
         str(existing.config.get("retention") or "limits"),
     )
     if replace and name in job.target.pinned and existing.last_seq == backup.up_to:
-        of_config.append("sources: it would need opt_start_seq, because its origin is restored")
+        of_config.append("sources: the stream would need opt_start_seq, because its origin stream is restored")
     differences = (*of_config, *of_state, *of_consumers)
     if marker_of(existing):
         # An interrupted restore left it. If all data is there, finish it. Otherwise replace the rest.
@@ -224,7 +224,7 @@ def _not_compared(stream: str, silent: t.AbstractSet[str]) -> list[Note]:
     return [
         Note(
             "not_compared",
-            f"consumer {stream} > {name} did not answer and was not compared.",
+            f"consumer {stream} > {name} did not respond and was not compared with the backup.",
             cause="no_answer",
             stream=stream,
             consumer=name,

@@ -214,10 +214,10 @@ def _between_buckets(config: Json, name: str, changes: Json) -> Renaming | None:
 
 def _why_plain(renaming: Renaming, changes: Json) -> str:
     if not _NAME.fullmatch(renaming.new):
-        return "the name of a bucket has only letters, digits, '_' and '-'. Choose another name"
+        return "A bucket name can contain only letters, digits, '_' and '-'. Choose another name"
     given = changes.get("subjects")
     if isinstance(given, list) and given and not any(overlaps(str(one), renaming.subjects[-1]) for one in given):
-        return f"config.subjects lacks {renaming.subjects[-1]}. Leave config.subjects out"
+        return f"config.subjects does not include {renaming.subjects[-1]}. Omit config.subjects"
     return ""
 
 
@@ -238,7 +238,7 @@ def notes_on_name(config: Json, name: str, changes: Json) -> list[Note]:
     if found is None or not (why := _why_plain(found, changes)):
         return []
     text = f"stream {name}: its messages keep the subjects of {found.old}, so clients cannot use it as a bucket"
-    return [Note("configuration_changed", f"{text}: {why}.", cause="not_a_bucket", stream=name)]
+    return [Note("configuration_changed", f"{text}. {why}.", cause="not_a_bucket", stream=name)]
 
 
 def require_fit(backup: Backup, state: StreamState, config: Json) -> None:
@@ -251,7 +251,8 @@ def require_fit(backup: Backup, state: StreamState, config: Json) -> None:
         size -= _LESS_IN_MEMORY * state.messages
     if 0 < limit < size and backup.known_bytes <= limit:
         raise RestoreError(
-            f"stream {config['name']}: with the longer name in each subject, its messages no longer fit into max_bytes"
-            f" ({limit}). Nothing was restored. Choose a shorter name, or set config.max_bytes to at least {size}.",
+            f"Cannot restore stream {config['name']}: with the longer bucket name in every subject, the messages "
+            f"exceed max_bytes ({limit}). Nothing was restored. Choose a shorter name, or set config.max_bytes to at "
+            f"least {size}.",
             error="invalid_config",
         )

@@ -65,10 +65,10 @@ def notes_on_reopening(job: RestoreJob) -> list[Note]:
     if info is None or marker_of(info) or not (_interrupted(info) or job.name in job.target.reserved):
         return []
     merging, _since = merging_set(info.config)
-    run = f"the merge of the backup set {merging}" if merging else "an earlier restore or merge"
+    run = f"the merge of backup set {merging}" if merging else "an earlier restore or merge"
     text = (
-        f"stream {job.name}: {run} was interrupted before it restored any message, and has blocked publishers since."
-        " This run gives the stream its subjects back."
+        f"stream {job.name}: {run} was interrupted before it restored any messages, and left publishers blocked. "
+        "This run restores the subjects to unblock them."
     )
     return [Note("resumed", text, cause="fence_left", stream=job.name)]
 
@@ -76,7 +76,7 @@ def notes_on_reopening(job: RestoreJob) -> list[Note]:
 def require_recovered(job: RestoreJob, info: StreamInfo | None) -> None:
     """Raise OccupiedError if the stream `info` shows another run, which began after `recover`."""
     if _interrupted(info) and not _interrupted(job.listed):
-        raise OccupiedError(f"another run restores stream {job.name}.")
+        raise OccupiedError(f"Another run is restoring stream {job.name}.")
 
 
 def _interrupted(info: StreamInfo | None) -> bool:
@@ -91,5 +91,5 @@ async def _after_other_run(js: JetStream, info: StreamInfo, *, check: bool) -> S
     await remove_placeholders(js, info, replicas=1, timeout=0)
     now = await js.find_stream(info.name)
     if marker_of(now) not in ("", marker_of(info)):
-        raise OccupiedError(f"another run restores stream {info.name}.")
+        raise OccupiedError(f"Another run is restoring stream {info.name}.")
     return now

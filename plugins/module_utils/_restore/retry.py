@@ -85,8 +85,8 @@ class Retries:
             self._insist = Deadline(_INSIST)
         if self._races >= _RACES and not (self._insist and self._insist.left):
             raise ConflictError(
-                f"stream {job.name}: somebody else creates it whenever it is missing, or deletes it. Stop that"
-                " application or controller, then run again."
+                f"Cannot restore stream {job.name}: another client keeps recreating or deleting it. Stop that "
+                "application or controller, then run again."
             ) from exc
 
     async def _after_refusal(self, exc: ApiError, js: JetStream, job: RestoreJob, execution: Execution) -> Phase:
@@ -112,13 +112,15 @@ class Retries:
             execution.choice = dataclasses.replace(execution.choice, requests=relaxed)
         self._sends += 1
         if self._sends >= _SENDS:
-            raise RestoreError(f"stream {job.name}: the server refused every way to restore it.") from exc
+            raise RestoreError(
+                f"Cannot restore stream {job.name}: the server rejected every restore attempt. Check the server log."
+            ) from exc
         return Phase.SEND
 
     async def _find_space(self, exc: ApiError, js: JetStream, job: RestoreJob, execution: Execution) -> Phase:
         """A server has less space than the plan could see, or has not yet noticed that the old stream is gone."""
         deleted, choice, plan = job.replaced.gone or job.rolls_back, execution.choice, execution.plan
-        waiting = meter.waiting(f"Waiting until the cluster has released the space of {job.name}")
+        waiting = meter.waiting(f"Waiting for the cluster to release the storage reserved for {job.name}")
         unplaced, now = is_stale(exc), choice.requests
         if job.replaced.reservation.made and (job.replaced.reservation.reserves or not unplaced):
             await job.replaced.reservation.end(js)
@@ -175,9 +177,9 @@ class Retries:
 
 def _dropped(stream: str, exc: ApiError) -> RestoreError:
     return RestoreError(
-        f"stream {stream}: the server ended the restore before all data was sent ({exc.description}). Perhaps somebody"
-        " else restores the stream from another host or with another tool: wait until that ends, then run again. Or"
-        " the stream has too many consumers for the server: set chunk_size to 1024.",
+        f"Cannot restore stream {stream}: the server aborted the restore before all data was sent "
+        f"({exc.description}). If another host or tool is restoring the stream, wait for it to finish, then run "
+        "again. Otherwise, the stream may have too many consumers for the server: set chunk_size to 1024.",
         error="restore_dropped",
         err_code=exc.err_code,
     )

@@ -155,13 +155,13 @@ class _FailedReplacement:
             values["safety_backup"] = summary
         if self._replaced.held and now in (OLD, UNKNOWN):
             message += (
-                f" Nobody can publish to stream {self._name} now, because it is still without its subjects. Run again"
-                " to give them back."
+                f" Publishers to stream {self._name} are still blocked, because its subjects were removed. Run "
+                "again to restore the subjects."
             )
         if replaced.reservation.made:
             message += (
-                f" The stream {replaced.reservation.name} may still reserve the subjects of {self._name}. The next"
-                " restore removes it."
+                f" Placeholder stream {replaced.reservation.name} may still reserve the subjects of "
+                f"{self._name}. The next restore removes it."
             )
         message = " ".join((message, *(note for note in replaced.notes if note.kind == "created_meanwhile")))
         if now != OLD:
@@ -188,31 +188,31 @@ class _FailedReplacement:
         messages = count(replaced.lost.get("messages", 0), "message")
         held = f"{messages} up to sequence {replaced.lost.get('last_seq', 0)}"
         if now == PUT_BACK:
-            of = f"from the safety backup {replaced.path}" if replaced.path else "empty, as it was"
+            of = f"to safety backup {replaced.path}" if replaced.path else "to its original empty state"
             more = " ".join(self._restored.warnings) if self._restored else ""
             if replaced.storage_back():
-                more = f"It has file storage now, because this server version restores nothing into memory. {more}"
-            return f"The old stream {self._name} was put back {of}, and checked: {held}. {more}".strip()
+                more = f"It now uses file storage, because this server version cannot restore to memory storage. {more}"
+            return f"Rolled back stream {self._name} {of} and verified it: {held}. {more}".strip()
         states = {
-            MISSING: f"The stream {self._name} does not exist now: the old one was deleted",
-            EMPTY: f"The stream {self._name} is empty now: the old one was deleted",
-            PARTIAL: f"The new stream {self._name} has only a part of its messages. The old one was deleted",
-            NEW: f"The new stream {self._name} has its messages, but perhaps not its consumers or settings. The old one"
-            " was deleted",
-            OTHER: f"Somebody else created another stream {self._name} meanwhile. The old one was deleted",
-            UNKNOWN: f"The old stream {self._name} was deleted, and no server answers whether a new one exists"
-            f"{' (it may have a part of its messages)' if replaced.sent else ''}",
+            MISSING: f"Stream {self._name} was deleted and does not currently exist",
+            EMPTY: f"Stream {self._name} is now empty: the original was deleted",
+            PARTIAL: f"Stream {self._name} is only partially restored, and the original was deleted",
+            NEW: f"The messages of stream {self._name} were restored, but its consumers or settings may be "
+            "incomplete. The original was deleted",
+            OTHER: f"Stream {self._name} was deleted, and another client then created a stream with the same name",
+            UNKNOWN: f"Stream {self._name} was deleted, and no server responded to confirm whether its replacement "
+            f"exists{' (it may be partially restored)' if replaced.sent else ''}",
         }
-        why = f" It could not be put back: {self._why_not}" if self._why_not and now != NEW else ""
+        why = f" Could not roll back: {self._why_not}" if self._why_not and now != NEW else ""
         if not replaced.path:
-            return f"{states[now]}.{why} The old stream had {held}, and has no safety backup."
+            return f"{states[now]}.{why} The original stream had {held}. There is no safety backup."
         address = replaced.directory.address(replaced.path)
-        where, host = f"The safety backup {address} has them", "" if is_address(address) else " on this host"
+        where, host = f"Its safety backup is {address}", "" if is_address(address) else " on this host"
         if replaced.merges:
-            return f"{states[now]}.{why} The old stream had {held}. {where}. Run again{host} to bring them back."
+            return f"{states[now]}.{why} The original stream had {held}. {where}. Run again{host} to restore it."
         replace = now not in (MISSING, UNKNOWN)
         login = replaced.session.js.connection.options
         command = safety.restore_command(
             address, login, replace=replace, storage=replaced.storage_back(), opens=replaced.options.opens
         )
-        return f"{states[now]}.{why} The old stream had {held}. {where}. Restore it with: {command}"
+        return f"{states[now]}.{why} The original stream had {held}. {where}. Restore it with: {command}"

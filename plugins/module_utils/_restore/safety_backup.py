@@ -20,6 +20,7 @@ from .._backup.options import BackupOptions
 from .._backup.preflight import lacks_snapshots
 from .._backup.stream import backup_stream
 from .._base.notes import Note
+from .._base.text import count
 from .._base.threads import in_thread, to_its_end
 from .._base.waiting import Deadline
 from .._nats.api import JetStream
@@ -209,9 +210,9 @@ class ReplacedStream:
                 return now
             if not deadline.left:
                 raise RestoreError(
-                    f"stream {self.stream} is not replaced: somebody gives it its subjects back again and again, so"
-                    " acknowledged messages could be lost. The stream is untouched. Stop the application or the"
-                    " controller that updates it, then run again.",
+                    f"Cannot replace stream {self.stream}: another client keeps restoring its subjects, so "
+                    "acknowledged writes could be lost. The stream is unchanged. Stop the application or controller "
+                    "that updates it, then run again.",
                     error="stream_busy",
                     values={"now": "old stream"},
                 )
@@ -231,12 +232,12 @@ class ReplacedStream:
         """The result is about the first stream. So a warning names the messages of one that came meanwhile."""
         if self.first is None or not self.lost.get("last_seq"):
             return
-        fate = f"are in the safety backup {self.path}" if self.path else "are lost, because safety_backup is false"
+        fate = f"is in safety backup {self.path}" if self.path else "is lost, because safety_backup is false"
         self.notes.append(
             Note(
                 "created_meanwhile",
-                f"stream {self.stream}: somebody created it again while it was replaced. The {self.lost['messages']}"
-                f" messages of that stream, up to sequence {self.lost['last_seq']}, {fate}.",
+                f"stream {self.stream}: another client recreated it while it was being replaced. That stream's data "
+                f"({count(self.lost['messages'], 'message')} up to sequence {self.lost['last_seq']}) {fate}.",
                 cause="saved" if self.path else "lost",
                 stream=self.stream,
                 sequences=(1, self.lost["last_seq"]),
@@ -254,9 +255,9 @@ class ReplacedStream:
             self.lost["consumers"] = [consumer.name for consumer in self.consumers]
             if self.options.on_conflict == "replace_empty" and info.state.last_seq:
                 raise ConflictError(
-                    f"stream {self.stream} is no longer empty: publishers have written up to sequence"
-                    f" {info.state.last_seq} since this run began. The stream is untouched. To keep these messages,"
-                    " run again with on_conflict: merge. To replace it all the same, use on_conflict: replace.",
+                    f"Stream {self.stream} is no longer empty: it received messages up to sequence "
+                    f"{info.state.last_seq} during this run. The stream is unchanged. To keep these messages, set "
+                    "on_conflict to merge. To replace the stream anyway, set on_conflict to replace.",
                     values={"now": "old stream"},
                 )
             if not self._wanted(info):
@@ -270,8 +271,9 @@ class ReplacedStream:
             self.notes.append(
                 Note(
                     "safety_backup_behind",
-                    f"stream {self.stream}: it went on copying from its origins while it was replaced. Messages after"
-                    f" sequence {self._up_to} are not in the safety backup {self.path}, but its origins have them.",
+                    f"stream {self.stream} continued mirroring or sourcing while it was being replaced. Messages "
+                    f"after sequence {self._up_to} are not in safety backup {self.path}, but the origin streams have "
+                    "them.",
                     stream=self.stream,
                     sequences=(self._up_to + 1, None),
                 )
@@ -279,9 +281,9 @@ class ReplacedStream:
             await self._note(js, safety.DELETING)
             return
         raise RestoreError(
-            f"stream {self.stream} is not replaced: messages arrive faster than the safety backup can follow, and the"
-            " server did not let this run take its subjects away. The stream is untouched. Stop its publishers, then"
-            " run again.",
+            f"Cannot replace stream {self.stream}: the safety backup cannot keep up with new messages, and the server "
+            "rejected the update that blocks publishers. The stream is unchanged. Stop its publishers, then run "
+            "again.",
             error="stream_busy",
             values={"now": "old stream"},
         )

@@ -56,25 +56,25 @@ def why_rewrite(js: JetStream, backup: Backup, options: RestoreOptions) -> str:
     in_memory = config.get("storage") == "memory"
     if not options.selection.everything:
         check_storage(config, js)
-        return "a part is wanted"
+        return "only part of the backup is selected"
     if options.edit or _renaming(backup.config, options):
         return "its messages are edited"
     if chained(backup):
         check_storage(config, js)
-        return "the backup has increments"
+        return "the backup chain includes incremental backups"
     if options.rewrite_as:
-        return "it does not fit the limits as it is"
+        return "the unmodified snapshot exceeds the limits"
     if not accepts_v2(js, backup, options):
         if in_memory:
             return ""
         if backup.format == "V2":
             return "this server version reads only V1"
         if _index_version(backup) > js.line.index_version:
-            return "this server version cannot read its index, and would bring deleted messages back"
+            return "this server version cannot read the index and would restore deleted messages"
     if _has_early_index(backup):
-        return "its index can be out of date, and a server would then bring deleted messages back"
+        return "the index may be stale, so the server could restore deleted messages"
     if backup.format == "V1" and (in_memory or config["name"] != backup.stream):
-        return "a V1 archive cannot be renamed or moved to memory"
+        return "a V1 snapshot cannot be renamed or restored to memory storage"
     return ""
 
 
@@ -196,14 +196,15 @@ def _scratch_in(directory: str, stream: str, size: int) -> t.ContextManager[t.An
         lacking = lacking_room(directory, size)
         if lacking:
             raise RestoreError(
-                f"stream {stream}: its archive cannot be rewritten: {lacking} Set temp_path to a directory with"
-                " more room.",
+                f"Cannot rewrite the snapshot of stream {stream}: {lacking} Set temp_path to a directory with more "
+                "free space.",
                 error="no_space",
             )
         return contextlib.closing(scratch_file(directory, "natsops-"))
     except OSError as exc:
         raise RestoreError(
-            f"temp_path {directory} cannot be used: {exc.strerror or exc}. Set it to a writable directory.",
+            f"Cannot write temporary files to {directory}: {exc.strerror or exc}. Set temp_path to a writable "
+            "directory.",
             error="path_not_writable",
         ) from exc
 
@@ -243,8 +244,8 @@ def _rewritten_from(
             snapshot = open_snapshot(data, stop, backup.known_bytes)
         if not snapshot.knows_deleted:
             raise RestoreError(
-                f"The backup {backup.path} has no index, so it is unknown which of its messages were deleted. Restore"
-                " the whole stream under its own name. Servers then rebuild the index.",
+                f"Backup {backup.path} has no index, so deleted messages cannot be identified. Restore the entire "
+                "stream under its original name. The server then rebuilds the index.",
                 error="index_unreadable",
             )
         for problem in _differences(backup, snapshot):
@@ -260,15 +261,15 @@ def _rewritten_from(
         return snapshot, renaming.in_old_terms(written, options.selection) if renaming else written
     except FormatError as exc:
         raise InvalidBackupError(
-            f"The backup {backup.path} is damaged: {exc.error} ({exc.place}): {exc.message}. Nothing was restored. Use"
-            " another backup."
+            f"Backup {backup.path} is damaged: {exc.error} ({exc.place}): {exc.message}. Nothing was restored. Use "
+            "another backup."
         ) from exc
     except UnreadableError:
         raise
     except OSError as exc:
         raise RestoreError(
-            f"stream {backup.stream}: the selected part could not be written: {exc.strerror or exc}. Set temp_path to a"
-            " directory with more space.",
+            f"Cannot write the temporary snapshot of stream {backup.stream}: {exc.strerror or exc}. Set temp_path to "
+            "a directory with more free space.",
             error="no_space",
         ) from exc
 
@@ -343,9 +344,10 @@ def notes_on_moment(stream: str, lies: Json | None) -> list[Note]:
     return [
         Note(
             "moment_between",
-            f"stream {stream}: its state lies between the increments of {since} and {until}. Messages that were"
-            " deleted or acknowledged between them may be there or missing. Its configuration and its consumers are"
-            " as they were at the first of them. A limit is that of the second if the messages prove it.",
+            f"stream {stream}: the recovery point is between the incremental backups of {since} and {until}. Messages "
+            "deleted or acknowledged in that interval may or may not be restored. The configuration and consumers "
+            "come from the earlier backup. A limit comes from the later backup if the messages show that it had "
+            "already changed.",
             cause="increments",
             stream=stream,
         )
@@ -356,9 +358,11 @@ def notes_on_consumers(stream: str, rewritten: Rewritten) -> list[Note]:
     """Warnings about consumers that were ahead of the selected part."""
     last, notes = rewritten.state.last_seq, []
     for name in rewritten.moved:
-        text = f"consumer {stream} > {name} was moved back to the stream's new end {last}."
+        text = f"consumer {stream} > {name} was rewound to sequence {last}, where the restored stream ends."
         notes.append(Note("consumer_changed", text, cause="ahead_of_end", stream=stream, consumer=name))
     for name in rewritten.left_out:
-        text = f"consumer {stream} > {name} is ahead of the stream's new end {last}, and was left out."
+        text = (
+            f"consumer {stream} > {name} was not restored: it is past sequence {last}, where the restored stream ends."
+        )
         notes.append(Note("consumer_missing", text, cause="ahead_of_end", stream=stream, consumer=name))
     return notes

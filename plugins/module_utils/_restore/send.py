@@ -14,6 +14,7 @@ import time
 import typing as t
 
 from .._base.progress import meter
+from .._base.text import count
 from .._base.waiting import Deadline
 from .._nats.api import JetStream
 from .._nats.errors import ConnectionLostError, NatsError, PermissionDeniedError, ProtocolError
@@ -154,7 +155,10 @@ class Sender:
                 return
             if not await deadline.pause(_FIRST_CHUNK_STEP):
                 text, word = self._unheard
-                text = f"stream {self._stream}: the server accepted the restore, but does not receive the data: {text}"
+                text = (
+                    f"Cannot restore stream {self._stream}: the server accepted the request but is not receiving "
+                    f"the data: {text}"
+                )
                 raise RestoreError(text if word else f"{text}{self._suspicion}", error=word or "restore_dropped")
 
     async def _publish(self, chunk: memoryview) -> None:
@@ -185,9 +189,9 @@ class Sender:
                 limit = min(self._end, self._last + stall if stall else self._end) - now
                 if limit <= 0:
                     raise StalledError(
-                        f"stream {self._stream}: the server answered {self._answered} of {self._sent} chunks, and then"
-                        f" nothing for {now - self._last:.0f} s. It may be frozen or dead. Check it, then run again."
-                        f"{self._suspicion}"
+                        f"Restore of stream {self._stream} stalled: no response for {now - self._last:.0f} s "
+                        f"({count(self._sent, 'chunk')} sent, {self._answered:,} acknowledged). The server may be "
+                        f"frozen or down. Check it, then run again.{self._suspicion}"
                     )
                 await asyncio.wait({task, self._failed}, timeout=limit, return_when=asyncio.FIRST_COMPLETED)
                 if self._failed.done():
@@ -207,8 +211,8 @@ class Sender:
             if self._subject.lower() in error.subject:
                 self._fail(
                     PermissionDeniedError(
-                        f"stream {self._stream}: this user may not publish to $JS.SNAPSHOT.RESTORE.>, and a restore"
-                        " needs that to send its data. Allow it (see docs/permissions.md), then run again."
+                        f"Cannot restore stream {self._stream}: this user has no permission to publish snapshot data "
+                        "to $JS.SNAPSHOT.RESTORE.>. Grant the permission (see docs/permissions.md), then run again."
                     )
                 )
         elif isinstance(error, ConnectionLostError):
@@ -254,8 +258,8 @@ class Sender:
         if self._final.done():
             return
         text = (
-            f"stream {self._stream}: the server dropped the restore after {self._answered} chunks. It was restarted, or"
-            f" the stream's leader changed. Run again.{self._suspicion}"
+            f"The server aborted the restore of stream {self._stream} after {count(self._answered, 'chunk')}. "
+            f"Either the server restarted or the stream leader changed. Run again.{self._suspicion}"
         )
         self._fail(RestoreError(text, error="restore_dropped"))
         self._failed.exception()  # marks it as seen
@@ -268,8 +272,8 @@ class Sender:
             self._fail(exc)
         self._fail(
             RestoreError(
-                f"stream {self._stream}: the server gave an unexpected answer to a chunk: {data[:200]!r}. Look at its"
-                " log."
+                f"Cannot restore stream {self._stream}: unexpected server response to a chunk: {data[:200]!r}. Check "
+                "the server log."
             )
         )
 
@@ -290,6 +294,6 @@ class Unanswered:
         """Note the answer to a chunk. Raises ProtocolError if no such chunk waits for one."""
         wanted = int(number) if number.isascii() and number.isdigit() and len(number) < 20 else 0
         if wanted not in self._numbers:
-            detail = f"it answers chunk {number!r:.40}, which does not wait for an answer"
+            detail = f"it acknowledges chunk {number!r:.40}, which is not pending"
             raise ProtocolError(f"restore of {self._stream}", self._subject, detail)
         self._numbers.discard(wanted)

@@ -118,8 +118,8 @@ async def _restore(session: Session, job: RestoreJob) -> RestoreResult:
 def _note_on(stream: str, left: safety.Note) -> Note:
     return Note(
         "resumed",
-        f"stream {stream}: an earlier merge deleted it, and did not finish. First, its"
-        f" {count(left.lost.get('messages', 0), 'message')} come back from the safety backup {left.path}.",
+        f"stream {stream} was deleted by a merge that did not finish. This run first restores its "
+        f"{count(left.lost.get('messages', 0), 'message')} from safety backup {left.path}.",
         cause="merge",
         stream=stream,
         messages=left.lost.get("messages"),
@@ -141,8 +141,8 @@ async def _put_back(session: Session, job: RestoreJob, replaced: ReplacedStream,
         await _restore(session, dataclasses.replace(job, backup=backup, options=options, replaced=own))
     except WorkError as exc:
         raise RestoreError(
-            f"stream {replaced.stream}: an earlier merge did not finish, and the messages in its safety backup cannot"
-            f" be put back: {exc.message} To give them up, delete {replaced.directory.address(f'{left.path}.json')}.",
+            f"Cannot restore stream {replaced.stream} from the safety backup of an unfinished merge: {exc.message} To "
+            f"accept the loss of its messages, delete {replaced.directory.address(f'{left.path}.json')}.",
             error=exc.error,
             changed=exc.changed,
             values=exc.values,

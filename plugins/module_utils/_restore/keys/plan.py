@@ -68,38 +68,41 @@ def check_bucket(info: StreamInfo | None, options: KeyOptions) -> StreamInfo:
     bucket = options.bucket
     if info is None:
         raise RestoreError(
-            f"There is no bucket {bucket} in this account. Correct bucket: it is the name without KV_. If it was"
-            f" deleted, restore the stream {stream_of(bucket)} with jetstream_stream_restore.",
+            f"Bucket {bucket} does not exist in this account. Set bucket to the name without the KV_ prefix. If the "
+            f"bucket was deleted, restore stream {stream_of(bucket)} with jetstream_stream_restore.",
             error="stream_not_found",
         )
     refusal = _refusal(info.config, [f"{prefix_of(bucket)}.{one}" for one in options.keys])
     if refusal:
-        raise RestoreError(f"bucket {bucket}: no key can be restored, because {refusal}", error="bucket_not_writable")
+        raise RestoreError(f"Cannot restore keys in bucket {bucket}: {refusal}", error="bucket_not_writable")
     return info
 
 
 def _refusal(config: Json, wanted: t.Sequence[str]) -> str:
     if config.get("sealed"):
-        return "its stream is sealed, and takes no writes. Replace it with jetstream_stream_restore."
+        return "its stream is sealed and rejects writes. Replace the stream with jetstream_stream_restore."
     if config.get("mirror"):
-        return f"it is a mirror of {config['mirror']['name']}. Restore the keys there. The mirror then copies them."
+        return (
+            f"it is a mirror of {config['mirror']['name']}. Restore the keys in the origin bucket, and the mirror "
+            "will copy them."
+        )
     if is_queue(config) or config.get("no_ack") or config.get("allow_msg_counter"):
         return (
-            "its stream is no key-value bucket: it is a queue, holds counters, or acknowledges nothing. Use"
-            " jetstream_stream_restore."
+            "its stream has work queue or interest retention, counters or no_ack, so it is not a key-value "
+            "bucket. Use jetstream_stream_restore."
         )
     listens = all(any(covers(own, one) for own in config.get("subjects") or ()) for one in wanted)
     if not listens or config.get("max_msg_size") == NO_ROOM:
         return (
-            "its stream takes no writes to these keys. A restore or a failover may hold it, or it only copies from its"
-            " sources. Finish that run, or restore the keys where they are written."
+            "its stream does not accept writes to these keys. If a restore or failover is blocking publishers, "
+            "finish that run. If the bucket only sources these keys, restore them in the origin bucket."
         )
     transform = config.get("subject_transform") or {}
     source = transform.get("src") or ">"
     if transform.get("dest") not in (None, "", source) and any(overlaps(source, one) for one in wanted):
         return (
-            f"its subject transform would store {source} as {transform['dest']}, and so change other keys. Remove the"
-            " transform for this run, or use jetstream_stream_restore."
+            f"its subject transform maps {source} to {transform['dest']}, so other keys would be overwritten. "
+            "Remove the transform for this run, or use jetstream_stream_restore."
         )
     return ""
 
@@ -116,7 +119,7 @@ def check_room(info: StreamInfo, bucket: str, messages: int, more_bytes: int) ->
     else:
         return
     raise RestoreError(
-        f"bucket {bucket} has no room for these keys, and would drop its oldest ones for them. Nothing was changed."
-        f" Raise its {need} or more, or choose fewer keys.",
+        f"Cannot restore keys in bucket {bucket}: it would exceed its limit and discard its oldest keys. Nothing was "
+        f"changed. Raise its {need} or more, or select fewer keys.",
         error="bucket_full",
     )

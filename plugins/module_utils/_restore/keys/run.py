@@ -77,8 +77,9 @@ async def look(session: Session, options: KeyOptions) -> StreamInfo:
     info = check_bucket(await session.js.find_stream(stream_of(options.bucket)), options)
     if (options.moment_ns or 0) > _clock(info):
         raise OptionsError(
-            f"before: {format_ns(options.moment_ns or 0)} has not come yet. The server's time is"
-            f" {format_ns(_clock(info))}. Check the time zone. For the values of the newest backup, use set: latest."
+            f"before: {format_ns(options.moment_ns or 0)} is in the future. The server time is "
+            f"{format_ns(_clock(info))}. Check the time zone. To restore values from the latest backup, use set: "
+            "latest."
         )
     return info
 
@@ -113,7 +114,7 @@ class KeyRestore:
 
     async def read_bucket(self) -> None:
         """Read the live keys. Raises NatsError."""
-        with meter.waiting(f"Reading the bucket {self._options.bucket}"):
+        with meter.waiting(f"Reading bucket {self._options.bucket}"):
             await self.moment.read_bucket(self._session.js, self._info, keep=self._options.show_values)
 
     async def finish(self, backup: str, *, check: bool) -> None:
@@ -170,10 +171,14 @@ class KeyRestore:
 
     def _unmatched(self) -> str:
         idle = listing(repr(one) for one in self._options.keys if one in self._revisions.unmatched)
-        gap = "" if self.moment.exact else " Or it was written after the backup, and that write is gone."
+        gap = (
+            ""
+            if self.moment.exact
+            else " The key may also have been written after the backup, in a revision that no longer exists."
+        )
         return (
-            f"no key at that moment or now matches {idle}. Check the spelling. The wildcards are * for a whole token"
-            f" between dots, and > for the rest.{gap}"
+            f"no key matches {idle}, either now or at the recovery point. Check the spelling. The wildcard * "
+            f"matches one dot-separated token, and > matches all remaining tokens.{gap}"
         )
 
     def _notes(self, plan: _Plan) -> t.Iterator[Note]:
@@ -184,22 +189,25 @@ class KeyRestore:
             lies = self.moment.summary()
             yield Note(
                 "moment_between",
-                f"{about} some writes after its backup of {lies['from']} are in no backup and no longer in the bucket."
-                f" If they came before {lies['to']}, their keys get an older value, or count as missing then.",
+                f"{about} some revisions written after the backup of {lies['from']} are in neither a backup nor the "
+                f"bucket. If they were written before {lies['to']}, their keys get an older value or are treated as "
+                "absent at that time.",
                 cause="writes_missing",
                 stream=stream,
             )
         if plan.renewed.number:
             yield Note(
                 "lifetime_renewed",
-                f"{about} these keys would have expired by now, and their lifetime begins again: {plan.renewed}.",
+                f"{about} the TTL restarts for {count(plan.renewed.number, 'key')} that would have expired by now: "
+                f"{plan.renewed}.",
                 stream=stream,
                 messages=plan.renewed.number,
             )
         if plan.lose_ttl.number:
             yield Note(
                 "configuration_changed",
-                f"{about} it no longer allows a time to live for single keys, so these lose theirs: {plan.lose_ttl}.",
+                f"{about} per-key TTLs are no longer allowed, so the TTL is dropped from "
+                f"{count(plan.lose_ttl.number, 'key')}: {plan.lose_ttl}.",
                 cause="key_ttl_lost",
                 stream=stream,
                 messages=plan.lose_ttl.number,
@@ -207,8 +215,8 @@ class KeyRestore:
         for source in (self._info.config.get("sources") or ()) if plan.writes else ():
             yield Note(
                 "origin_differs",
-                f"{about} it also copies keys from {source['name']}. They keep their values there, and their next write"
-                " there replaces the restored value.",
+                f"{about} it also sources keys from {source['name']}, which is not changed. The next write to a key "
+                "in that source overwrites the restored value.",
                 stream=stream,
                 origin=source["name"],
             )
@@ -216,8 +224,8 @@ class KeyRestore:
     def _conflicts(self) -> list[Note]:
         some = _Some(self.report.counts[Status.CONFLICT], self.report.names(Status.CONFLICT)[:_NAMED])
         text = (
-            f"bucket {self._options.bucket}: {count(some.number, 'key')} changed during this run, and stayed as"
-            f" somebody wrote them: {some}. Another run would overwrite them."
+            f"bucket {self._options.bucket}: skipped {count(some.number, 'key')} that changed during this run: "
+            f"{some}. Running again would overwrite those changes."
         )
         return [Note("key_changed", text, stream=self._info.name, messages=some.number)] if some.number else []
 
@@ -235,9 +243,9 @@ class KeyRestore:
                 await to_its_end(lambda _stop: directory.save(path))
         except (NatsError, FormatError, OSError) as exc:
             raise BackupError(
-                f"bucket {self._options.bucket}: no key was restored, because its safety backup failed:"
-                f" {getattr(exc, 'message', exc)} Correct that, then run again. With safety_backup: false, the present"
-                " values are overwritten without a backup.",
+                f"No keys were restored in bucket {self._options.bucket}, because the safety backup failed: "
+                f"{getattr(exc, 'message', exc)} Fix the cause, then run again. With safety_backup: false, the "
+                "current values are overwritten without a backup.",
                 error=getattr(exc, "error", "backup_failed"),
                 err_code=getattr(exc, "err_code", None),
             ) from exc
@@ -259,7 +267,7 @@ class KeyRestore:
             window.append(write)
             size += len(write.value.data) if write.value else 0
             if len(window) >= _WINDOW or size >= _WINDOW_BYTES:
-                meter.wait(f"Writing keys of {self._options.bucket}: {sent:,} of {plan.writes:,}")
+                meter.wait(f"Writing keys to {self._options.bucket}: {sent:,} of {plan.writes:,}")
                 await self._write(window)
                 window, size, sent = [], 0, sent + len(window)
         await self._write(window)

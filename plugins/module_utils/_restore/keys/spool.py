@@ -34,7 +34,8 @@ class Spool:
             self._file = scratch_file(directory, "natsops-")
         except OSError as exc:
             raise RestoreError(
-                f"temp_path {directory} cannot be used: {exc.strerror or exc}. Set it to a writable directory.",
+                f"Cannot write temporary files to {directory}: {exc.strerror or exc}. Set temp_path to a writable "
+                "directory.",
                 error="path_not_writable",
             ) from exc
 
@@ -80,7 +81,7 @@ class Spool:
 
     def _full(self, exc: OSError) -> RestoreError:
         return RestoreError(
-            f"The values of the keys cannot be kept in {self._directory}: {exc.strerror or exc}. Set temp_path to a"
-            " directory with more room.",
+            f"Cannot buffer key values in {self._directory}: {exc.strerror or exc}. Set temp_path to a directory with "
+            "more free space.",
             error="no_space",
         )

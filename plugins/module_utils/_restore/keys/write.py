@@ -24,7 +24,7 @@ from .value import Value, is_marker
 
 # What deletes a key, and keeps its history.
 _DELETION = Value(((b"KV-Operation", b"DEL"),), b"")
-MEANWHILE = "somebody wrote it meanwhile"
+MEANWHILE = "another client wrote the key during this run"
 _STORED = record({"seq": count})
 # Seconds for which a write is sent again: a bucket without a leader elects one sooner.
 _PATIENCE = 30.0
@@ -79,7 +79,7 @@ class Writer:
         """Why this cannot be written; empty if it can."""
         name, value = write.key.name, write.sent(write.key.revision)
         if not value.sendable or not name.isprintable() or " " in name or has_wildcard(name):
-            return "its name or its headers have characters that clients cannot send"
+            return "the key name or headers contain characters that clients cannot send"
         need = len(value.block) + len(value.data)
         limits = (
             (int(self._info.config.get("max_msg_size") or 0), "the bucket's max_value_size"),
@@ -87,7 +87,7 @@ class Writer:
         )
         for most, limit in limits:
             if 0 < most < need:
-                return f"with its headers it has {need:,} bytes, and {limit} is {most:,}"
+                return f"the value and headers total {need:,} bytes, but {limit} is {most:,}"
         return ""
 
     async def write(self, write: Write) -> Written:
@@ -117,15 +117,15 @@ class Writer:
                 if revision and revision != expected:
                     return Written(Status.CONFLICT, revision, MEANWHILE)
                 if not revision and key.now and key.now.digest:
-                    return Written(Status.CONFLICT, reason="it expired or was purged meanwhile")
+                    return Written(Status.CONFLICT, reason="the key expired or was purged during this run")
                 if answer.err_code not in (WRONG_REVISION, IN_FLIGHT, *_BUSY):
-                    reason = f"the server refused it: {answer.description} ({answer.err_code})"
+                    reason = f"the server rejected the write: {answer.description} ({answer.err_code})"
                     return Written(Status.FAILED, reason=reason)
                 expected = revision  # a marker that has gone changes nothing for its key
             if not await deadline.pause(_PAUSE):
                 raise RequestTimeoutError(
-                    f"bucket {self._bucket} took no write of the key {key.name} for {_PATIENCE:g} s. Check that it has"
-                    f" a leader, and that {self._prefix}.> reaches it. Then run again."
+                    f"Timed out after {_PATIENCE:g} s writing key {key.name} to bucket {self._bucket}. Check that the "
+                    f"bucket has a leader and is reachable on {self._prefix}.>, then run again."
                 )
 
     async def _send(self, name: str, value: Value) -> int | ApiError:
@@ -157,7 +157,5 @@ async def require_same(js: JetStream, bucket: str, info: StreamInfo) -> StreamIn
     """Return the bucket's stream as it is now. In another one, revisions mean something else. Raises RestoreError."""
     now = await js.find_stream(info.name)
     if now is None or not now.is_same(info):
-        raise RestoreError(
-            f"bucket {bucket} was deleted or created again during this run. Run again.", error="stream_busy"
-        )
+        raise RestoreError(f"Bucket {bucket} was deleted or recreated during this run. Run again.", error="stream_busy")
     return now

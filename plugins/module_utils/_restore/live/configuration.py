@@ -99,9 +99,9 @@ async def _all_but_one(js: JetStream, found: Json, wanted: Json, keys: t.Sequenc
         except ApiError:
             continue
     raise RestoreError(
-        f"stream {found['name']} was restored, but the server refuses to update its configuration"
-        f" ({first.description}). It takes no messages, some limits stay relaxed, and its metadata keep {MARKER}."
-        " Correct what the server names, then run again to finish the restore.",
+        f"Restored stream {found['name']}, but the server rejected its final configuration ({first.description}). The "
+        f"stream accepts no messages, some limits remain relaxed, and its metadata still contains {MARKER}. Fix the "
+        "cause, then run again to finish the restore.",
         error=first.error,
         err_code=first.err_code,
         values={"relaxed": [still_relaxed(key, wanted.get(key), found.get(key), first.description) for key in keys]},
@@ -115,16 +115,16 @@ def still_relaxed(key: str, wanted: t.Any, found: t.Any, reason: str) -> Json:
 
 def relaxed_warning(stream: str, field: Json) -> Note:
     """The warning about a field that stays relaxed."""
-    remedy = "Correct the reason, then set it with nats stream edit."
+    remedy = "Fix the cause, then set the value with nats stream edit."
     if field["field"] == "sealed":
-        remedy = "Until the reason is gone, do not seal it: take the permission to publish away instead."
+        remedy = "Do not seal the stream until the cause is fixed. Revoke publish permissions instead."
     if field["field"] == "max_bytes":
-        remedy = f"In a cluster, the meta leader needs the space too, also if it holds no replica. {remedy}"
+        remedy = f"In a cluster, the meta leader also needs the free space, even if it hosts no replica. {remedy}"
     return Note(
         "configuration_changed",
-        f"stream {stream}: {field['field']} is {field['stream']!r} instead of {field['backup']!r}, because the server"
-        f" refuses the value of the backup ({field['reason']}). An application that declares the original value will"
-        f" fail. {remedy}",
+        f"stream {stream}: {field['field']} is {field['stream']!r} instead of {field['backup']!r}, because the server "
+        f"rejects the backed-up value ({field['reason']}). An application that declares the original value will fail. "
+        f"{remedy}",
         cause="declaration_fails",
         stream=stream,
     )

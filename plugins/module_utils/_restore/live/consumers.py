@@ -13,6 +13,7 @@ import time
 import typing as t
 
 from ..._base.notes import Note
+from ..._base.text import count
 from ..._base.times import SECOND, ZERO, format_time, parse_ns
 from ..._base.waiting import until
 from ..._nats.api import JetStream
@@ -109,8 +110,8 @@ async def finish_consumers(
             warnings.append(
                 Note(
                     "consumer_missing",
-                    f"consumer {stream} > {record.name} was restored, but does not answer yet. Check that it gets a"
-                    " leader.",
+                    f"consumer {stream} > {record.name} was restored but is not responding yet. Check that it elects "
+                    "a leader.",
                     cause="no_answer",
                     stream=stream,
                     consumer=record.name,
@@ -123,7 +124,8 @@ async def finish_consumers(
             warnings.append(
                 Note(
                     "consumer_missing",
-                    f"consumer {stream} > {record.name} {_why_absent(record)}, and could not be created: {exc}.",
+                    f"consumer {stream} > {record.name} {_why_absent(record)} and could not be recreated: "
+                    f"{str(exc).rstrip('.')}.",
                     cause="create_failed",
                     stream=stream,
                     consumer=record.name,
@@ -165,9 +167,9 @@ async def _wait_for_pending(js: JetStream, stream: str, records: t.Sequence[Cons
 class Change(enum.Enum):
     """How a consumer that was created again differs from its record. The values are its words."""
 
-    PAUSED = "it is paused until {value}, since its pause could not be ended ({why})"
-    DELIVER_POLICY = "{why}, so that its deliver policy is now by_start_sequence {value}"
-    OWN_START = "{why}, and delivers from its own start"
+    PAUSED = "it is paused until {value}, because it could not be resumed ({why})"
+    DELIVER_POLICY = "its deliver policy is now by_start_sequence {value}, because {why}"
+    OWN_START = "it starts over according to its deliver policy, because {why}"
 
 
 @dataclasses.dataclass(frozen=True)
@@ -229,12 +231,12 @@ async def recreate_consumer(
         except NatsError as exc:
             if not isinstance(exc, (ApiError, PermissionDeniedError, RequestTimeoutError)):
                 raise
-            why = f"it could not be moved by CONSUMER.RESET ({exc})"
+            why = f"CONSUMER.RESET failed ({exc})"
         try:
             await js.delete_consumer(stream, record.name)
         except (ApiError, PermissionDeniedError) as exc:
             if exc.err_code != CONSUMER_NOT_FOUND:
-                return Difference(Change.OWN_START, f"{why}, nor deleted ({exc})")
+                return Difference(Change.OWN_START, f"{why} and the consumer could not be deleted ({exc})")
     await js.create_consumer(stream, behind_floor(record, retention))
     return Difference(Change.DELIVER_POLICY, why, floor + 1)
 
@@ -268,14 +270,14 @@ def _why_not(js: JetStream, record: ConsumerRecord, info: StreamInfo) -> str:
     """Why a consumer cannot be moved; empty if it can."""
     policy = record.config.get("deliver_policy", "all")
     if not js.line.resets_consumers:
-        return f"nats-server {js.line} cannot move a consumer (2.14 can)"
+        return f"nats-server {js.line} cannot reposition a consumer (requires 2.14)"
     if policy in _NO_POSITION:
-        return f"a consumer with the deliver policy {policy} cannot be moved"
+        return f"a consumer with deliver policy {policy} cannot be repositioned"
     if info.config.get("retention", "limits") != "limits":
         # There, moving a consumer forward counts as acknowledging, and deletes messages.
-        return "moving it would delete messages of a stream with interest retention"
+        return "repositioning it would delete messages from an interest stream"
     floor, last = int(record.ack_floor["stream_seq"]), info.last_seq
-    return f"the stream ends before it, at {last}" if floor > last else ""
+    return f"the stream ends at sequence {last}, before the consumer position" if floor > last else ""
 
 
 async def create_at(js: JetStream, stream: str, config: Json, sequence: int) -> Difference | None:
@@ -288,27 +290,27 @@ async def create_at(js: JetStream, stream: str, config: Json, sequence: int) -> 
     await js.create_consumer(stream, {**config, "pause_until": until})
     info = await js.reset_consumer(stream, name, sequence, new=True)
     if int(info.ack_floor.get("stream_seq") or 0) != sequence - 1:
-        raise RequestTimeoutError(f"consumer {stream} > {name} did not move to its position.")
+        raise RequestTimeoutError(f"Could not reposition consumer {stream} > {name} to sequence {sequence}.")
     own = str(config.get("pause_until") or ZERO)
     request = {"pause_until": own} if parse_ns(own) > time.time_ns() else {}
     try:
-        await js.call(f"CONSUMER.PAUSE.{stream}.{name}", request, what=f"end of pause of {stream} > {name}")
+        await js.call(f"CONSUMER.PAUSE.{stream}.{name}", request, what=f"resume consumer {stream} > {name}")
     except (ApiError, PermissionDeniedError, RequestTimeoutError) as exc:
         return Difference(Change.PAUSED, str(exc), until)
     return None
 
 
 def _why_absent(record: ConsumerRecord) -> str:
-    return "was missing" if record.in_archive else "was not in the archive"
+    return "was missing" if record.in_archive else "was not in the snapshot"
 
 
 def note_on_policy(stream: str, name: str) -> Note:
     """The warning about a consumer that keeps its position only by another deliver policy."""
     return Note(
         "consumer_changed",
-        f"consumer {stream} > {name}: it keeps its position only with the deliver policy by_start_sequence. An"
-        " application that creates or updates it with its own configuration will fail. Let the application bind to it"
-        " by name, or delete it to start again by its own policy.",
+        f"consumer {stream} > {name} needs deliver policy by_start_sequence to keep its position. An application that "
+        "creates or updates it with the original configuration will fail. Bind to the consumer by name, or delete it "
+        "to start over with the original policy.",
         cause="declaration_fails",
         stream=stream,
         consumer=name,
@@ -318,14 +320,14 @@ def note_on_policy(stream: str, name: str) -> Note:
 def recreated_warnings(record: ConsumerRecord, stream: str, difference: Difference | None) -> list[Note]:
     """The warnings about a consumer that was created again."""
     floor = int(record.ack_floor["stream_seq"])
-    start = f"from sequence {floor + 1}" if floor else "from its own start"
-    pending = f"; {record.num_ack_pending} pending acknowledgements are lost" if record.num_ack_pending else ""
-    text = f"consumer {stream} > {record.name} {_why_absent(record)}; it was created from the manifest"
+    start = f"from sequence {floor + 1}" if floor else "according to its deliver policy"
+    pending = f" It lost {count(record.num_ack_pending, 'pending acknowledgement')}." if record.num_ack_pending else ""
+    text = f"consumer {stream} > {record.name} {_why_absent(record)} and was recreated from the manifest"
     if difference and difference.change is Change.OWN_START:
-        cause, first, text = "recreated_at_start", 1, f"{text}: {difference}{pending}."
+        cause, first, text = "recreated_at_start", 1, f"{text}. However, {difference}.{pending}"
     else:
-        more = f": {difference}." if difference else "."
-        cause, first, text = "recreated", floor + 1, f"{text} and delivers {start}{pending}{more}"
+        more = f" However, {difference}." if difference else ""
+        cause, first, text = "recreated", floor + 1, f"{text}. It delivers {start}.{more}{pending}"
     again = (first, int(record.delivered["stream_seq"]))
     note = Note("consumer_changed", text, cause=cause, stream=stream, consumer=record.name, sequences=again)
     changed = difference is not None and difference.change is Change.DELIVER_POLICY
@@ -339,7 +341,7 @@ def ephemeral_left_out(
     return [
         Note(
             "consumer_missing",
-            f"consumer {stream} > {one.name} is ephemeral, and is not restored. Its client has to create it again.",
+            f"consumer {stream} > {one.name} is ephemeral and is not restored. Its client must recreate it.",
             cause="ephemeral",
             stream=stream,
             consumer=one.name,

@@ -33,8 +33,8 @@ async def delete_old(js: JetStream, plan: Plan) -> None:
         return
     if plan.existing is None or not now.is_same(plan.existing):
         raise ConflictError(
-            f"stream {plan.name} is not replaced: somebody else deleted it and created another stream of that name"
-            " meanwhile. The new stream is untouched. Look at it, then run again."
+            f"Cannot replace stream {plan.name}: another client deleted and recreated it during this run. The new "
+            "stream is unchanged. Inspect it, then run again."
         )
     try:
         await delete_if_there(js, plan.name)
@@ -59,9 +59,7 @@ async def clear_hidden_stream(js: JetStream, config: Json, presence: RestoreLock
         if await js.find_stream(name) is not None:
             return
         if await presence.others():
-            raise LockedError(
-                f"Another run is restoring the stream {name} at this moment. Wait for it to end, then run again."
-            )
+            raise LockedError(f"Another run is restoring stream {name}. Wait for it to finish, then run again.")
         await deadline.pause(0.5)
     try:
         await js.create_stream(config)
@@ -74,9 +72,9 @@ async def clear_hidden_stream(js: JetStream, config: Json, presence: RestoreLock
         await delete_if_there(js, name)
     elif found is None:
         raise ConflictError(
-            f"stream {name}: somebody else began to restore a stream of that name, and has not finished. The server"
-            " does not show it yet. Wait until it ends. If it was aborted, delete the stream (nats stream rm) or set"
-            " on_conflict to replace. Then run again."
+            f"Cannot restore stream {name}: another client has an unfinished restore of it, so the server does not "
+            "list it yet. Wait for that restore to finish. If it was aborted, delete the stream (nats stream rm) or "
+            "set on_conflict to replace. Then run again."
         )
 
 

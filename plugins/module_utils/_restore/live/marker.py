@@ -34,9 +34,7 @@ def marker_of(info: StreamInfo | None) -> str:
 
 
 def _locked(stream: str) -> LockedError:
-    return LockedError(
-        f"Another run is restoring the stream {stream} at this moment. Wait for it to end, then run again."
-    )
+    return LockedError(f"Another run is restoring stream {stream}. Wait for it to finish, then run again.")
 
 
 async def _ask(js: JetStream, subject: str, payload: bytes = b"", timeout: float = 2.0) -> bool | None:

@@ -105,6 +105,6 @@ class Reservation:
             if exc.error != "stream_not_found":
                 raise
         except RequestTimeoutError:
-            if self.name in await read_names(js, "STREAM.NAMES", "streams", "names of streams"):
+            if self.name in await read_names(js, "STREAM.NAMES", "streams", "stream names"):
                 raise
         self.made = False

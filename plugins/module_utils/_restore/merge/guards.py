@@ -22,7 +22,7 @@ from .history import Kind
 from .plan import MergePlan
 from .result import removed_text, summary
 
-_UNTOUCHED = "The stream is untouched."
+_UNTOUCHED = "The stream is unchanged."
 
 
 def require_consent(plan: MergePlan, job: RestoreJob) -> None:
@@ -33,8 +33,8 @@ def require_consent(plan: MergePlan, job: RestoreJob) -> None:
     if not plan.choice.removed or job.options.allow_data_loss or not (plan.returning or plan.history.offset):
         return
     raise RestoreError(
-        f"stream {plan.name} is not merged: {removed_text(plan)}. {_UNTOUCHED} Raise the limit, also in config, or"
-        " select fewer messages. To merge the others, set allow_data_loss.",
+        f"Cannot merge stream {plan.name}: {removed_text(plan)}. {_UNTOUCHED} Raise the limit on the stream or in "
+        "config, or select fewer messages. To merge only what fits, set allow_data_loss.",
         error="would_lose_messages",
         values={"merge": summary(plan), "now": "old stream"},
     )
@@ -46,22 +46,22 @@ async def require_possible(js: JetStream, job: RestoreJob, plan: MergePlan) -> N
     beside = "restore the backup under another name"
     if config.get("sealed"):
         raise RestoreError(
-            f"stream {name} is sealed, so its messages must not change. {_UNTOUCHED} To read the missing ones,"
-            f" {beside}.",
+            f"Cannot merge stream {name}: it is sealed. {_UNTOUCHED} To read the missing messages, {beside}.",
             error="stream_sealed",
         )
     if config.get("mirror") and plan.history.offset and plan.history.own(plan.live.held):
         raise RestoreError(
-            f"stream {name} is a mirror, and its origin began again since the backup. A mirror must have the sequences"
-            f" of its origin. {_UNTOUCHED} Merge the origin. Then delete the mirror and create it again, or {beside}.",
+            f"Cannot merge mirror {name}: its origin stream was recreated or rolled back after the backup, and a "
+            f"mirror must match the origin's sequences. {_UNTOUCHED} Merge the origin stream. Then delete and "
+            f"recreate the mirror, or {beside}.",
             error="stream_is_mirror",
         )
     queues = [] if job.options.allow_data_loss else await _queue_origins(js, plan)
     if queues:
         raise RestoreError(
-            f"stream {name} is not merged: it copies from {', '.join(queues)}, where a message goes when it is copied."
-            f" What arrives there during the merge can be lost. {_UNTOUCHED} Stop the publishers of that stream and set"
-            f" allow_data_loss, or {beside}.",
+            f"Cannot merge stream {name}: it copies from {', '.join(queues)}, where messages are removed once copied. "
+            f"Messages published there during the merge can be lost. {_UNTOUCHED} Stop those publishers and set "
+            f"allow_data_loss, or {beside}.",
             error="would_lose_messages",
             values={"merge": summary(plan), "now": "old stream"},
         )
@@ -115,14 +115,17 @@ async def notes_on_followers(js: JetStream, job: RestoreJob, plan: MergePlan) ->
     again, notes = plan.question.recopied.first_again if plan.question.recopied else 0, []
     for one in await _followers_of_old_life(js, job, plan):
         if not _waits_in_backup(plan, one):
-            why = ", which means another message after the merge. It can miss messages, or copy some twice"
+            why = ", which refers to a different message after the merge. It can miss or duplicate messages"
         elif 0 < again <= one.last:
-            why = ". That stream has since copied some of these messages a second time, so it will get them twice"
+            why = (
+                f". {plan.name} has since sourced some of those messages again, so {one.info.name} will receive "
+                "duplicates"
+            )
         else:
             continue
         text = (
-            f"stream {one.info.name}: it has copied {plan.name} up to sequence {one.last}{why}. Back it up if it has"
-            " messages that the merged stream lacks. Then delete it and create it again."
+            f"stream {one.info.name} has copied {plan.name} up to sequence {one.last}{why}. Back it up if it has "
+            "messages that are not in the merged stream. Then delete and recreate it."
         )
         notes.append(Note("origin_went_back", text, cause="renumbered", stream=one.info.name, origin=plan.name))
     return notes
@@ -137,9 +140,10 @@ async def notes_on_stranded(js: JetStream, job: RestoreJob, plan: MergePlan) -> 
         last = max(one.last, plan.question.stored.backup.up_to) if unseen else one.last
         if last > plan.live.last_seq:
             text = (
-                f"stream {one.info.name}: it {'may have' if unseen else 'has'} copied {plan.name} up to sequence"
-                f" {last}. That stream began again, and ends at {plan.live.last_seq}. So the copy may miss messages."
-                " Back it up if you need its messages. Then delete it and create it again."
+                f"stream {one.info.name} {'may have' if unseen else 'has'} copied {plan.name} up to sequence "
+                f"{last}, but that stream was recreated or rolled back and ends at sequence {plan.live.last_seq}. "
+                f"{one.info.name} may miss new messages. Back it up if you need its messages. Then delete and "
+                "recreate it."
             )
             missed = (plan.live.last_seq + 1, last)
             notes.append(

@@ -137,7 +137,7 @@ async def _compare(js: JetStream, stored: Stored, info: StreamInfo, held: Ranges
     # Streams with gaps need not have a sequence in common. Then the order of the times decides.
     overlap = proven is None and fork >= backup.state.first_seq and backup.state.messages
     if proven is False or (overlap and 0 < await _time_of(js, info, fork) < time_ns(backup.state.first_ts)):
-        raise _other_stream(backup, info, "they have different messages at the same sequences")
+        raise _other_stream(backup, info, "The two streams have different messages at the same sequences")
     forked = younger or info.last_seq < last
     born = same_birth(backup.manifest.created if backup.manifest else "", info.created)
     if not proven and (forked or not born):
@@ -185,19 +185,23 @@ async def _require_successor(js: JetStream, backup: Backup, info: StreamInfo, la
     """Without a common message, the stream must have taken the place of the one that was backed up."""
     ours, theirs = info.config.get("subjects") or (), backup.config.get("subjects") or ()
     if backup.stream != info.name:
-        raise _other_stream(backup, info, "they have no message in common")
+        raise _other_stream(backup, info, "The two streams have no messages in common")
     if ours and theirs and not any(overlaps(one, other) for one in ours for other in theirs):
-        raise _other_stream(backup, info, "they have neither a subject nor a message in common")
+        raise _other_stream(backup, info, "The two streams have no subjects or messages in common")
     first = await _time_of(js, info, later.first) if later else 0
     if 0 < first <= backup.newest:
-        why = f"the stream's message {later.first} is of {format_ns(first)}, before the backup's last one"
+        why = f"Live message {later.first} ({format_ns(first)}) is not newer than the last message in the backup"
         raise _other_stream(backup, info, why)
 
 
 def _other_stream(backup: Backup, info: StreamInfo, why: str) -> RestoreError:
-    of = "another stream" if backup.stream == info.name else f"another stream, {backup.stream}"
+    of = (
+        "a different stream with the same name"
+        if backup.stream == info.name
+        else f"a different stream, {backup.stream}"
+    )
     return RestoreError(
-        f"stream {info.name}: the backup {backup.path} is of {of}: {why}. Nothing was changed. Use a backup"
-        " of this stream, or restore this one under another name.",
+        f"Cannot merge stream {info.name}: backup {backup.path} belongs to {of}. {why}. Nothing was changed. Use a "
+        "backup of the live stream, or restore this backup under another name.",
         error="other_stream",
     )

@@ -87,7 +87,10 @@ class MergedStream(ReplacedStream):
     async def _last_look(self, js: JetStream, new: Json, *, fenced: bool) -> None:
         config = t.cast("StreamInfo", self.old).config
         if not fenced and takes_publishers(config) and config["subjects"] != held_subjects(self.stream):
-            raise self._busy("the server does not let this run take its subjects away", "Correct its configuration")
+            raise self._busy(
+                "the server rejected the update that blocks publishers by removing its subjects",
+                "Correct its configuration",
+            )
         self.last = await self._closed(js, new, fenced=fenced)
 
     async def now(self, js: JetStream) -> StreamInfo:
@@ -95,8 +98,8 @@ class MergedStream(ReplacedStream):
         info = await js.find_stream(self.stream)
         if info is None or self.old is None or not info.is_same(self.old):
             raise ConflictError(
-                f"stream {self.stream} is not merged: somebody deleted it meanwhile. What it had is in the safety"
-                f" backup {self.path}. Look at the stream, then run again."
+                f"Cannot merge stream {self.stream}: another client deleted it during this run. Its messages are in "
+                f"safety backup {self.path}. Inspect the stream, then run again."
             )
         return info
 
@@ -106,19 +109,22 @@ class MergedStream(ReplacedStream):
         opened = takes_publishers(info.config) and info.config["subjects"] != held_subjects(self.stream)
         # Origins still have what a copy lacks, and schedules run again.
         if opened or (info.last_seq > saved.state.last_seq and not adds_itself(info.config)):
-            raise self._busy("it takes messages although this run took its subjects away", "Stop what updates it")
+            raise self._busy(
+                "it still accepts messages although this run removed its subjects",
+                "Stop the application or controller that updates it",
+            )
         old = t.cast("StreamInfo", self.old).config
         if compare.config_differences(old, unfenced(info.config)):
             raise RestoreError(
-                f"stream {self.stream} is not merged: somebody changed its configuration meanwhile. The stream is"
-                " untouched. Run again.",
+                f"Cannot merge stream {self.stream}: another client changed its configuration during this run. "
+                "Nothing was merged. Run again.",
                 error="changed_meanwhile",
                 values={"now": "old stream"},
             )
 
     def _busy(self, why: str, remedy: str) -> RestoreError:
         return RestoreError(
-            f"stream {self.stream} is not merged: {why}. The stream is untouched. {remedy}, then run again.",
+            f"Cannot merge stream {self.stream}: {why}. The stream is unchanged. {remedy}, then run again.",
             error="stream_busy",
             values={"now": "old stream"},
         )

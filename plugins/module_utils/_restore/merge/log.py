@@ -120,9 +120,9 @@ async def publish(job: RestoreJob) -> list[Note]:
         await in_thread(lambda _stop: _store(job, own))
     except (OSError, NatsError, StoreError) as exc:
         text = (
-            f"stream {job.name}: its merge is recorded only in {job.replaced.directory.directory}, not in the"
-            f" repository: {str(exc).rstrip('.')}. Use the same safety_path for further merges of this backup, or run"
-            " again with write access."
+            f"stream {job.name}: the merge is recorded only in {job.replaced.directory.directory}, not in the "
+            f"repository: {str(exc).rstrip('.')}. Use the same safety_path for later merges of this backup, or run "
+            "again with write access to the repository."
         )
         return [Note("merge_not_logged", text, stream=job.name)]
     return []

@@ -14,6 +14,7 @@ import time
 import typing as t
 
 from ..._backup.continuity import removes_messages
+from ..._base.text import count
 from ..._base.threads import in_thread
 from ..._base.times import format_ns
 from ..._nats.api import JetStream
@@ -247,9 +248,9 @@ async def held_now(js: JetStream, info: StreamInfo) -> tuple[StreamInfo, Ranges]
     now, held = await live_sequences(js, info)
     if held is None:
         raise RestoreError(
-            f"stream {info.name} is not merged: its {info.state.num_deleted} deleted sequences cannot be listed,"
-            " so nothing shows which messages it lacks. The stream is untouched. Stop its publishers, and give this"
-            " user the permissions for increments (see docs/permissions.md). Then run again.",
+            f"Cannot merge stream {info.name}: its {count(info.state.num_deleted, 'deleted sequence')} cannot be "
+            "listed, so the missing messages cannot be identified. The stream is unchanged. Stop its publishers, and "
+            "grant this user the permissions for incremental backups (see docs/permissions.md). Then run again.",
             error="stream_busy",
         )
     return now, held
@@ -267,9 +268,9 @@ async def _all_consumers(js: JetStream, info: StreamInfo) -> tuple[ConsumerInfo,
         silent.append(name)
     if silent:
         raise RestoreError(
-            f"stream {info.name} is not merged: its consumers {', '.join(silent)} do not answer, and would lose their"
-            " positions. The stream is untouched. Start their servers, or delete these consumers: that can work"
-            " although it ends with a time-out. Then run again.",
+            f"Cannot merge stream {info.name}: unresponsive consumers would lose their positions "
+            f"({', '.join(silent)}). The stream is unchanged. Start their servers or delete the consumers, then run "
+            "again. A delete request can take effect even if it times out.",
             error="consumers_missing",
         )
     return listing.items

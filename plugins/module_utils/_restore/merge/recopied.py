@@ -94,8 +94,8 @@ async def read_copies(js: JetStream, info: StreamInfo, after: int, merged: t.Col
         await read_tail(js, info, Before(info.created, StreamState()), found.add, consumers=False, limits=AT_ANY_COST)
     except TailError as exc:
         raise RestoreError(
-            f"stream {info.name} is not merged: it may have copied messages of its backup a second time, and its"
-            f" messages cannot be read: {exc.reason} The stream is untouched.",
+            f"Cannot merge stream {info.name}: it may have sourced backed-up messages again, and reading it to find "
+            f"duplicates failed: {exc.reason} The stream is unchanged.",
             error=exc.error,
         ) from exc
     return found

@@ -96,18 +96,18 @@ def removed_text(plan: MergePlan) -> str:
     """What the limits keep out, as a part of a sentence."""
     removed = plan.choice.removed
     each = ", ".join(f"{name}: {number:,}" for name, number in sorted(removed.items()))
-    return f"its limits have no place for {count(sum(removed.values()), 'message')} ({each})"
+    return f"{count(sum(removed.values()), 'message')} would exceed the stream limits ({each})"
 
 
 def reason(plan: MergePlan) -> str:
     """The merge in one sentence, without its subject and its full stop."""
     found = summary(plan)
-    said = f"{count(found['returned'], 'message')} of the backup, and {count(found['kept'], 'live one')}"
+    said = f"{count(found['returned'], 'message')} from the backup and {count(found['kept'], 'live message')}"
     if "renumbered" not in found:
         return said
     moved = found["renumbered"]
     old, new = (f"{moved[f'{word}first_seq']} to {moved[f'{word}last_seq']}" for word in ("", "new_"))
-    return f"{said}; the live sequences {old} become {new}"
+    return f"{said}; live sequences {old} become {new}"
 
 
 def _about(plan: MergePlan, kind: NoteKind, cause: str, said: str, affected: Ranges | None = None) -> Note:
@@ -127,12 +127,14 @@ def notes_on(plan: MergePlan) -> list[Note]:
     notes = []
     if plan.repeated:
         said = (
-            f"an earlier merge returned {text.sequences(plan.repeated)}, and consumers or a purge have removed them"
-            " again. To return them once more, delete its merge logs (see docs/restore.md)."
+            f"an earlier merge restored {text.sequences(plan.repeated)}, which consumers or a purge have since "
+            "removed. To repeat that merge, delete the stream's merge logs (see docs/restore.md)."
         )
         notes.append(_about(plan, "messages_gone", "merged_before", said, plan.repeated))
     if removed := sum(plan.choice.removed.values()):
-        said = f"stream {plan.name}: {removed_text(plan)}. To have them back, raise the limit and merge again."
+        said = (
+            f"stream {plan.name}: {removed_text(plan)}. To restore what was left out, raise the limit and merge again."
+        )
         notes.append(Note("limit_exceeded", said, cause="merge", stream=plan.name, messages=removed))
     return [*notes, *_on_messages(plan), *_on_positions(plan), *_on_workers(plan)] if plan.rewrites else notes
 
@@ -142,56 +144,62 @@ def notes_on_readers(plan: MergePlan, form: str) -> list[Note]:
     if not plan.name.startswith(BUCKETS) or (form == "V1" and plan.config.get("allow_direct")):
         return []
     if form == "V1":
-        cause, why = "no_direct_get", 'without allow_direct, some clients report "key not found" while it is deleted'
+        cause, why = (
+            "no_direct_get",
+            'the bucket is temporarily deleted. Without allow_direct, some clients then report "key not found"',
+        )
     else:
         cause = "partial_bucket"
         why = (
-            "the server shows the bucket while it is still incomplete. Watchers, clients that open it meanwhile, and"
-            ' all readers of a bucket without allow_direct can get stale values or "key not found"'
+            "the bucket is visible while still incomplete. Watchers, clients that open it at that time, and all "
+            'readers of a bucket without allow_direct can get stale values or "key not found"'
         )
-    return [_about(plan, "reads_unreliable", cause, f"during the merge, {why}. Stop its readers first.")]
+    return [_about(plan, "reads_unreliable", cause, f"during the merge, {why}. Stop the bucket's readers first.")]
 
 
 def _on_messages(plan: MergePlan) -> t.Iterator[Note]:
     returning, history = plan.returning, plan.history
     if returning:
         said = (
-            f"the merge returns {count(returning.count, 'message')} ({text.sequences(returning)}). That includes any"
-            " that somebody deleted or erased on purpose. Leave those out with exclude_subjects, since or until."
+            f"the merge restores {count(returning.count, 'message')} ({text.sequences(returning)}). Messages that "
+            "were deliberately deleted or erased are restored too. Exclude them with exclude_subjects, since or "
+            "until."
         )
         yield _about(plan, "deleted_messages_back", "merge", said, returning)
     if lost := plan.unrecoverable:
-        usual = " Consumers or limits may have removed some of them in the usual way." * removes_messages(plan.config)
+        usual = " This may be normal removal by consumers or limits." * removes_messages(plan.config)
         said = (
-            f"the merge cannot return {count(lost.count, 'message')} ({text.sequences(lost)}) that arrived after the"
-            f" backup and are gone.{usual} If a later backup has them, merge that one too."
+            f"the merge cannot restore {count(lost.count, 'missing message')} ({text.sequences(lost)}) published "
+            f"after the backup.{usual} If a later backup covers the gap, merge that backup too."
         )
         yield _about(plan, "messages_gone", "after_backup", said, lost)
     if returning and is_queue(plan.config):
         said = (
-            f"up to {count(returning.count, 'finished job')} may come again. Nothing shows which of the returning"
-            " messages were acknowledged after the backup."
+            f"up to {count(returning.count, 'acknowledged message')} may be redelivered. The merge cannot "
+            "determine which restored messages were acknowledged after the backup."
         )
         yield _about(plan, "messages_redelivered", "jobs_again", said, returning)
     if history.offset and (own := history.own(plan.live.held)):
-        counters = " Its counters keep their live values, without what the backup had counted." * bool(
+        counters = " Counters keep their live values, and the totals in the backup are not added." * bool(
             plan.config.get("allow_msg_counter")
         )
         said = (
-            f"it began again after the backup, so the sequences of its live messages become higher by {history.offset}."
-            f" Restart applications that remember a sequence or a revision, such as key-value watchers.{counters}"
+            "it was recreated or rolled back after the backup, so the merge raises its live sequence numbers by "
+            f"{history.offset}. Restart applications that track a sequence or revision, such as key-value "
+            f"watchers.{counters}"
         )
         yield _about(plan, "restart_needed", "renumbered", said, own)
     if plan.first_seq and not plan.config.get("first_seq"):
         said = (
-            f"first_seq ({plan.first_seq}) is removed from its configuration, because servers would delete the"
-            " returning messages. The application's declaration will fail until you remove it there too."
+            f"first_seq ({plan.first_seq}) is removed from the configuration, because the server would otherwise "
+            "delete the restored messages. The application's stream declaration will fail until you remove "
+            "first_seq there too."
         )
         yield _about(plan, "configuration_changed", "declaration_fails", said)
     if coming := plan.question.recopied.coming if plan.question.recopied else 0:
         said = (
-            f"stream {plan.name}: it is behind its sources, and may yet copy returning messages a second time. To avoid"
-            " that, merge it after its sources, when it has caught up."
+            f"stream {plan.name} lags behind its sources and may still source duplicates of the restored messages. "
+            "To avoid duplicates, merge its sources first and let it catch up."
         )
         yield Note("duplicates_possible", said, cause="behind_sources", stream=plan.name, messages=coming)
 
@@ -200,7 +208,7 @@ def _on_positions(plan: MergePlan) -> t.Iterator[Note]:
     for one in plan.placed:
         name = one.consumer.name
         if one.lost:
-            said = "the live stream lacks it. It is restored from the backup."
+            said = "it is missing from the live stream and is restored from the backup."
             yield _consumer_note(plan, name, "consumer_changed", "restored", said)
         if one.skipped:
             yield _on_passed(plan, name, one.skipped, proven=True)
@@ -208,22 +216,22 @@ def _on_positions(plan: MergePlan) -> t.Iterator[Note]:
             yield _on_passed(plan, name, one.unproven, proven=False)
         if one.gets and plan.history.kind is Kind.UNKNOWN and not is_queue(plan.config):
             said = (
-                "its stream was restored or created again after the backup, and no message shows which. So it gets what"
-                " it had not finished in the backup."
+                "cannot determine whether the stream was restored or recreated after the backup. The consumer "
+                "receives the messages that it had not acknowledged at backup time."
             )
             yield _consumer_note(plan, name, "position_unproven", "history_unknown", said, messages=one.gets)
     for changed in _consumers(plan):
         if number := changed["repeated"]:
-            said = f"it gets up to {count(number, 'finished message')} again."
+            said = f"up to {count(number, 'acknowledged message')} will be redelivered."
             yield _consumer_note(plan, changed["name"], "messages_redelivered", "finished_again", said, messages=number)
 
 
 def _on_passed(plan: MergePlan, name: str, span: Span, *, proven: bool) -> Note:
     said = (
-        f"consumer {plan.name} > {name}: it {'never got' if proven else 'may not have finished'}"
-        f" {count(span.messages, 'returning message')} ({text.sequences([span[:2]])}), and has passed them. To deliver"
-        " them, merge with redeliver: true. That also works after this merge, and"
-        f" since: {span.first - plan.question.stored.shift} then leaves out the earlier ones."
+        f"consumer {plan.name} > {name} is already past {count(span.messages, 'restored message')} "
+        f"({text.sequences([span[:2]])}) that it {'never received' if proven else 'may not have acknowledged'}. To "
+        "deliver that range, merge with redeliver: true. This also works after the current merge: add since: "
+        f"{span.first - plan.question.stored.shift} to exclude earlier messages."
     )
     return Note(
         "messages_skipped" if proven else "position_unproven",
@@ -240,8 +248,8 @@ def _on_workers(plan: MergePlan) -> t.Iterator[Note]:
     for one in plan.listed:
         if one.num_waiting:
             said = (
-                "its waiting workers are told that it was deleted, and some clients stop at that. The consumer comes"
-                " back. Check that its workers go on."
+                "clients with waiting pull requests are told that the consumer was deleted, and some then stop. "
+                "The merge recreates the consumer. Check that its clients resume."
             )
             yield _consumer_note(plan, one.name, "restart_needed", "workers_waiting", said)
     for record in plan.live.records if plan.history.offset else ():
@@ -250,9 +258,9 @@ def _on_workers(plan: MergePlan) -> t.Iterator[Note]:
         out = plan.history.own(Ranges(((first, last),) if record.num_ack_pending and first <= last else ()))
         if at_risk := plan.consumers.due_among(record.name, out):
             said = (
-                "it waits for acknowledgements of live messages. One that comes after the merge ends the returning"
-                f" message with the old sequence ({text.sequences(at_risk)}). Stop workers that take so long before you"
-                " merge."
+                "live messages are pending acknowledgement. An acknowledgement that arrives after the merge "
+                f"applies to the restored message at the old sequence ({text.sequences(at_risk)}). Stop slow "
+                "workers before you merge."
             )
             figures = {"sequences": (at_risk.first, at_risk.last), "messages": at_risk.count}
             yield _consumer_note(plan, record.name, "position_unproven", "late_ack", said, **figures)

@@ -109,12 +109,12 @@ async def unfinished_merges(
             remedy = (
                 ". Nothing was changed. Restore the stream from that repository, without as_of"
                 if is_address(path)
-                else f" on the host {host}. Nothing was changed. Run again on that host with the same safety_path, or"
-                f" copy that directory and the file beside it to {directory.on_host}"
+                else f" on host {host}. Nothing was changed. Run again on that host with the same safety_path, or "
+                f"copy that directory and the .json file next to it to {directory.on_host}"
             )
             raise RestoreError(
-                f"stream {name}: a merge deleted it, and did not finish. Its newest messages are only in the safety"
-                f" backup {path}{remedy}. To give these messages up, delete the stream {probe_name(name)}.",
+                f"Stream {name} was deleted by a merge that did not finish. Its newest messages exist only in safety "
+                f"backup {path}{remedy}. To accept the loss of these messages, delete stream {probe_name(name)}.",
                 error="merge_unfinished",
             )
         while notes and (phase := _ended(notes[0], info)):

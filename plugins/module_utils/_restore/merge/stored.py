@@ -60,8 +60,8 @@ class Stored:
                 self.stated = stated_sequences(backup)
         if not self.snapshot.knows_deleted:
             raise RestoreError(
-                f"The backup {backup.path} has no index, so it is unknown which of its messages were deleted. It cannot"
-                " be merged. Use another backup.",
+                f"Cannot merge backup {backup.path}: it has no index, so deleted messages cannot be identified. Use "
+                "another backup.",
                 error="index_unreadable",
             )
         self.selection = selection_in(self.snapshot, selection)
@@ -147,14 +147,14 @@ def reading(backup: Backup) -> t.Iterator[None]:
         yield
     except FormatError as exc:
         raise InvalidBackupError(
-            f"stream {backup.stream} is not merged: the backup {backup.path}, or the safety backup, is damaged:"
-            f" {exc.error} ({exc.place}): {exc.message}. The stream is untouched. Check the backup with verify: full."
+            f"Cannot merge stream {backup.stream}: backup {backup.path} or the safety backup is damaged: {exc.error} "
+            f"({exc.place}): {exc.message}. The stream is unchanged. Verify the backup with verify: full."
         ) from exc
     except UnreadableError:
         raise
     except OSError as exc:
         raise RestoreError(
-            f"stream {backup.stream} is not merged: {exc.strerror or exc}. The stream is untouched. Check that the"
-            " backup can be read, and that temp_path has room for the merged stream.",
+            f"Cannot merge stream {backup.stream}: {exc.strerror or exc}. The stream is unchanged. Check that the "
+            "backup is readable and that temp_path has enough free space for the merged stream.",
             error="no_space",
         ) from exc

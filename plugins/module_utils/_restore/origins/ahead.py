@@ -46,8 +46,8 @@ async def origin_differences(
             notes.append(
                 Note(
                     "not_compared",
-                    f"stream {info.name}: its origin {name} is in another account or domain, so this run cannot check"
-                    " whether the origin was restored too. If it was, delete this stream and run again.",
+                    f"stream {info.name}: cannot determine whether origin stream {name} was also restored, because it "
+                    f"is in another account or domain. If it was, delete {info.name} and run again.",
                     cause="origin_elsewhere",
                     stream=info.name,
                     origin=name,
@@ -70,9 +70,9 @@ def notes_on_lead(js: JetStream, info: StreamInfo, last: int, gone_back: t.Mappi
     if end >= last or not is_local(mirror, str(js.connection.info.get("domain") or "")):
         return []
     text = (
-        f"stream {info.name}: its backup has copied {mirror['name']} up to sequence {last}, and the restored"
-        f" {mirror['name']} ends at {end}. The stream will miss new messages up to sequence {last}. Restore it with"
-        f" until: {end} and on_conflict: replace, or delete and create it again."
+        f"stream {info.name}: the backup mirrors {mirror['name']} up to sequence {last}, but the restored "
+        f"{mirror['name']} ends at sequence {end}. The mirror will miss new messages up to sequence {last}. "
+        f"Restore it with until: {end} and on_conflict: replace, or delete and recreate it."
     )
     return [
         Note(
@@ -87,7 +87,7 @@ def notes_on_lead(js: JetStream, info: StreamInfo, last: int, gone_back: t.Mappi
 
 
 def _ahead(name: str, end: int, copied: int) -> str:
-    return f"origin {name}: it ends at {end}, but the stream has copied it up to {copied}"
+    return f"origin {name}: ends at sequence {end}, but the stream has copied it up to sequence {copied}"
 
 
 async def _compare_ends(js: JetStream, name: str, copied: int, end: int | None) -> str | None:
@@ -113,7 +113,9 @@ async def _mirror(js: JetStream, info: StreamInfo, last: int, entry: Json, end: 
             continue
         original = await js.message(name, sequence, payload=False)
         if original is not None and parse_ns(original.time) != parse_ns(copy.time):
-            return f"origin {name}: it has another message at sequence {sequence}, so it was restored since"
+            return (
+                f"origin {name}: message {sequence} differs, so the origin was restored after that message was mirrored"
+            )
     return ""
 
 
@@ -132,7 +134,10 @@ async def _source(js: JetStream, info: StreamInfo, last: int, entry: Json, end: 
             continue
         original = await js.message(name, parsed[1].sequence)
         if original is not None and _another(copy, original):
-            return f"origin {name}: it has another message at sequence {parsed[1].sequence}, so it was restored since"
+            return (
+                f"origin {name}: message {parsed[1].sequence} differs, so the origin was restored after that "
+                "message was sourced"
+            )
     return ""
 
 

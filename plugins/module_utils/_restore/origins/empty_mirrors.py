@@ -61,7 +61,7 @@ async def _watch(js: JetStream, origin: str, name: str, shared: int, timeout: fl
         return 0 <= int(((await js.stream_info(name)).mirror or {}).get("active", -1)) < waited
 
     try:
-        with meter.waiting(f"Waiting for the mirror {name}"):
+        with meter.waiting(f"Waiting for mirror {name}"):
             await until(reconnected, bool, min(timeout, RECONNECT), pause=0.1)
         info = await js.stream_info(name)
         if not info.state.messages and info.last_seq > shared:
@@ -73,15 +73,15 @@ async def _watch(js: JetStream, origin: str, name: str, shared: int, timeout: fl
         group = group_view((await js.stream_info(name)).cluster)
         if group.leader and all(one.offline or one.active < _SILENT * SECOND for one in group.others):
             return []
-        problem = "have stopped"
+        problem = "have stalled"
     except UNSEEN as exc:
-        problem = f"can stop at the next message, because they could not be moved ({exc})"
+        problem = f"can stall at the next message, because they could not be advanced ({exc})"
     text = (
-        f"stream {name}: only its leader skips to the first message of the restored {origin}. Its other replicas"
-        f" {problem}. Delete the mirror and create it again with one replica, then add the others."
+        f"stream {name}: only the leader skips ahead to the first message of the restored {origin}. The other "
+        f"replicas {problem}. Delete the mirror, recreate it with one replica, then scale it up."
     )
     return [Note("replicas_may_differ", text, cause="empty_mirror", stream=name, origin=origin)]
 
 
 async def _skip_to(js: JetStream, name: str, sequence: int) -> None:
-    await js.call(f"STREAM.PURGE.{name}", {"seq": sequence}, what=f"purge of the empty mirror {name}")
+    await js.call(f"STREAM.PURGE.{name}", {"seq": sequence}, what=f"purge of empty mirror {name}")

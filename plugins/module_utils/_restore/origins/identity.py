@@ -72,9 +72,9 @@ async def with_followers(js: JetStream, job: RestoreJob, plan: Plan, followers: 
     if not (plan.backup.up_to and job.options.unseen_followers and await has_unseen_copies(js, job.target)):
         return plan
     text = (
-        f"stream {plan.name}: this user cannot list all streams that may copy from it. If one sources from"
-        f" {plan.name}, it copies all messages a second time. To prevent that, stop the publishers before the restore,"
-        f" let it catch up, and set opt_start_seq of its source to {plan.backup.up_to + 1}."
+        f"stream {plan.name}: this user cannot list all streams that may source from it. Any such stream will "
+        "source all messages again. To prevent duplicates, stop the publishers before the restore and let the "
+        f"sourcing stream catch up. Then set opt_start_seq on its source to {plan.backup.up_to + 1}."
     )
     note = Note(
         "duplicates_possible",

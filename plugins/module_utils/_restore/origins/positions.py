@@ -399,5 +399,5 @@ async def end_pauses(js: JetStream, info: StreamInfo) -> None:
     with contextlib.suppress(*UNSEEN):
         for one in (await js.consumers(info.name)).items if until else ():
             if time_ns(one.config.get("pause_until")) == until:
-                what = f"end of pause of {info.name} > {one.name}"
+                what = f"resume consumer {info.name} > {one.name}"
                 await js.call(f"CONSUMER.PAUSE.{info.name}.{one.name}", {}, what=what)

@@ -28,22 +28,22 @@ async def resume_copying(js: JetStream, info: StreamInfo) -> str:
     """
     if not (js.line.copies_stall and replicas_of(info.config) > 1 and entries(info.config)):
         return ""
-    with meter.waiting(f"Waiting for the origins of {info.name}"):
+    with meter.waiting(f"Waiting for the origin streams of {info.name}"):
         silent = await _silence(js, info.name)
         if silent is not None and silent > SILENT_ORIGIN:
             with contextlib.suppress(ApiError, PermissionDeniedError, RequestTimeoutError):
-                await js.call(f"STREAM.LEADER.STEPDOWN.{info.name}", what=f"step-down of the leader of {info.name}")
+                await js.call(f"STREAM.LEADER.STEPDOWN.{info.name}", what=f"leader step-down of {info.name}")
                 silent = await _silence(js, info.name)
     if silent is None:
         return (
-            f"it has had no leader for {_ELECTION:g} s, so nothing shows that it copies. Check that its servers run,"
-            f" and then: nats stream info {info.name}."
+            f"cannot confirm that it is copying messages, because it has had no leader for {_ELECTION:g} s. Check "
+            f"that its servers are running, then run: nats stream info {info.name}."
         )
     if silent <= SILENT_ORIGIN:
         return ""
     return (
-        f"it has stopped copying, as servers of {js.line} do when a copy gets its replicas. Let its leader step down:"
-        f" nats stream cluster step-down {info.name}."
+        f"mirroring or sourcing has stalled, a known problem when nats-server {js.line} adds replicas. Step down "
+        f"the stream leader: nats stream cluster step-down {info.name}."
     )
 
 

@@ -19,7 +19,7 @@ import typing as t
 
 from ..._base.notes import Note
 from ..._base.progress import meter
-from ..._base.text import count
+from ..._base.text import count, sequences
 from ..._base.times import SECOND
 from ..._base.waiting import until
 from ..._nats.api import JetStream
@@ -39,10 +39,10 @@ def note_on_start(stream: str, api: str, origin: str, start: int) -> Note:
     """The warning about a source that keeps opt_start_seq."""
     return Note(
         "configuration_changed",
-        f"stream {stream}: its source {origin} needs opt_start_seq {start}, so that it copies each message once."
-        f"{f' The stream is at {api}.' if api else ''} An application that creates the stream with its own"
-        " configuration will fail (10058), and one that updates it can cause duplicates. Wait until it has copied a new"
-        f" message from {origin}, then remove opt_start_seq.",
+        f"stream {stream}{f' at {api}' if api else ''}: source {origin} needs opt_start_seq {start} to avoid "
+        "duplicates. An application that creates the stream with the original configuration will fail (10058), and "
+        "one that updates it can cause duplicates. Remove opt_start_seq once the stream has sourced a new message "
+        f"from {origin}.",
         cause="declaration_fails",
         stream=stream,
         origin=origin,
@@ -97,8 +97,8 @@ async def skip_copied(
             warnings.append(
                 Note(
                     "duplicates_possible",
-                    f"stream {name}: it sources from {origin}, and opt_start_seq could not be set ({exc}). It will copy"
-                    " restored messages a second time.",
+                    f"stream {name}: could not set opt_start_seq on source {origin} ({exc}). Restored messages will "
+                    "be sourced twice.",
                     cause="source_update_refused",
                     stream=name,
                     origin=origin,
@@ -109,8 +109,8 @@ async def skip_copied(
             warnings.append(
                 Note(
                     "duplicates_possible",
-                    f"stream {name}: it sources from {origin}, but the messages that were read do not show how far it"
-                    " had copied. It may copy restored messages a second time.",
+                    f"stream {name}: cannot determine its position in source {origin} from the messages inspected. "
+                    "Restored messages may be sourced twice.",
                     cause="source_position_unknown",
                     stream=name,
                     origin=origin,
@@ -133,9 +133,9 @@ async def continue_after_restore(
             had = before.last_seq
             if had > last and follower.may_be_further and not js.line_of(follower.info).source_identity:
                 text = (
-                    f"stream {follower.info.name}: its source {origin.name} went back from sequence {had} to {last},"
-                    " and its messages do not show how far it had copied. It may miss new messages up to sequence"
-                    f" {had}. Delete it, and restore it from the same backup."
+                    f"stream {follower.info.name}: source {origin.name} was rolled back from sequence {had} to "
+                    f"{last}, and the source position cannot be determined. {follower.info.name} may miss new "
+                    f"messages up to sequence {had}. Delete it, and restore it from the same backup."
                 )
                 warnings.append(
                     Note(
@@ -150,17 +150,17 @@ async def continue_after_restore(
             continue
         kind = "source" if follower.keys else "origin"
         held = count(before.messages, "message")
-        counts = f"{held} before the restore, {origin.state.messages:,} after it"
+        counts = f"{held} before the restore, {origin.state.messages:,} after"
         ahead = (
-            f"stream {follower.info.name}: it had copied its {kind} {origin.name} up to sequence {follower.last}, and"
-            f" the restored {origin.name} ends at {last} ({counts}). Messages {last + 1} to {follower.last} no longer"
-            " exist there."
+            f"stream {follower.info.name} had copied its {kind} {origin.name} up to sequence {follower.last}, but "
+            f"the restored {origin.name} ends at sequence {last} ({counts}). {origin.name} no longer has "
+            f"{sequences([(last + 1, follower.last)])}."
         )
         if await _moved_to(js, origin, last, follower):
             warnings.append(
                 Note(
                     "origin_went_back",
-                    f"{ahead} The stream continues with new messages: opt_start_seq is now {last + 1}.",
+                    f"{ahead} Sourcing resumes with new messages: opt_start_seq is now {last + 1}.",
                     cause="continues",
                     stream=follower.info.name,
                     origin=origin.name,
@@ -171,8 +171,8 @@ async def continue_after_restore(
         warnings.append(
             Note(
                 "origin_went_back",
-                f"{ahead} The stream will miss new messages up to sequence {follower.last}. Restore it from the same"
-                " backup with on_conflict: replace, or delete and create it again, so that it copies everything.",
+                f"{ahead} {follower.info.name} will miss new messages up to sequence {follower.last}. Restore it from "
+                "the same backup with on_conflict: replace, or delete and recreate it to copy all messages again.",
                 cause="will_miss",
                 stream=follower.info.name,
                 origin=origin.name,
@@ -248,7 +248,7 @@ async def release_starts(js: JetStream, prefix: str, name: str, timeout: float) 
         reported = reported_sources(now).items()
         return now, {key for key, one in reported if one.get("seq") and 0 <= int(one.get("active") or 0) < waited}
 
-    with meter.waiting(f"Waiting for the origins of {name}"):
+    with meter.waiting(f"Waiting for the origin streams of {name}"):
         now, safe = await until(look, lambda found: expected <= found[1], min(timeout, RECONNECT), pause=0.25)
     sources, notes = [], []
     for source in now.config.get("sources") or ():

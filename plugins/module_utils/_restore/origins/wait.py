@@ -55,7 +55,7 @@ async def wait_for_names(js: JetStream, names: t.Sequence[str], timeout: float) 
             name: [
                 Note(
                     "replicas_behind",
-                    f"stream {name}: its replicas and origins could not be checked ({exc}).",
+                    f"stream {name}: could not check its replicas and origin streams ({exc}).",
                     cause="not_checked",
                     stream=name,
                 )
@@ -179,9 +179,9 @@ class _Replicas(_Wait):
     def _warning(self, info: StreamInfo) -> Note:
         return Note(
             "replicas_behind",
-            f"stream {info.name}: its replicas did not catch up within {self._timeout:g} s:"
-            f" {why_not_replicated(info)}. Until they do, the failure of one server can lose the stream. Check them"
-            " with nats stream info.",
+            f"stream {info.name}: the replicas did not catch up within {self._timeout:g} s: "
+            f"{why_not_replicated(info)}. Until they do, a single server failure can lose the stream. Check them with "
+            "nats stream info.",
             cause="timeout",
             stream=info.name,
         )
@@ -190,7 +190,7 @@ class _Replicas(_Wait):
 class _Origins(_Wait):
     """Waits until mirrors and sourcing streams reach their origins. Asks once for each origin."""
 
-    _what = "the origins"
+    _what = "the origin streams"
 
     def __init__(self, js: JetStream, infos: t.Iterable[StreamInfo], timeout: float) -> None:
         super().__init__(js, [info for info in infos if _origins(info)], timeout)
@@ -199,7 +199,7 @@ class _Origins(_Wait):
     def _unreached(self, info: StreamInfo) -> dict[Origin, str]:
         """The origins that the stream does not reach, and the server's reason for each."""
         return {
-            _key(origin): str((origin.get("error") or {}).get("description") or "no answer yet")
+            _key(origin): str((origin.get("error") or {}).get("description") or "no response yet")
             for origin in _origins(info)
             if int(origin.get("active") or 0) < 0 or origin.get("error")
         }
@@ -231,16 +231,18 @@ class _Origins(_Wait):
             state = self._state.get((api, name), UNKNOWN)
             where = f" at {api}" if api else ""
             if state == ABSENT:
-                text = f"its origin {name}{where} does not exist. It copies nothing until somebody creates the origin."
+                text = (
+                    f"origin stream {name}{where} does not exist. No messages are copied from it until it is created."
+                )
             elif state == SILENT:
                 text = (
-                    f"its origin {name} cannot be reached: nothing answers at {api}. The server goes on trying. Check"
-                    " whether that domain or account is connected."
+                    f"origin stream {name} is unreachable: no response from {api}. The server keeps retrying. "
+                    "Check that its domain or account is connected."
                 )
             else:
                 text = (
-                    f"its origin {name}{where} was not reached within {self._timeout:g} s ({said}). The server goes on"
-                    " trying. Check that the origin exists."
+                    f"could not reach origin stream {name}{where} within {self._timeout:g} s ({said}). The server "
+                    "keeps retrying. Check that the origin stream exists."
                 )
             cause = {ABSENT: "origin_missing", SILENT: "no_answer"}.get(state, "timeout")
             warnings.append(

@@ -9,6 +9,7 @@ from __future__ import annotations
 import dataclasses
 import typing as t
 
+from ..._base.text import count
 from ..._nats.account_limits import (
     Allowance,
     Need,
@@ -54,7 +55,9 @@ class NoSpaceError(RestoreError):
     def __init__(self, stream: str, refusal: Refusal) -> None:
         remedy = f"{refusal.remedy}{' in config' if refusal.in_config else ''}"
         super().__init__(
-            f"stream {stream}: {refusal.reason}. {remedy}.", error=refusal.error, err_code=refusal.err_code
+            f"Cannot restore stream {stream}: {refusal.reason}. {remedy}.",
+            error=refusal.error,
+            err_code=refusal.err_code,
         )
         self.refusal = refusal
 
@@ -200,7 +203,7 @@ class Capacity:
         memory, single = in_memory(way.final), is_single(self._js)
         limit = "max_memory_store" if memory else "max_file_store"
         refusal = Refusal(
-            f"it needs {self._more(way)} more bytes than are reserved now, and the server has no space for them",
+            f"it needs to reserve another {count(self._more(way), 'byte')}, but the server has too little free space",
             f"Raise {limit}, free up space, or lower max_bytes",
             "insufficient_resources" if single else "no_suitable_peers",
             NO_PEERS if not single else 10028 if memory else 10047,

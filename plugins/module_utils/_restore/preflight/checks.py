@@ -11,6 +11,7 @@ import functools
 import typing as t
 
 from ..._base.notes import Note
+from ..._base.text import count
 from ..._nats import known_fields
 from ..._nats.account_limits import Allowance
 from ..._nats.api import JetStream
@@ -27,10 +28,10 @@ from ..._snapshot.v2.reader import walk
 # What a file's name can have.
 _LONGEST_NAME = 255
 _LOOKS = 2
-SILENT = "none of its servers answers"
-_START = "Start a server that fits, then run again"
+SILENT = "none of its servers responds"
+_START = "Start a matching server, then run again"
 _DEAD = "Start them, or remove them from the cluster, then run again"
-_REMEDY = "Set placement, or start a server that fits, then run again."
+_REMEDY = "Set placement, or start a matching server, then run again."
 
 
 class Servers:
@@ -65,8 +66,8 @@ class Servers:
         while self._looks < _LOOKS and not self._any_fits(own or {}):
             await self._look(self._looks)
         if self._found and not self._any_fits(own or {}):
-            return f"{SILENT}, and no live server fits its placement ({placement_text(own or {})}). {_START}"
-        return f"{SILENT}: they are dead, or are still electing a leader. {_DEAD}"
+            return f"{SILENT}, and no online server matches its placement ({placement_text(own or {})}). {_START}"
+        return f"{SILENT}: they are down or still electing a leader. {_DEAD}"
 
     async def count(self, placement: Json, wanted: int) -> int | None:
         """How many servers fit a placement; `None` if this user may not ask. Asks again if fewer than `wanted` do."""
@@ -83,16 +84,16 @@ class Servers:
         if not self._found and given:
             return (
                 None,
-                f"no server answered {PING}, so no placement can be checked. Allow this user to publish there",
+                f"the placement check got no response on {PING}. Allow this user to publish to that subject",
             )
         if not self._found or self._any_fits(own):
             return None, ""
-        why = f"no live server fits its placement ({placement_text(own)})"
+        why = f"no online server matches its placement ({placement_text(own)})"
         if not given:
             return None, f"{why}. {_REMEDY}"
         if self._any_fits(given):
             return given, ""
-        return None, f"{why}, and none fits the given placement ({placement_text(given)}). {_REMEDY}"
+        return None, f"{why} or the requested placement ({placement_text(given)}). {_REMEDY}"
 
     async def _look(self, looked: int) -> None:
         async with self._lock:
@@ -111,7 +112,8 @@ def check_shape(config: Json) -> None:
     wrong = wrong_in_config(config)
     if wrong:
         raise RestoreError(
-            f"stream {config['name']}: the configuration is invalid: {wrong}. Correct the option config.",
+            f"Cannot restore stream {config['name']}: the configuration is invalid: {wrong}. Correct the config "
+            "option.",
             error="invalid_config",
         )
 
@@ -133,8 +135,8 @@ def supported_config(
     names = ", ".join(str(field) for field in (*unknown, *of_consumers))
     if not drop:
         raise RestoreError(
-            f"stream {config['name']}: nats-server {js.line} does not know these fields: {names}. Restore the stream on"
-            " a newer server. Or leave the fields out: set drop_unsupported, or set them to null in config.",
+            f"Cannot restore stream {config['name']}: nats-server {js.line} does not support {names}. Restore to a "
+            "newer server. To omit unsupported fields instead, set drop_unsupported, or set them to null in config.",
             error="unsupported_by_server",
         )
     whole = {field.path for field in unknown}
@@ -146,8 +148,7 @@ def supported_config(
     return kept, [
         Note(
             "configuration_changed",
-            f"stream {config['name']}: nats-server {js.line} does not know these fields, so they were left out:"
-            f" {names}.",
+            f"stream {config['name']}: the restore omits {names}, which nats-server {js.line} does not support.",
             cause="unsupported_fields",
             stream=config["name"],
         )
@@ -164,8 +165,8 @@ def check_storage(config: Json, js: JetStream) -> None:
     """Refuse storage in memory before 2.15. Raises RestoreError."""
     if config.get("storage") == "memory" and not js.line.writes_v2:
         raise RestoreError(
-            f"stream {config['name']}: nats-server {js.line} can restore streams only to file storage. In memory, the"
-            " stream would be empty. Set storage to file, or restore on 2.15 or newer.",
+            f"Cannot restore stream {config['name']} to memory storage: nats-server {js.line} would leave it empty. "
+            "Set storage to file, or restore to 2.15 or later.",
             error="storage_unsupported",
         )
 
@@ -176,14 +177,14 @@ async def check_replicas(config: Json, js: JetStream) -> None:
     info, options = js.connection.info, js.connection.options
     if not 1 <= replicas <= 5:
         raise RestoreError(
-            f"stream {name}: it cannot have {replicas} replicas. Set replicas to a number from 1 to 5.",
+            f"Cannot restore stream {name} with {replicas} replicas. Set replicas to a number from 1 to 5.",
             error="replicas_unsupported",
         )
     if options.domain or options.api_prefix:
         return  # other servers hold the stream than those we are connected to
     if replicas > 1 and not js.clustered:
         raise RestoreError(
-            f"stream {name} needs {replicas} replicas, but this is a single server. Set replicas to 1.",
+            f"Cannot restore stream {name} with {replicas} replicas on a standalone server. Set replicas to 1.",
             error="replicas_unsupported",
         )
     placement = (config.get("placement") or {}).get("cluster")
@@ -193,8 +194,8 @@ async def check_replicas(config: Json, js: JetStream) -> None:
     servers = await fitting({"cluster": info.get("cluster")}, replicas, js)
     if servers and servers < replicas:
         raise RestoreError(
-            f"stream {name} needs {replicas} replicas, but the cluster {info.get('cluster')} has only {servers}"
-            f" servers that answer. Set replicas to {servers} or less, or start more servers.",
+            f"Cannot restore stream {name} with {replicas} replicas: cluster {info.get('cluster')} has only "
+            f"{count(servers, 'responding server')}. Set replicas to at most {servers}, or start more servers.",
             error="replicas_unsupported",
         )
 
@@ -213,8 +214,8 @@ def check_subjects(config: Json, others: t.Iterable[StreamInfo]) -> None:
             for other in info.config.get("subjects") or []:
                 if overlaps(one, other):
                     raise RestoreError(
-                        f"stream {config['name']}: its subject {one} overlaps with the subject {other} of the stream"
-                        f" {info.name}. Change its subjects, or delete the stream {info.name}.",
+                        f"Cannot restore stream {config['name']}: its subject {one} overlaps with subject {other} of "
+                        f"stream {info.name}. Change the subjects of either stream, or delete stream {info.name}.",
                         error="subject_overlap",
                     )
 
@@ -230,8 +231,9 @@ def notes_on_quota(config: Json, allow: Allowance, size: int) -> list[Note]:
 def _over(name: str, kind: str, wanted: int, left: int) -> Note:
     return Note(
         "limit_exceeded",
-        f"stream {name}: it needs {wanted} bytes of {kind}, but the account's limit leaves only {left}. Servers restore"
-        " the stream, and then refuse new messages. Raise the limit.",
+        f"stream {name} needs {count(wanted, 'byte')} of {kind}, but the account limit leaves only "
+        f"{count(left, 'byte')}. The server restores the stream but then rejects new messages. Raise the account "
+        "limit.",
         cause="account_storage",
         stream=name,
     )
@@ -264,8 +266,8 @@ async def check_message_size(backup: Backup, js: JetStream) -> None:
     size, sequence = await asyncio.get_running_loop().run_in_executor(None, largest)
     if size > limit:
         raise RestoreError(
-            f"stream {backup.stream}: message {sequence} has {size} bytes, more than the server's max_payload of"
-            f" {limit}. Raise max_payload in the server's configuration.",
+            f"Cannot restore stream {backup.stream}: message {sequence} is {size} bytes, which exceeds the server's "
+            f"max_payload of {limit} bytes. Raise max_payload in the server configuration.",
             error="message_too_large",
         )
 
@@ -285,8 +287,8 @@ def require_removable(existing: StreamInfo, js: JetStream) -> None:
         and len(name.encode()) >= _LONGEST_NAME
     ):
         raise RestoreError(
-            f"stream {name}: its name has {_LONGEST_NAME} bytes, and with such a long name a server cannot remove the"
-            " stream's files. So it cannot be replaced. Restore it under another name with the option stream.",
+            f"Cannot replace stream {name}: the server cannot delete the files of a stream whose name is "
+            f"{_LONGEST_NAME} bytes long. Use the stream option to restore it under another name.",
             error="invalid_stream_name",
         )
 
@@ -296,8 +298,9 @@ def check_interest(config: Json, backup: Backup) -> None:
     messages = backup.state.messages
     if config.get("retention") == "interest" and messages and not backup.consumers:
         raise RestoreError(
-            f"stream {config['name']} has interest retention, but the backup {backup.path} has no consumers. The server"
-            f" would drop all its messages ({messages:,}). To keep them, set retention to limits in config.",
+            f"Cannot restore stream {config['name']}: it has interest retention, but backup {backup.path} has no "
+            f"consumers. The server would discard its {count(messages, 'message')}. To prevent that, set retention to "
+            "limits in config.",
             error="consumers_missing",
         )
 

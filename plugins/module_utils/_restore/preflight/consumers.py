@@ -92,8 +92,8 @@ class ConsumerCheck:
         most = int(self._allow.limits.get("max_consumers") or -1)
         if self._counted and 0 < most < len(consumers):
             raise RestoreError(
-                f"stream {self._stream}: the backup has {len(consumers)} consumers, but the account allows only {most}"
-                " for each stream. Raise max_consumers of the account.",
+                f"Cannot restore stream {self._stream}: the backup has {len(consumers)} consumers, but the account "
+                f"allows only {most} per stream. Raise the account's max_consumers limit.",
                 error="maximum_consumers_limit",
                 err_code=10026,
             )
@@ -104,7 +104,11 @@ class ConsumerCheck:
         pending = int(config.get("max_ack_pending") or 0)
         own = int(self._limits.get("max_ack_pending") or 0)
         allowed = int(self._allow.limits.get("max_ack_pending") or 0)
-        for whose, limit in (("the server", self._server.max_ack_pending), ("the account", allowed), ("config", own)):
+        for whose, limit in (
+            ("the server", self._server.max_ack_pending),
+            ("the account", allowed),
+            ("the stream configuration", own),
+        ):
             if 0 < limit < pending:
                 self._refuse(name, f"its max_ack_pending is {pending}, but {whose} allows {limit}", _PENDING)
         batch, most = int(config.get("max_batch") or 0), self._server.max_batch
@@ -112,11 +116,14 @@ class ConsumerCheck:
             self._refuse(name, f"its max_batch is {batch}, but the server allows {most}", _BATCH)
         idle, longest = (int(one.get("inactive_threshold") or 0) for one in (config, self._limits))
         if 0 < longest < idle:
-            self._refuse(name, f"its inactive_threshold is {idle}, but config allows {longest}", 10153)
+            self._refuse(
+                name, f"its inactive_threshold is {idle} ns, but the stream configuration allows {longest} ns", 10153
+            )
 
     def _refuse(self, name: str, reason: str, code: int) -> None:
         raise RestoreError(
-            f"stream {self._stream}: the server would refuse its consumer {name}: {reason}. Raise the limit.",
+            f"Cannot restore stream {self._stream}: the server would reject consumer {name}, because {reason}. Raise "
+            "the limit.",
             error="consumer_refused",
             err_code=code,
         )
@@ -144,8 +151,8 @@ def with_fitting_replicas(backup: Backup, config: Json, tiers: t.Collection[int]
     notes = [
         Note(
             "consumer_changed",
-            f"consumer {config['name']} > {name} will have {count(replicas, 'replica')}, like the stream. Servers"
-            " refuse its original number, also when an application declares it.",
+            f"consumer {config['name']} > {name} will have {count(replicas, 'replica')}, like the stream. The server "
+            "rejects the original replica count, including when an application declares it.",
             cause="declaration_fails",
             stream=config["name"],
             consumer=name,

@@ -32,11 +32,11 @@ def require_rights(js: JetStream, name: str, *, replaces: bool, keeps: bool) -> 
     for subject in (*wanted, *kept):
         if not may_publish(js.permissions, subject):
             without = (
-                " Or set safety_backup: false, to replace the stream without a safety backup."
+                " Alternatively, set safety_backup to false to replace the stream without a safety backup."
                 if subject in kept
                 else ""
             )
             raise PermissionDeniedError(
-                f"This user has no permission to publish to {subject}, and the restore needs it. Nothing was changed."
-                f" Grant it (see docs/permissions.md), then run again.{without}"
+                f"Cannot restore stream {name}: this user has no permission to publish to {subject}. Nothing was "
+                f"changed. Grant the permission (see docs/permissions.md), then run again.{without}"
             )

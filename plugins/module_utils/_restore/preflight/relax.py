@@ -79,7 +79,7 @@ async def possible_config(js: JetStream, wanted: Json, streams: Listing[StreamIn
     least = int(origin.config.get("max_msg_size") or -1) if origin is not None else -1
     if least <= limit:
         return wanted, ()
-    reason = f"its origin {name} accepts messages of {least} bytes, and its mirror must accept them too"
+    reason = f"origin stream {name} accepts messages of {least} bytes, so its mirror must accept them too"
     return {**wanted, "max_msg_size": least}, (still_relaxed("max_msg_size", limit, least, reason),)
 
 

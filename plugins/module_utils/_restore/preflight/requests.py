@@ -10,6 +10,7 @@ import dataclasses
 import typing as t
 
 from ..._base.notes import Note
+from ..._base.text import count
 from ..._base.threads import in_thread
 from ..._nats.account_limits import Need, reserved_by
 from ..._nats.api import JetStream
@@ -96,11 +97,15 @@ async def plan_rollback(
     try:
         return await capacity_for(js, job, old).way_back(old, consumers, old.config)
     except NoSpaceError as exc:
-        without = "" if merges else " Or set safety_backup: false, and back the stream up yourself if you need it."
+        without = (
+            ""
+            if merges
+            else " Alternatively, set safety_backup to false, and back up the stream yourself if you need it."
+        )
         raise RestoreError(
-            f"stream {old.name} is not {'merged' if merges else 'replaced'}, because it could not be rolled back after"
-            f" a failure: {exc.refusal.reason}. The stream is untouched. Raise {exc.refusal.shortage} for the time of"
-            f" the restore.{without}",
+            f"Cannot {'merge' if merges else 'replace'} stream {old.name}, because a rollback after a failure would "
+            f"be impossible: {exc.refusal.reason}. The stream is unchanged. Raise {exc.refusal.shortage} for the "
+            f"duration of the restore.{without}",
             error=exc.error,
             err_code=exc.err_code,
         ) from None
@@ -112,8 +117,9 @@ def notes_on_unproven(plan: Plan) -> list[Note]:
         return []
     limit = "max_memory_store" if plan.config.get("storage") == "memory" else "max_file_store"
     text = (
-        f"stream {plan.name}: check mode could not see whether {limit} has space for its max_bytes. A cluster says that"
-        " only when it places a stream, and a single server only to a user who may create the stream."
+        f"stream {plan.name}: check mode cannot determine whether its max_bytes fits within {limit}. A cluster "
+        "reports this only when it places a stream. A standalone server reports it only to a user with permission "
+        "to create the stream."
     )
     return [Note("room_unproven", text, stream=plan.name)]
 
@@ -136,9 +142,9 @@ async def tried_out(js: JetStream, job: RestoreJob, plan: Plan) -> Choice:
             first, *later = choice.ways[sizes.index(size) :]
             return Choice(first, tuple(later), proven=bool(placed))
     raise RestoreError(
-        f"stream {plan.name}: the restore needs {min(sizes)} more bytes than are reserved now, and the cluster has too"
-        " few servers with space for them. Nothing was changed. Raise max_file_store or max_memory_store, free up"
-        " space, or lower max_bytes in config.",
+        f"Cannot restore stream {plan.name}: it needs to reserve another {count(min(sizes), 'byte')}, but too few "
+        "servers have that much free space. Nothing was changed. Raise max_file_store or max_memory_store, free up "
+        "space, or lower max_bytes in config.",
         error="no_suitable_peers",
         err_code=NO_PEERS,
     )

@@ -72,7 +72,7 @@ async def _refused_with(js: JetStream, subject: str, request: Json, expected: in
     """Send an impossible request. Returns true for the `expected` error, false for a lack of space, else `None`."""
     try:
         if may_publish(js.permissions, f"{js.prefix}.{subject}"):
-            await js.call(subject, request, what=f"check of the free space for stream {request['name']}")
+            await js.call(subject, request, what=f"free space check for stream {request['name']}")
     except PermissionDeniedError:
         pass
     except ApiError as exc:

@@ -58,7 +58,7 @@ async def clear_strays(js: JetStream, backup: Backup, options: RestoreOptions, *
     if found.known and not (options.on_conflict == "replace" or (options.replaces(None) and not found.used)):
         if deletes and options.on_conflict == "fail":
             raise ConflictError(
-                f"stream {name} exists and is empty. {found.values['detail']} Set on_conflict to replace_empty."
+                f"Stream {name} exists and is empty. {found.values['detail']} Set on_conflict to replace_empty."
             )
         return None
     saved = all(has_all(of_backup("", name, backup.state, {}), copy) for copy in found.copies)
@@ -73,7 +73,7 @@ async def clear_strays(js: JetStream, backup: Backup, options: RestoreOptions, *
         return None
     status = "would_create" if saved and not found.known else "would_replace"
     lost = None if saved else {key: found.values[key] for key in ("messages", "last_seq")}
-    reason = f"the left-over copy on {found.values['server']} is cleared first"
+    reason = f"the diverged replica on {found.values['server']} is removed first"
     return RestoreResult(
         name,
         status,
@@ -89,10 +89,10 @@ async def clear_strays(js: JetStream, backup: Backup, options: RestoreOptions, *
 def _unsaved(name: str, backup: Backup, found: StrayCopy) -> RestoreError:
     values = found.values
     return RestoreError(
-        f"stream {name} is not restored: a server has messages of it that the backup {backup.path} lacks, and sends"
-        f" them to nobody. {values['detail']} Save them from {values['store_dir']} on {values['server']}, with"
-        " jetstream_salvage and replicated: true. Then restore what it has saved. If nobody needs them, set on_conflict"
-        " to replace and safety_backup to false.",
+        f"Cannot restore stream {name}: a diverged replica has unreplicated messages that are not in backup "
+        f"{backup.path}. {values['detail']} Salvage the messages from {values['store_dir']} on {values['server']} "
+        "with jetstream_salvage and replicated: true. Then restore the salvaged backup. To accept their loss "
+        "instead, set on_conflict to replace and set safety_backup to false.",
         error="stray_copy",
         values={"stray_copies": [values]},
     )
@@ -108,12 +108,12 @@ async def _clear(js: JetStream, strays: Strays, config: Json, patience: float, *
     while (found := await strays.look(name)) is not None and (deletes or found.lead > 0):
         if not deadline.left:
             raise RestoreError(
-                f"stream {name} is not restored: {found.values['server']} still keeps its stray copy after"
-                f" {patience:g} s. Restart that server, which may delete the copy. Then run again.",
+                f"Cannot restore stream {name}: {found.values['server']} still has a diverged replica after "
+                f"{patience:g} s. Restart that server, which may delete the replica. Then run again.",
                 error="stray_copy",
             )
         if deletes and found.used:
-            raise ConflictError(f"stream {name} is no longer empty: it got messages since this run began. Run again.")
+            raise ConflictError(f"Stream {name} is no longer empty: it received messages during this run. Run again.")
         if found.lead > 0:
             await _come_and_go(js, probe_name(name), config, min(found.lead, _CHANGES), found)
         else:

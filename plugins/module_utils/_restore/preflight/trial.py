@@ -58,8 +58,8 @@ async def ask_if_restorable(js: JetStream, requests: Requests) -> None:
 
 def _refused(name: str, exc: ApiError) -> RestoreError:
     return RestoreError(
-        f"stream {name} is not replaced: the server would refuse the new one: {exc.description} ({exc.err_code}). The"
-        " stream is untouched. Change config, replicas or storage, or raise the limit.",
+        f"Cannot replace stream {name}: the server would reject the new stream: {exc.description} ({exc.err_code}). "
+        "The existing stream is unchanged. Change config, replicas or storage, or raise the limit.",
         error=exc.error if exc.error != "api_error" else "restore_failed",
         err_code=exc.err_code,
     )
@@ -90,7 +90,7 @@ async def ask_restore(js: JetStream, config: Json) -> None:
     # Somebody deleted the stream, so a restore has begun. A chunk without a reply subject ends it.
     with contextlib.suppress(NatsError):
         await js.connection.publish(subject, b"-")
-    text = "somebody else deleted it meanwhile"
+    text = "another client deleted it during this run"
     raise ApiError(f"stream {config['name']}: {text}", err_code=10059, code=404, description=text)
 
 
@@ -108,8 +108,8 @@ async def try_with_probe(
         if lacks_space(exc) and wanted <= held:
             return  # there is space only after the old stream is deleted
         raise RestoreError(
-            f"stream {config['name']} is not replaced: the server refuses a stream with this configuration"
-            f" ({exc.description}). The stream is untouched. Change replicas, placement, storage or config.",
+            f"Cannot replace stream {config['name']}: the server rejects the new configuration ({exc.description}). "
+            "The stream is unchanged. Change replicas, placement, storage or config.",
             error=exc.error,
             err_code=exc.err_code,
         ) from exc
@@ -173,8 +173,8 @@ async def require_leader(js: JetStream, stream: str, probe: str) -> None:
         if exc.error != "no_quorum":
             raise
     raise RestoreError(
-        f"stream {stream} is not restored: the cluster elects no leader for a new stream. Nothing was changed. Check"
-        " that its servers are online, and that their data does not exceed max_file_store or max_memory_store.",
+        f"Cannot restore stream {stream}: the cluster did not elect a leader for a probe stream. Nothing was changed. "
+        "Check that the servers are online and within their max_file_store and max_memory_store limits.",
         error="no_quorum",
     )
 
@@ -214,8 +214,8 @@ async def _try_consumer(js: JetStream, probe: str, consumer: tuple[str, Json], n
         return  # the restore of a snapshot does not need this permission
     except ApiError as exc:
         raise RestoreError(
-            f"stream {stream} is not replaced: the server would refuse its consumer {name}: {exc.description}"
-            f" ({exc.err_code}). The stream is untouched. Raise the limit, or change config.",
+            f"Cannot replace stream {stream}: the server would reject consumer {name}: {exc.description} "
+            f"({exc.err_code}). The stream is unchanged. Raise the limit, or change config.",
             error=exc.error if exc.error != "api_error" else "consumer_refused",
             err_code=exc.err_code,
         ) from exc

@@ -97,7 +97,7 @@ async def settled_streams(js: JetStream, names: t.Collection[str], patience: flo
         )
         late = sorted({*listing.missing, *listing.offline, *leaderless} & set(names))
         if late:
-            meter.wait(f"Waiting until these streams have a leader: {listing_of(late)}")
+            meter.wait(f"Waiting for {listing_of(late)} to elect a leader")
         return not late
 
     found = await until(js.streams, all_led, patience, pause=_INTERVAL)

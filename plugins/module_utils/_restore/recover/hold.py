@@ -31,9 +31,11 @@ from .dead_leader import ANSWERS, GONE, OFFLINE, OFFLINE_CODE, PATIENCE, delete_
 _PATIENCE_NEW = 15.0
 # In the place of a wildcard.
 _SAMPLE = "natsops-sample"
-_RECREATED = "it is deleted and created again, empty: it cannot be updated. The copy on its dead server is given up"
-_ELSEWHERE = "it is deleted and created again, empty, where placement says. The copy on its dead server is given up"
-_LEFT = "it was not changed, because a new stream could not be created"
+_RECREATED = "it cannot be updated, so it is deleted and recreated empty. The replica on the lost server is discarded"
+_ELSEWHERE = (
+    "it is deleted and recreated empty with the requested placement. The replica on the lost server is discarded"
+)
+_LEFT = "it was left unchanged, because a replacement stream could not be created"
 
 
 @dataclasses.dataclass(frozen=True)
@@ -130,11 +132,11 @@ class _Holding:
         chosen, why = await self._servers.choose(before or manifest.config.get("placement"), self._placement)
         chosen = chosen or before
         if why and gone:
-            return Held(name, "failed", f"an earlier run deleted it, but {why}", changed=False)
+            return Held(name, "failed", f"an earlier run deleted the stream, but {why}", changed=False)
         if why:
             return await self._left(manifest, f"{_LEFT}: {why}")
         if chosen is None and not gone and await self._is_held(manifest):
-            return Held(name, "held", "it is already held", changed=False)
+            return Held(name, "held", "it is already on hold", changed=False)
         return await self._carry_out(manifest, chosen, state, gone)
 
     async def _carry_out(self, manifest: Manifest, chosen: Json | None, state: str, gone: bool) -> Held | None:
@@ -186,7 +188,7 @@ class _Holding:
         return await self._has(manifest.stream, held) and not await self._has(manifest.stream, own)
 
     async def _has(self, name: str, subject: str) -> bool:
-        answer = await self._js.call("STREAM.NAMES", {"subject": subject}, what=f"whether stream {name} is held")
+        answer = await self._js.call("STREAM.NAMES", {"subject": subject}, what=f"hold status of stream {name}")
         return name in (answer.get("streams") or ())
 
     async def _refused(self, manifest: Manifest, config: Json) -> str:
@@ -203,7 +205,7 @@ class _Holding:
             cause = exc.__cause__
             why = f"{cause.description} ({cause.err_code})" if isinstance(cause, ApiError) else exc.message
         except RequestTimeoutError:
-            why = "no server answered the request for a trial stream"
+            why = "no server responded to the request to create a probe stream"
             await delete_unanswered(self._js, trial_name(self._js, manifest.stream))
         if not why:
             return ""
@@ -264,6 +266,6 @@ class _Holding:
                 return
             await self._js.update_stream(theirs.config)
         raise ConflictError(
-            f"stream {name} is not held: an application created it again, and has published to it. That stream is"
-            " untouched. To have both its messages and those of the backup, restore it with on_conflict: merge."
+            f"Cannot put stream {name} on hold: an application has recreated it and published to it. The new stream "
+            "is unchanged. To combine its messages with the backup, restore it with on_conflict: merge."
         )

@@ -96,7 +96,7 @@ def manifests(path: str, streams: tuple[str, ...] = ("*",)) -> tuple[dict[str, M
             without.append(Note("stream_skipped", f"{name}: {exc.message}", cause="manifest_invalid", stream=name))
             continue
         if manifest is None:
-            text = f"{name}: its backup has no manifest, so it does not say when the stream was created."
+            text = f"{name}: the backup has no manifest, so the stream's creation time is unknown."
             without.append(Note("stream_skipped", text, cause="no_manifest", stream=name))
         else:
             found[name] = manifest

@@ -16,6 +16,7 @@ import typing as t
 from ..._backup.continuity import merged_since
 from ..._base.notes import Note
 from ..._base.paths import is_address
+from ..._base.text import count
 from ..._base.threads import to_its_end
 from ..._base.waiting import until
 from ..._nats.api import JetStream
@@ -49,14 +50,15 @@ from .dead_leader import (
     state_of,
 )
 
-_STUCK = "it is deleted first, because no live server has it or fits its placement"
+_STUCK = "it is deleted first, because no online server hosts it or matches its placement"
 _PARALLEL = 4
 _REASONS = {
-    recreated.BEHIND: "it lost messages that its backup has, but it also has new ones, so it was not changed",
-    recreated.OTHER: "it is another stream of that name, created at another time, so it was not changed",
+    recreated.BEHIND: "it is missing backed-up messages but also has new ones, so it was left unchanged",
+    recreated.OTHER: "its creation time shows that it is a different stream with the same name, so it was left "
+    "unchanged",
     recreated.ABSENT: "the stream no longer exists",
 }
-_MERGE = "To have both its messages and those of the backup, restore {} with on_conflict: merge"
+_MERGE = "To combine the live messages with the backup, restore {} with on_conflict: merge"
 _PATIENCE = 15.0
 
 
@@ -278,11 +280,11 @@ class Recovery:
                 if not self._check:
                     await self._session.js.update_stream(config)
             except ApiError as exc:
-                why = f"it exists, but the server refused to give its subjects back: {exc.message}"
+                why = f"the stream exists, but the server refused to restore its subjects: {exc.message}"
                 done.append(Recovered(info.name, "failed", reason=why, failure=exc))
                 continue
             if info.name not in restored:
-                done.append(Recovered(info.name, "released", reason="it has its subjects back"))
+                done.append(Recovered(info.name, "released", reason="its subjects are restored"))
         return done
 
 
@@ -352,7 +354,7 @@ class HeldStreams:
             reason = f"{SILENT}, and {why}" if why else await servers.silence(own)
             return Decision("unreachable", manifest, path, reason=reason)
         if why:
-            return Decision("failed", manifest, path, reason=f"it was deleted when it was held, but {why}")
+            return Decision("failed", manifest, path, reason=f"it was deleted when it was put on hold, and {why}")
         return Decision("restore", manifest, path, chosen or entry.placement, stuck=silent)
 
     async def _judge_live(
@@ -363,14 +365,18 @@ class HeldStreams:
         if recovery_unfinished(info) or (not there and (wanted or entry.phase == DELETED)):
             return Decision("restore", manifest, path, entry.placement)
         if metadata.get(DIFFERED) not in (None, (manifest.config.get("metadata") or {}).get(DIFFERED)):
-            reason = f"it was restored, but differs from its backup. Delete it, then run again. {self._give_up(entry)}"
+            reason = (
+                "the restored stream differs from its backup. Delete the stream, then run again. "
+                f"{self._give_up(entry)}"
+            )
             return Decision("failed", manifest, path, reason=reason)
         if there < wanted or MARKER in metadata:
             merges = MARKER not in metadata and advised(info.state, info.config, manifest) == "merge"
-            remedy = _MERGE.format(os.path.join(path, entry.stream)) if merges else "Delete the other stream"
+            remedy = _MERGE.format(os.path.join(path, entry.stream)) if merges else "Delete the live stream"
             reason = (
-                f"it was held, but another stream of its name has new messages: that ends at sequence {there}, the"
-                f" backup at {wanted}. {remedy}, then run again. {self._give_up(entry)}"
+                "it was on hold, but a different stream with the same name has new messages. That stream ends "
+                f"at sequence {there}, and the backup at sequence {wanted}. {remedy}, then run again. "
+                f"{self._give_up(entry)}"
             )
             return Decision("failed", manifest, path, reason=reason)
         if entry.phase == DELETED and not recreated.same_birth(manifest.created, info.created):
@@ -378,15 +384,19 @@ class HeldStreams:
             lacking = [one["name"] for one in entry.consumers if _lasting(one["config"]) and one["name"] not in names]
             if lacking:
                 reason = (
-                    f"it exists, but these consumers are missing: {', '.join(lacking)}. Create them with the"
-                    f" configurations in {self._record.file(entry.stream)}, then run again. {self._give_up(entry)}"
+                    f"the stream exists but is missing {count(len(lacking), 'consumer')}: {', '.join(lacking)}. "
+                    f"Create each from its configuration in {self._record.file(entry.stream)}, then run again. "
+                    f"{self._give_up(entry)}"
                 )
                 return Decision("failed", manifest, path, reason=reason)
         return Decision("whole", manifest, path)
 
     def _give_up(self, entry: Entry) -> str:
         file = self._record.file(entry.stream)
-        return f"If you do not need the stream any more: {'delete the object' if is_address(file) else 'rm'} '{file}'"
+        return (
+            "If you no longer need the stream, remove its hold record: "
+            f"{'delete the object' if is_address(file) else 'rm'} '{file}'"
+        )
 
     async def _write(self, entry: Entry) -> None:
         await to_its_end(lambda _stop: self._record.write(entry))
@@ -405,12 +415,12 @@ class HeldStreams:
             await delete_unanswered(js, name)
 
         async def gone() -> bool:
-            names = await read_names(js, "STREAM.NAMES", "streams", "names of streams")
+            names = await read_names(js, "STREAM.NAMES", "streams", "stream names")
             return name not in names or await state_of(js, name) == ANSWERS
 
         if not await until(gone, bool, _PATIENCE, pause=0.5):
             raise RequestTimeoutError(
-                f"stream {name} still exists {_PATIENCE:g} s after its deletion was requested. Run again."
+                f"Stream {name} still exists {_PATIENCE:g} s after the delete request. Run again."
             )
 
     async def note(self, manifest: Manifest, path: str) -> bool:
@@ -445,7 +455,10 @@ class HeldStreams:
             if name in self.entries and not self._check:
                 await to_its_end(lambda _stop: self._record.close(name))
         except BackupError as exc:
-            text = f"stream {name} is recovered, but still recorded as held: {exc.message} Run again with write access."
+            text = (
+                f"stream {name} was recovered but is still recorded as on hold: {exc.message} Run again with write "
+                "access to the repository."
+            )
             return [Note("repository_not_written", text, cause="held_record", stream=name)]
         return []
 
@@ -492,17 +505,23 @@ async def _move(
     middle = record.config.get("deliver_policy", "all") != "all"
     if (seq == 1 and not middle) or retention != "limits":
         why = (
-            "it had acknowledged nothing" if seq == 1 else f"a stream with {retention} retention has no older messages"
+            "it had not acknowledged any messages"
+            if seq == 1
+            else f"a stream with {retention} retention has no older messages"
         )
-        return Moved(info.name, record.name, "left", reason=f"{why}, so it starts with the first message of the stream")
+        return Moved(
+            info.name, record.name, "left", reason=f"{why}, so the consumer starts at the first message in the stream"
+        )
     if seq == 1:
         try:
             seq = await position(js, info, record)
         except NatsError as exc:
-            return Moved(info.name, record.name, "left", reason=f"its start could not be found: {exc.message}")
+            return Moved(
+                info.name, record.name, "left", reason=f"its start sequence could not be determined: {exc.message}"
+            )
     record = dataclasses.replace(record, ack_floor={**record.ack_floor, "stream_seq": seq - 1})
     if int(live.ack_floor.get("stream_seq") or 0) + 1 >= seq:
-        return Moved(info.name, record.name, "left", reason="it is already at its old position")
+        return Moved(info.name, record.name, "left", reason="it has already reached its backed-up position")
     if check:
         if not (is_movable(js, record.config) or starts_there(info, record.config, seq)):
             warnings.append(note_on_policy(info.name, record.name))
@@ -510,7 +529,7 @@ async def _move(
     try:
         warnings += await _reset(js, info, record, retention, seq)
     except NatsError as exc:
-        return Moved(info.name, record.name, "left", reason=f"it could not be moved: {exc.message}")
+        return Moved(info.name, record.name, "left", reason=f"it could not be repositioned: {exc.message}")
     return Moved(info.name, record.name, "moved", seq)
 
 

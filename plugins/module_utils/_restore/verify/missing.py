@@ -70,7 +70,7 @@ class Sequences:
 
     def __str__(self) -> str:
         named = ", ".join(f"{first}-{last}" if first < last else f"{first}" for first, last in self._ranges)
-        return f"sequence {named}{' and more' if self.more else ''}"
+        return f"{'sequence' if self.count == 1 else 'sequences'} {named}{' and more' if self.more else ''}"
 
 
 @dataclasses.dataclass
@@ -90,7 +90,7 @@ class Compared:
     def gone(self) -> str:
         """The missing messages, as a part of a sentence."""
         number = self.missing.count
-        return f"{count(number, 'message')} of the backup {is_or_are(number)} missing ({self.missing})"
+        return f"{count(number, 'backed-up message')} {is_or_are(number)} missing ({self.missing})"
 
 
 async def with_deleted(js: JetStream, info: StreamInfo) -> StreamInfo:
@@ -137,13 +137,15 @@ def _unlisted(backup: Backup, info: StreamInfo, restored: bool) -> Compared:
     """Only counts are known. They prove a loss if nothing was published, or if the stream has too few messages."""
     before, now = Figures.of(backup.state), Figures.of(info.state)
     kept = kept_messages(backup.state, info.state)
-    text = f"the stream's {now.holes} deleted sequences could not be listed"
+    text = f"the stream's {count(now.holes, 'deleted sequence')} could not be listed"
     lost = before.messages - (now.messages if kept is None else kept)
     if lost > 0 and not (restored and kept is None):
-        return Compared(differences=[f"messages: at least {lost} of the backup are missing, and {text}"])
+        return Compared(
+            differences=[f"messages: at least {count(lost, 'backed-up message')} {is_or_are(lost)} missing, and {text}"]
+        )
     if backup.exact and now.messages > before.messages + max(0, now.last - before.last):
         return Compared(differences=[f"messages: backup {before.messages}, stream {now.messages}"])
-    note = f"stream {info.name}: only its counts were compared with the backup, because {text}."
+    note = f"stream {info.name}: only message counts were compared with the backup, because {text}."
     return Compared(notes=[Note("not_compared", note, cause="counts_only", stream=info.name)])
 
 
@@ -264,9 +266,12 @@ class _Walk:
         # Without an index, the snapshot also has messages that were deleted before the backup.
         extra = self._held.count - (self._there if knows_deleted else min(self._there, said))
         if extra > 0 and backup.exact:
-            found.differences.append(f"messages: the stream has {extra} that the backup does not have")
+            found.differences.append(f"messages: the stream has {count(extra, 'message')} not in the backup")
         elif extra > 0:
-            text = f"stream {self._info.name}: it has {count(extra, 'message')} that went away during the backup."
+            text = (
+                f"stream {self._info.name} contains {count(extra, 'message')} that had been removed while the "
+                "backup was running."
+            )
             found.notes.append(
                 Note(
                     "deleted_messages_back", text, cause="deleted_during_backup", stream=self._info.name, messages=extra
@@ -282,15 +287,15 @@ class _Walk:
         if jobs is not None and self._taken.count > jobs.deliveries and not found.missing.count:
             found.missing = self._taken  # the consumers cannot have taken all of them
         for gone, cause, why in (
-            (self._dropped, "no_interest", "no consumer waits for them"),
-            (self._outlived, "ttl_expired", "their header Nats-TTL has run out"),
+            (self._dropped, "no_interest", "no consumer has interest in them"),
+            (self._outlived, "ttl_expired", "their Nats-TTL has expired"),
         ):
             if gone.count:
                 found.notes.append(
                     Note(
                         "messages_gone",
-                        f"stream {name}: it lacks {count(gone.count, 'message')} of the backup ({gone}). Servers do"
-                        f" not restore messages if {why}.",
+                        f"stream {name} is missing {count(gone.count, 'backed-up message')} ({gone}). The server does "
+                        f"not restore messages if {why}.",
                         cause=cause,
                         stream=name,
                         sequences=gone.span,
@@ -379,7 +384,10 @@ def note_on_count(backup: Backup, count: int, stream: str) -> Note:
     """The warning about a backup whose snapshot has `count` messages, and whose state says another number."""
     said = Figures.of(backup.state).messages
     if count > said:
-        text = f"the server counted {said} messages, and the backup has {count}. Some may have been deleted before it."
+        text = (
+            f"the backup contains more messages ({count:,}) than the server reported ({said:,}). It may include "
+            "messages that were deleted before the backup."
+        )
         return Note(
             "deleted_messages_back",
             f"stream {stream}: {text}",
@@ -391,8 +399,9 @@ def note_on_count(backup: Backup, count: int, stream: str) -> Note:
         return Suspicion("missing", said - count, said).sentence(stream)
     return Note(
         "backup_suspect",
-        f"stream {stream}: the backup has only {count} of {said} messages. The others expired or were deleted during"
-        f" the backup, or the server could not read them. The {count} messages were restored.",
+        f"stream {stream}: the backup contains fewer messages ({count:,}) than the server reported ({said:,}). "
+        "Messages expired or were deleted during the backup, or the server could not read them. All backed-up "
+        "messages were restored.",
         cause="fewer_messages",
         stream=stream,
         messages=said - count,

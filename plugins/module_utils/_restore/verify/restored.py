@@ -74,7 +74,10 @@ async def verify_restored(
         info, found = await compare_content(js, backup, info, others=True, restored=True, descends=True)
         differences = found.everything
         if found.missing.count and not found.differences and _crowded_since(backup, arrived, info):
-            text = f"stream {name}: it had all messages of the backup. New ones came at once, and now {found.gone}."
+            text = (
+                f"stream {name}: all messages were restored, but new messages arrived immediately, and now "
+                f"{found.gone}."
+            )
             differences, found.notes = (
                 [],
                 [
@@ -90,12 +93,12 @@ async def verify_restored(
                 ],
             )
         if not differences:
-            return info, [*found.notes, *notes_on_arrivals(backup, info, "while it was restored")]
+            return info, [*found.notes, *notes_on_arrivals(backup, info, "during the restore")]
         if not await deadline.pause(0.25):
             unmarked = await _mark(js, backup, info)
             raise VerificationError(
-                f"stream {name} was restored, but differs from the backup {backup.path}: {'; '.join(differences)}. The"
-                f" restored stream was kept so that you can look at it. The backup is untouched.{unmarked}"
+                f"Stream {name} was restored but differs from backup {backup.path}: {'; '.join(differences)}. The "
+                f"restored stream was kept for inspection. The backup is unchanged.{unmarked}"
             )
         info = await js.stream_info(name)
 
@@ -126,7 +129,7 @@ async def _mark(js: JetStream, backup: Backup, info: StreamInfo) -> str:
     try:
         await js.update_stream({**info.config, "metadata": metadata})
     except NatsError as exc:
-        return f" The stream could not be marked ({exc}), so a later run may not notice this."
+        return f" Could not record the mismatch in the stream metadata ({exc}), so a later run may not detect it."
     return ""
 
 
@@ -142,12 +145,13 @@ def notes_on_arrivals(backup: Backup, info: StreamInfo, when: str) -> list[Note]
         return []
     own = adds_itself(info.config)
     origin = f" (from publishers or {', '.join(own)})" if own else ""
-    behind = f"{count(new, 'message')} arrived after the backup's last sequence {Figures.of(backup.state).last}"
+    behind = f"{count(new, 'new message')} arrived"
     kept = "It is kept" if new == 1 else "They are kept"
     return [
         Note(
             "new_messages",
-            f"stream {info.name}: {behind} {when}{origin}. {kept}.",
+            f"stream {info.name}: {behind} {when}{origin}. {kept}. The backup ends at sequence "
+            f"{Figures.of(backup.state).last}.",
             stream=info.name,
             sequences=(Figures.of(backup.state).last + 1, info.last_seq),
             messages=new,
@@ -200,9 +204,9 @@ async def compare_live_stream(
         notes.append(
             Note(
                 "messages_gone",
-                f"stream {info.name}: {found.gone}. Consumers acknowledged them, or somebody purged or deleted them."
-                " To get them back, set on_conflict to replace, or to merge, which keeps newer messages. Then finished"
-                " work comes again.",
+                f"stream {info.name}: {found.gone}, due to acknowledgement, purge or deletion. To restore missing "
+                "messages, set on_conflict to replace, or to merge, which keeps newer messages. Acknowledged "
+                "messages are then redelivered.",
                 cause="acknowledged_or_deleted",
                 stream=info.name,
                 sequences=found.missing.span,
@@ -220,13 +224,13 @@ async def compare_live_stream(
         notes.append(
             Note(
                 "not_compared",
-                f"stream {info.name}: its new messages were not looked at: {exc}",
+                f"stream {info.name}: could not inspect its new messages: {exc}",
                 cause="message_too_large",
                 stream=info.name,
             )
         )
     if not differences and not begun:
-        notes += notes_on_arrivals(backup, info, "since")
+        notes += notes_on_arrivals(backup, info, "since the backup")
     return info, differences, notes
 
 
@@ -240,7 +244,7 @@ async def _published(js: JetStream, backup: Backup, info: StreamInfo) -> list[st
     own = [message.sequence for message in found if message and not _NOT_PUBLISHED.search(message.headers)]
     if not own:
         return []
-    return [f"last_seq: backup {Figures.of(backup.state).last}, stream {last}, with messages that were published"]
+    return [f"last_seq: backup {Figures.of(backup.state).last}, stream {last}, including directly published messages"]
 
 
 def published_since(backup: Backup, info: StreamInfo) -> bool:
