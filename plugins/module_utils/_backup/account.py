@@ -19,6 +19,7 @@ from .._base.lookup import is_dir, names_in
 from .._base.notes import Note
 from .._base.paths import LOCK_STREAM, is_probe
 from .._base.progress import meter
+from .._base.text import count
 from .._base.threads import Worker
 from .._nats.errors import ConnectionLostError, NatsError
 from .._nats.model import Listing, StreamInfo, is_queue
@@ -151,8 +152,9 @@ class AccountBackup:
         """Raise PathError if the directory has backups of another account."""
         if about and about.account and self._session.account not in ("", about.account):
             raise PathError(
-                f"path {self._path} has backups of the account {about.account}, but these credentials belong to"
-                f" {self._session.account}. Give each account its own directory, or correct the credentials.",
+                f"path {self._path} contains backups of account {about.account}, but the credentials belong to "
+                f"account {self._session.account}. Use a separate directory for each account, or correct the "
+                "credentials.",
                 error="path_other_account",
             )
 
@@ -371,7 +373,7 @@ class AccountBackup:
             retention = info.config.get("retention")
             note = Note(
                 "consumers_included",
-                f"stream {info.name} has {retention} retention: its consumers were backed up too.",
+                f"stream {info.name} has {retention} retention, so its consumers were included in the backup.",
                 stream=info.name,
             )
             return dataclasses.replace(result, warnings=(*result.warnings, note))
@@ -416,12 +418,13 @@ class AccountBackup:
         """Whether the account has no streams of its applications."""
         return existing <= {*self._options.locks, LOCK_STREAM}
 
-    def _require_streams(self, existing: set[str], directory: str, count: int) -> None:
-        """Refuse to give up `count` backups because the account is empty: its cluster may have lost everything."""
-        if count and self._is_empty(existing) and not self._allow_empty:
+    def _require_streams(self, existing: set[str], directory: str, backups: int) -> None:
+        """Refuse to give up so many `backups` because the account is empty: its cluster may have lost everything."""
+        if backups and self._is_empty(existing) and not self._allow_empty:
             raise BackupError(
-                f"The account has no streams at all, but {directory} has {count}. All backups are kept. If the cluster"
-                " lost the streams, restore them. If somebody deleted them on purpose, set allow_empty.",
+                f"The account has no streams, but {directory} contains {count(backups, 'stream')}. All backups were "
+                "kept. If the cluster lost its data, restore the account. If the deletion was intentional, set "
+                "allow_empty.",
                 error="account_emptied",
             )
 
@@ -447,9 +450,9 @@ def check_account_directory(path: str) -> None:
     for name in sorted(set(names_in(path)).difference(*debris.values())):
         if not is_dir(os.path.join(path, name), follow=False):
             raise PathError(
-                f"path {path} is not the backup of an account: it holds the file {name}. Nothing was changed. Give an"
-                " empty directory, or one that has only backups of streams, each in a directory with the stream's"
-                " name.",
+                f"path {path} is not an account backup: it contains the file {name}. Nothing was changed. Use an "
+                "empty directory, or one that contains only stream backups, each in a directory named after its "
+                "stream.",
                 error="path_not_backup",
             )
 
@@ -482,15 +485,13 @@ def clean_account_directory(
         if name in existing or name.startswith("."):
             continue
         if not is_dir(directory) or foreign_entries(directory):
-            warnings.append(
-                Note("unknown_directory", f"{directory} is not the backup of a stream. It was not changed.")
-            )
+            warnings.append(Note("unknown_directory", f"{directory} is not a stream backup and was left unchanged."))
         elif not prune:
             warnings.append(
                 Note(
                     "stream_deleted",
-                    f"stream {name}: the stream no longer exists, but {directory} still has its backup. A restore of"
-                    " the account does not use it. Set prune to remove it.",
+                    f"stream {name} no longer exists, but its backup remains in {directory}. An account restore skips "
+                    "this backup. Set prune to remove it.",
                     cause="backup_left",
                     stream=name,
                 )

@@ -113,8 +113,8 @@ async def _receive(
             raise
         note = Note(
             "consumer_not_archived",
-            f"{exc.message} The stream was then backed up without consumers; the manifest has their configurations and"
-            " positions.",
+            f"{exc.message} The snapshot was taken without consumers instead. The manifest records their "
+            "configurations and positions.",
             cause="snapshot_failed",
             stream=source.info.name,
         )
@@ -156,8 +156,8 @@ def _checked(source: Source, options: BackupOptions, data: str, snapshot: Receiv
     if errors or report.format is None:
         text = "; ".join(f"{problem.id} ({problem.place}): {problem.message}" for problem in errors) or "unknown format"
         raise VerificationError(
-            f"stream {source.info.name}: the server sent a damaged or incomplete backup: {text}. It was not kept; an"
-            " earlier backup is untouched. Look at the server's log, then run again.",
+            f"Cannot back up stream {source.info.name}: the server sent a damaged or incomplete snapshot: {text}. The "
+            "snapshot was discarded, and any previous backup is unchanged. Check the server log, then run again.",
             values={"problems": problems_json(problems)},
         )
     return report
@@ -211,8 +211,8 @@ def _write_manifest(
     warnings += [
         Note(
             "consumer_not_archived",
-            f"consumer {name} > {record.name}: the server left it out of the snapshot. The manifest has its"
-            " configuration and position, and a restore creates it from there.",
+            f"consumer {name} > {record.name}: the server omitted it from the snapshot. A restore recreates it from "
+            "the configuration and position in the manifest.",
             cause="left_out",
             stream=name,
             consumer=record.name,

@@ -82,7 +82,7 @@ async def take_increment(
     except (FormatError, OSError) as exc:
         return Note(
             "continuity_broken",
-            f"its last increment cannot be read: {exc}",
+            f"the last incremental backup is unreadable: {exc}",
             cause="increment_damaged",
             stream=source.info.name,
         )
@@ -140,7 +140,7 @@ async def take_increment(
     except FormatError as exc:
         return Note(
             "continuity_broken",
-            f"an earlier increment is damaged: {exc}",
+            f"an earlier incremental backup is damaged: {exc}",
             cause="increment_damaged",
             stream=source.info.name,
         )
@@ -164,7 +164,8 @@ def _later(head: Head, last: ChainEnd) -> int:
     earliest = last.time_ns + 1
     if earliest - head.time_ns > _CLOCK:
         raise ContinuityError(
-            head.info.name, f"its last backup is from the future: {format_ns(earliest)}. A clock went back."
+            head.info.name,
+            f"the last backup has a timestamp in the future ({format_ns(earliest)}). A clock was set back.",
         )
     return max(head.time_ns, earliest)
 
@@ -198,8 +199,8 @@ async def from_messages(js: JetStream, source: Source, config: Json | None, stag
     result = await take_increment(js, source, empty, stage, worker, config, AT_ANY_COST)
     if isinstance(result, str):
         raise SnapshotError(
-            f"stream {source.info.name} is kept in memory, so nats-server {js.line_of(source.info)} makes no snapshot"
-            f" of it. Its messages cannot be read either: {result}",
+            f"Cannot back up stream {source.info.name}: nats-server {js.line_of(source.info)} cannot snapshot memory "
+            f"streams. Reading the messages directly also failed: {result}",
             error="memory_stream_unsupported",
         )
     await worker.call(lambda: remove_path(directory))

@@ -67,13 +67,13 @@ def check_sizes(js: JetStream, options: BackupOptions) -> None:
     """Refuse a chunk_size or window_size that the server cannot handle. Raises OptionsError."""
     size, window = options.transfer.chunk_size, options.transfer.window_size
     if size and not _SMALLEST_CHUNK <= size <= LARGEST_CHUNK:
-        raise OptionsError(f"chunk_size {size} is not between {_SMALLEST_CHUNK} and {LARGEST_CHUNK} bytes.")
+        raise OptionsError(f"chunk_size must be between {_SMALLEST_CHUNK} and {LARGEST_CHUNK} bytes, not {size}.")
     most = js.connection.server_max_payload
     if size > most:
         raise OptionsError(
-            f"chunk_size {size} is larger than the server's max_payload of {most} bytes. Choose a smaller one.",
+            f"chunk_size {size} exceeds the server's max_payload of {most} bytes. Lower chunk_size.",
             error="chunk_too_large",
         )
     least = size or _SMALLEST_CHUNK
     if not least <= window <= MOST:
-        raise OptionsError(f"window_size {window} is not between chunk_size ({least}) and {MOST} bytes.")
+        raise OptionsError(f"window_size must be between chunk_size ({least}) and {MOST} bytes, not {window}.")

@@ -259,11 +259,12 @@ class Order:
             overtaken = result.changed and not worked and await self._overtaken(manifest, count)
             self.rounds.taken[name] = Taken(count, number, result.changed, worked, overtaken, result.listed)
             if result.changed and manifest.with_consumers and self.positions(info) is None:
-                self._doubts[name] = "a consumer did not answer. Run again"
+                self._doubts[name] = "a consumer did not respond. Run again"
             elif result.torn:
                 self._doubts[name] = (
-                    "its snapshot can lack keys that were overwritten meanwhile, or jobs that its own workers have"
-                    f" added. These could not be read: {result.torn.rstrip('.')}. Run again when it is quiet"
+                    "the snapshot may be missing keys overwritten during the backup, or messages published by the "
+                    f"stream's own workers. Reading them failed: {result.torn.rstrip('.')}. Run again when the stream "
+                    "is idle"
                 )
 
     async def _overtaken(self, manifest: Manifest, count: Count) -> bool:
@@ -288,9 +289,10 @@ class Order:
                 not_consistent(
                     name,
                     "busy",
-                    f"{name} got messages while {listing(sorted(removing), _NAMED)} removed finished"
-                    " ones. If a worker reads one of these streams and writes to another, a restore can lack some of"
-                    " its results. Run again when they are quiet, or let one of them keep its messages.",
+                    f"{name} received messages while {listing(sorted(removing), _NAMED)} removed acknowledged "
+                    "messages. If a worker consumes from one of these streams and publishes to another, some of its "
+                    "results may be missing after a restore. Run again when the streams are idle, or configure one "
+                    "of them to retain its messages.",
                 )
             )
         return notes
@@ -307,9 +309,9 @@ def left_behind(names: t.Collection[str]) -> list[Note]:
         not_consistent(
             name,
             "not_backed_up",
-            f"it lacks the newest messages of {name}, which this run did not back up. If"
-            " workers write their results there, a restore lacks them. Back up all streams in one run, or exclude"
-            " this one from every backup in this place.",
+            f"it is missing the newest messages of {name}, which this run did not back up. Results that workers "
+            "publish there would be missing after a restore. Back up all streams in one run, or exclude this stream "
+            "from every backup to this path.",
         )
         for name in sorted(names)
     ]
@@ -321,8 +323,8 @@ def other_accounts(infos: t.Iterable[StreamInfo]) -> list[Note]:
     return [
         Note(
             "origin_elsewhere",
-            f"stream {name}: it has an origin in another account or domain. A backup is consistent only within its"
-            " account. Back up queues there before this account, and other origins after it.",
+            f"stream {name} has an origin stream in another account or domain, and a backup is consistent only within "
+            "one account. Back up work queue and interest origins before this account, and other origins after it.",
             stream=name,
         )
         for name in names

@@ -12,6 +12,7 @@ import typing as t
 
 from .._base.lookup import exists
 from .._base.notes import Note
+from .._base.text import count
 from .._base.threads import in_thread
 from .._base.times import ZERO, parse_ns
 from .._nats.api import JetStream
@@ -53,9 +54,9 @@ class Cause(enum.Enum):
 
     FORCED = "force is set"
     NO_BACKUP = "there is no backup yet"
-    NO_MANIFEST = "the earlier backup has no manifest, so nothing shows whether the stream has changed"
-    DAMAGED = "the earlier backup is damaged ({})"
-    SUSPECT = "the earlier backup is suspect: {}"
+    NO_MANIFEST = "the previous backup has no manifest, so changes cannot be detected"
+    DAMAGED = "the previous backup is damaged ({})"
+    SUSPECT = "the previous backup is suspect: {}"
     CHANGED = "the stream has changed"
 
 
@@ -186,9 +187,9 @@ async def _compared(session: Session, source: Source, before: Manifest, path: st
     if went_back(before, source.info.state, source.info.config):
         if options.replaces and not options.force:
             raise BackupError(
-                f"stream {name} went back: its backup {path} has messages that it no longer has, up to sequence"
-                f" {before.state.last_seq}. The backup is kept. Restore it, or back up into another directory. If"
-                " nobody needs its messages, set force.",
+                f"Stream {name} was rolled back or recreated: backup {path} contains messages up to sequence "
+                f"{before.state.last_seq} that the stream no longer has. The backup was kept. Restore it, or back up "
+                "to another directory. To overwrite it and accept the loss, set force.",
                 error="stream_went_back",
             )
         return source
@@ -203,8 +204,8 @@ async def _compared(session: Session, source: Source, before: Manifest, path: st
     notes = [
         Note(
             "consumer_went_back",
-            f"stream {name}: consumer {consumer} went back: it had acknowledged up to {was}, now {floor}. It gets"
-            " messages again.",
+            f"stream {name}: consumer {consumer} was rolled back from ack floor {was} to {floor}. Messages are "
+            "redelivered.",
             stream=name,
             consumer=consumer,
             sequences=(floor + 1, was),
@@ -256,15 +257,15 @@ def why_full(
     if options.mode == "full":
         return "mode is full"
     if manifest is None or why.cause is not Cause.CHANGED:
-        return "increments need a good backup before them"
+        return "an incremental backup requires a usable previous backup"
     if manifest.suspect is not None:
-        return "the earlier backup may lack messages"
+        return "the previous backup may be missing messages"
     if source.merged:
         return "a backup was merged into the stream"
     if manifest.with_consumers != (source.consumers is not None):
-        return "the earlier backup was made with another value of consumers"
+        return "the consumers option has changed since the previous backup"
     if manifest.chain and ends_chain(manifest, options, previous):
-        return f"there are {manifest.chain['moments']} increments"
+        return f"the backup chain already has {count(manifest.chain['moments'], 'incremental backup')}"
     if options.mode == "incremental":
         return ""
     info = source.info

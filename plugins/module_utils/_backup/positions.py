@@ -40,9 +40,9 @@ def hold_positions(path: str, report: SnapshotReport, source: Source, known: int
         return _edit(path, _edits(source, path, known))
     except FormatError as exc:
         raise VerificationError(
-            f"stream {source.info.name}: the server sent a damaged or incomplete backup: {exc.error} ({exc.place}):"
-            f" {exc.message}. It was not kept; an earlier backup is untouched. Look at the server's log, then run"
-            " again."
+            f"Cannot back up stream {source.info.name}: the server sent a damaged or incomplete snapshot: {exc.error} "
+            f"({exc.place}): {exc.message}. The snapshot was discarded, and any previous backup is unchanged. Check "
+            "the server log, then run again."
         ) from exc
 
 

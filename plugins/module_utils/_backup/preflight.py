@@ -14,6 +14,7 @@ import weakref
 from collections.abc import Iterable
 
 from .._base.notes import Critical, Note
+from .._base.text import count, is_or_are
 from .._nats.api import JetStream
 from .._nats.errors import ConnectionLostError, NatsError
 from .._nats.metadata import MARKER, has_note
@@ -77,8 +78,8 @@ async def read_stream(
     if not consumers:
         if retention != "limits":
             raise BackupError(
-                f"stream {info.name} has {retention} retention: without its consumers, a restore would drop its"
-                " messages. Set consumers to true.",
+                f"Cannot back up stream {info.name} without consumers: it has {retention} retention, so a restore "
+                "would discard its messages. Set consumers to true.",
                 error="consumers_required",
             )
         return Source(info, None, account, held=positions is not None)
@@ -90,7 +91,8 @@ async def read_stream(
     notes = [
         Note(
             "not_compared",
-            f"stream {info.name}: consumer {name} did not answer. It was not compared, and the backup may lack it.",
+            f"stream {info.name}: consumer {name} did not respond. It was not checked for changes and may be missing "
+            "from the backup.",
             cause="no_answer",
             stream=info.name,
             consumer=name,
@@ -132,9 +134,9 @@ def release_line_notes(js: JetStream, infos: Iterable[StreamInfo], critical: Cri
         return ()
     note = Note(
         "replicas_may_differ",
-        f"nats-server {js.line} has a rare fault (nats-server 7655): if somebody publishes to a stream while it is"
-        f" backed up, its replicas can differ afterwards. {len(replicated)} of these streams have replicas. Upgrade to"
-        " 2.11.12, 2.12.3 or 2.14, or stop the publishers during the backup.",
+        f"nats-server {js.line} has a rare bug (nats-server 7655): publishing to a stream during its backup can make "
+        f"the replicas diverge. This backup includes {count(len(replicated), 'replicated stream')}. Upgrade to "
+        "2.11.12, 2.12.3 or 2.14, or stop the publishers during the backup.",
     )
     reason = critical.reason([note])
     if reason:
@@ -146,8 +148,8 @@ def _check_held(info: StreamInfo) -> None:
     """Refuse a stream that is held and empty: a backup of it would replace the last good one. Raises BackupError."""
     if recovery_unfinished(info):
         raise BackupError(
-            f"stream {info.name} is held, and empty until it is restored. It was not backed up, and its last backup is"
-            " kept. Run jetstream_account_recover first, or run node_loss or quorum_loss again.",
+            f"Cannot back up stream {info.name}: it is on hold and stays empty until it is restored. Its last backup "
+            "was kept. Run jetstream_account_recover first, or run node_loss or quorum_loss again.",
             error="stream_held",
         )
 
@@ -155,8 +157,8 @@ def _check_held(info: StreamInfo) -> None:
 def restore_unfinished(stream: str) -> BackupError:
     """The error for a stream that a restore has deleted, or has not yet given all its messages and settings."""
     return BackupError(
-        f"stream {stream}: a restore or merge of it is running or was interrupted. It was not backed up, and its last"
-        " backup is kept. If that run has ended, repeat it.",
+        f"Cannot back up stream {stream}: a restore or merge is in progress or was interrupted. Its last backup was "
+        "kept. If the restore or merge was interrupted, run it again.",
         error="restore_unfinished",
     )
 
@@ -182,8 +184,8 @@ def check_memory(js: JetStream, info: StreamInfo) -> None:
     """Refuse a memory stream if this server version cannot back it up. Raises SnapshotError."""
     if lacks_snapshots(js, info):
         raise SnapshotError(
-            f"stream {info.name} is kept in memory, and nats-server {js.line_of(info)} cannot back up such a stream"
-            " (2.15 can). Mirror it into a stream with file storage, or upgrade.",
+            f"Cannot back up stream {info.name}: nats-server {js.line_of(info)} cannot snapshot memory streams. "
+            "Mirror it to a stream with file storage, or upgrade to 2.15.",
             error="memory_stream_unsupported",
         )
 
@@ -233,8 +235,8 @@ async def check_empty_leader(js: JetStream, info: StreamInfo) -> None:
             late = {server for server in sorted(late) if await _answers(js, server)}
     if late:
         raise BackupError(
-            f"stream {info.name} is empty on its leader, but {', '.join(sorted(late))} does not follow that leader, and"
-            " may have its messages. It was not backed up, and its last backup is kept. Run the runbook assess with a"
-            " login of the system account.",
+            f"Cannot back up stream {info.name}: it is empty on its leader, but {', '.join(sorted(late))} "
+            f"{is_or_are(len(late))} not following that leader and may have the messages. Its last backup was kept. "
+            "Run the assess runbook with system account credentials.",
             error="stray_copy",
         )

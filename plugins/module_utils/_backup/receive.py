@@ -19,6 +19,7 @@ import typing as t
 from .._base.directories import begin_sync
 from .._base.files import create, write_all
 from .._base.progress import meter
+from .._base.text import count
 from .._base.threads import Worker
 from .._base.waiting import Deadline
 from .._nats.api import JetStream
@@ -166,17 +167,18 @@ class Receiver:
                 break
             except RequestTimeoutError as exc:
                 raise StalledError(
-                    f"stream {self._stream}: its leader did not answer the snapshot request within {timeout:g} s. The"
-                    " stream has no leader, or its server is frozen or dead. Look at the stream with nats stream info,"
-                    " then run again.",
+                    f"Cannot back up stream {self._stream}: no response to the snapshot request within {timeout:g} s. "
+                    "The stream has no leader, or the leader is frozen or down. Inspect the stream with nats stream "
+                    "info, then run again.",
                 ) from exc
             except ApiError as exc:
                 if ServerText.SNAPSHOT_IN_PROGRESS not in exc.description:
                     raise
                 if not await deadline.pause(0.5):
                     raise SnapshotError(
-                        f"stream {self._stream}: another backup of it has been running for {_BUSY_PATIENCE:g} s, and"
-                        " this server allows one at a time. Wait for the other backup to end, then run again.",
+                        f"Cannot back up stream {self._stream}: another backup of it is still running after "
+                        f"{_BUSY_PATIENCE:g} s, and the server allows only one at a time. Wait for it to finish, then "
+                        "run again.",
                         error="snapshot_busy",
                         err_code=exc.err_code,
                     ) from exc
@@ -199,23 +201,26 @@ class Receiver:
             if wait <= 0:
                 if now >= end:
                     raise StalledError(
-                        f"stream {self._stream}: the backup took longer than the timeout of {total:g} s"
-                        f" ({self._order.count} chunks had arrived). Raise timeout, or find out what is slow."
+                        f"Backup of stream {self._stream} timed out after {total:g} s "
+                        f"({count(self._order.count, 'chunk')} received). Raise timeout, or find out why the transfer "
+                        "is slow."
                     )
                 if waiting > HIGH_WATER:
                     raise StalledError(
-                        f"stream {self._stream}: the disk here has not written anything for {stall:g} s, and"
-                        f" {waiting} bytes are waiting. Check the disk, then run again."
+                        f"Backup of stream {self._stream} stalled: nothing was written to the backup disk for "
+                        f"{stall:g} s, with {count(waiting, 'byte')} queued. Check the disk, then run again."
                     )
                 if not self._order.count:
                     text, word = unheard(self._js)
                     raise StalledError(
-                        f"stream {self._stream}: no data arrived within {stall:g} s after the snapshot began: {text}",
+                        f"Backup of stream {self._stream} stalled: no data arrived in the first {stall:g} s of the "
+                        f"snapshot: {text}",
                         error=word or None,
                     )
                 raise StalledError(
-                    f"stream {self._stream}: no data arrived for {stall:g} s after {self._order.count} chunks. The"
-                    f" server or the link to it stalled. Run again.{suspicion(self._js, self._size)}"
+                    f"Backup of stream {self._stream} stalled: no data arrived for {stall:g} s after "
+                    f"{count(self._order.count, 'chunk')}. Check the server and the network, then run "
+                    f"again.{suspicion(self._js, self._size)}"
                 )
             await asyncio.wait({self._done}, timeout=min(wait, _LOOK_EVERY))
             if self._held and time.monotonic() - self._acked > every and waiting < most:
@@ -241,8 +246,9 @@ class Receiver:
             if ACK_SUBJECT.lower() in error.subject:
                 self._fail(
                     PermissionDeniedError(
-                        f"stream {self._stream}: this user may not publish to {ACK_SUBJECT}>, and a backup needs that"
-                        " to acknowledge its data. Allow it (see docs/permissions.md), then run again."
+                        f"Cannot back up stream {self._stream}: this user has no permission to publish chunk "
+                        f"acknowledgements to {ACK_SUBJECT}>. Grant the permission (see docs/permissions.md), then "
+                        "run again."
                     )
                 )
             return
@@ -284,12 +290,12 @@ class Receiver:
             if not self._done.done():
                 self._done.set_result(None)
             return
-        hint = "The server could not read the stream; see its log." if status == "500" else "Run again."
+        hint = "The server could not read the stream. Check the server log." if status == "500" else "Run again."
         if status == "408" and self._held:
-            hint = "The disk here is too slow; choose another path."
+            hint = "The backup disk is too slow. Use a path on a faster disk."
         elif status == "408":
             hint += suspicion(self._js, self._size)
-        self._fail(SnapshotError(f"stream {self._stream}: the server ended the snapshot: {text}. {hint}"))
+        self._fail(SnapshotError(f"The server aborted the snapshot of stream {self._stream}: {text}. {hint}"))
 
     def _acknowledge(self, reply: str) -> None:
         self._acked = time.monotonic()
@@ -337,21 +343,21 @@ class ChunkOrder:
         self.count += 1
         self.received += size
         if self._last:
-            raise self._wrong("data came after the last chunk")
+            raise self._wrong("data arrived after the last chunk")
         if self.most is not None and self.received > self.most:
-            raise self._wrong(f"more than {self.most} bytes arrived, far more than the stream should have")
+            raise self._wrong(f"more than {self.most} bytes arrived, far more than the expected stream size")
         if not reply:
             # Only the last chunk may come without a subject for its acknowledgement.
             self._last = True
             return
         match = _ACK.fullmatch(reply)
         if match is None or match[2] != self._stream or self._subject not in ("", match[1]):
-            raise self._wrong(f"chunk {self.count} asks for an acknowledgement on the wrong subject {reply!r:.120}")
+            raise self._wrong(f"chunk {self.count} requests an acknowledgement on unexpected subject {reply!r:.120}")
         self._subject = match[1]
         if match[3] != str(self.count):
             raise SnapshotError(
-                f"stream {self._stream}: chunk {self.count} of the snapshot was lost (chunk {match[3]} arrived"
-                " instead). Run again.",
+                f"Cannot back up stream {self._stream}: snapshot chunk {self.count} was lost (chunk {match[3]} "
+                "arrived instead). Run again.",
                 error="chunks_lost",
             )
 

@@ -241,7 +241,7 @@ class SetBackup(AccountBackup):
         existing = self._existing(listing)
         kept_before = {name for name, member in self._before().items() if member.digest}
         gone = sorted(kept_before - existing)
-        self._require_streams(existing, f"its newest set {self._newest()}", len(gone))
+        self._require_streams(existing, f"its latest backup set {self._newest()}", len(gone))
         self.changed |= bool(gone)
         live: dict[str, StreamState | None] = dict.fromkeys(existing)
         listed = self._listed(listing)
@@ -310,8 +310,8 @@ class SetBackup(AccountBackup):
                 warnings.append(
                     Note(
                         "repository_damaged",
-                        f"stream {stream}: its earlier backup {self._place(stream)} is damaged, and the new set does"
-                        f" not contain it: {wrong}.",
+                        f"stream {stream}: previous backup {self._place(stream)} is damaged and was not carried over "
+                        f"to the new backup set: {wrong}.",
                         cause="backup_damaged",
                         stream=stream,
                     )

@@ -119,13 +119,13 @@ async def _full(session: Session, plan: Full, options: BackupOptions, staging: S
     if options.mode == "full":
         return dataclasses.replace(result, reason=str(plan.reason))
     result = result if plan.first else _with_full_reason(result, plan.reason, plan.instead)
-    return dataclasses.replace(result, reason=f"{plan.reason}. All messages were transferred: {plan.instead}")
+    return dataclasses.replace(result, reason=f"{plan.reason}. Took a full backup: {plan.instead}")
 
 
 def _with_full_reason(result: StreamResult, why: Reason, full: str) -> StreamResult:
     """The result of a full backup in place of an increment. `why` and `full`: as in `why_full`, and its answer."""
     reason = (full if why.cause is Cause.CHANGED else str(why)).rstrip(".")
-    text = f"stream {result.stream}: all its messages were transferred: {reason}."
+    text = f"stream {result.stream}: fell back to a full backup: {reason}."
     notes = (Note(full.kind, text, cause=full.cause, stream=result.stream),) if isinstance(full, Note) else ()
     return dataclasses.replace(result, full_reason=reason, warnings=(*result.warnings, *notes))
 
@@ -165,7 +165,7 @@ async def _increment(
         # Increments do not read what they follow, so the damage can be old. A full backup ends it.
         return Note(
             "continuity_broken",
-            f"its increments cannot be merged: {exc.message}",
+            f"the incremental backups cannot be consolidated: {exc.message}",
             cause="increment_damaged",
             stream=source.info.name,
         )

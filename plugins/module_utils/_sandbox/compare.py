@@ -9,6 +9,7 @@ from __future__ import annotations
 import dataclasses
 import typing as t
 
+from .._base.text import count
 from .._nats.model import ConsumerInfo, StreamInfo, StreamState
 from .._repository.checks import compare
 from .._repository.checks.backup import Backup
@@ -130,7 +131,7 @@ class _Differences:
                 self._add(f"message {one[0]}: not restored")
         elif one is not None and other is not None and one[1:] != tuple(other)[1:]:
             wrong = [name for name, a, b in zip(_NAMES, one[1:], tuple(other)[1:]) if a != b]
-            self._add(f"message {one[0]}: restored with other {', '.join(wrong)}")
+            self._add(f"message {one[0]}: differs from the backup in {', '.join(wrong)}")
 
     def _add(self, text: str) -> None:
         self.count += 1
@@ -158,12 +159,14 @@ def consumer_differences(
         if have < want and compare.stays_behind_given_up(record, consumer):
             continue  # the restore has warned that it delivers these messages again
         if have < want:
-            differences.append(f"consumer {archived.name}: delivered up to {want} in the backup, {have} in the stream")
+            differences.append(
+                f"consumer {archived.name}: last delivered sequence is {want} in the backup, {have} in the stream"
+            )
         waiting = archived.state.get("num_ack_pending")
         if waiting is not None and waiting != consumer.num_ack_pending:
             differences.append(
-                f"consumer {archived.name}: {waiting} messages wait for acknowledgement in the backup,"
-                f" {consumer.num_ack_pending} in the stream"
+                f"consumer {archived.name}: {count(waiting, 'pending acknowledgement')} in the backup, "
+                f"{consumer.num_ack_pending:,} in the stream"
             )
     return differences
 

@@ -248,7 +248,7 @@ class DrillRun:
         try:
             await js.update_stream(whole)
         except NatsError as exc:
-            return [f"configuration: the server refuses it: {exc}"]
+            return [f"configuration: rejected by the server: {exc}"]
         return []
 
 

@@ -14,6 +14,7 @@ import secrets
 import socket
 import typing as t
 
+from .._base.text import count
 from .._base.times import parse_ns
 from .._nats.errors import ApiError, AuthenticationError, ConnectionLostError, NatsError, RequestTimeoutError, api_error
 from .._nats.model import Json, StreamState
@@ -102,14 +103,18 @@ class Readback:
                     if visited and int(visited[1]) >= end:
                         return
                 if idle > _MOST_IDLE:
-                    raise RequestTimeoutError(f"{pending} messages were not delivered.")
+                    raise RequestTimeoutError(
+                        f"Timed out reading the restored stream, with {count(pending, 'message')} still undelivered."
+                    )
                 continue
             # $JS.ACK[.<domain>.<account>].<stream>.<consumer>.<deliveries>.<sequence>.<...>.<time>.<pending>[.<token>]
             words = reply.split(b".")
             at = 5 if len(words) == 9 else 7
             sequence, pending, idle = int(words[at]), int(words[at + 3]), 0
             if sequence <= last:
-                raise ConnectionLostError(f"The consumer delivered message {sequence} after {last}.")
+                raise ConnectionLostError(
+                    f"The consumer delivered message {sequence} out of order, after message {last}."
+                )
             last = sequence
             yield Stored(sequence, int(words[at + 2]), subject, header, payload)
 
@@ -162,7 +167,7 @@ class Readback:
 
 def _answer(frame: Frame, what: str) -> Json:
     if not frame.payload:
-        raise ConnectionLostError(f"Nothing answers {what}.")
+        raise ConnectionLostError(f"No responders for {what}.")
     answer: Json = json.loads(frame.payload)
     if answer.get("error"):
         raise api_error(what, answer["error"])
@@ -214,11 +219,13 @@ class _Incoming(io.RawIOBase):
         try:
             size = self._socket.recv_into(buffer)
         except socket.timeout:
-            raise RequestTimeoutError(f"Nothing came from the server for {self._socket.gettimeout():g} s.") from None
+            raise RequestTimeoutError(
+                f"The temporary nats-server sent no data for {self._socket.gettimeout():g} s."
+            ) from None
         except OSError as exc:
-            raise ConnectionLostError(f"The connection to the server was lost: {exc}.") from exc
+            raise ConnectionLostError(f"Lost the connection to the temporary nats-server: {exc}.") from exc
         if not size:
-            raise ConnectionLostError("The server closed the connection.")
+            raise ConnectionLostError("The temporary nats-server closed the connection.")
         if self._moved is not None:
             self._moved(size)
         return size
@@ -237,7 +244,7 @@ class Wire:
         try:
             self._socket = socket.create_connection(("127.0.0.1", port), timeout)
         except OSError as exc:
-            raise ConnectionLostError(f"The server at port {port} cannot be reached: {exc}.") from exc
+            raise ConnectionLostError(f"Cannot connect to the temporary nats-server on port {port}: {exc}.") from exc
         self._reader = io.BufferedReader(_Incoming(self._socket, moved), _READ)
         try:
             self._log_in(user, password)
@@ -247,13 +254,13 @@ class Wire:
 
     def _log_in(self, user: str, password: str) -> None:
         if not self._line().startswith(b"INFO "):
-            raise NatsError("What listens there is not a nats-server.")
+            raise NatsError("The process listening on the temporary server's port is not a nats-server.")
         options = {"user": user, "pass": password, "headers": True, "no_responders": True, "verbose": False}
         self._send(b"CONNECT " + json.dumps({**options, "lang": "python", "version": "1", "protocol": 1}).encode())
         self._send(b"PING")
         line = self._line()
         if line != b"PONG":
-            raise AuthenticationError(f"The server refused the connection: {line[:80]!r}.")
+            raise AuthenticationError(f"The temporary nats-server refused the connection: {line[:80]!r}.")
 
     def close(self) -> None:
         """Close the connection."""
@@ -288,7 +295,7 @@ class Wire:
             if line == b"PING":
                 self._send(b"PONG")
             elif line.startswith(b"-ERR"):
-                raise NatsError(f"The server says {line[5:85].decode(errors='replace')}.")
+                raise NatsError(f"The temporary nats-server returned an error: {line[5:85].decode(errors='replace')}.")
 
     def _frame(self, words: list[bytes]) -> Frame:
         head = 0
@@ -305,7 +312,7 @@ class Wire:
         try:
             self._socket.sendall(_END.join((*parts, b"")))
         except OSError as exc:
-            raise ConnectionLostError(f"The connection to the server was lost: {exc}.") from exc
+            raise ConnectionLostError(f"Lost the connection to the temporary nats-server: {exc}.") from exc
 
     def _line(self) -> bytes:
         return self._reader.readline()[: -len(_END)]

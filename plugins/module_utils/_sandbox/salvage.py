@@ -139,7 +139,8 @@ def check_room(path: str, streams: t.Sequence[Stored]) -> None:
     lacking = lacking_room(os.path.dirname(path), 2 * sum(one.size for one in streams))
     if lacking:
         raise PathError(
-            f"{lacking} Free space, or choose another path (for an object store: TMPDIR).", error="no_space"
+            f"{lacking} Free up space, or choose another path. For an object store, set TMPDIR to another directory.",
+            error="no_space",
         )
 
 
@@ -176,7 +177,10 @@ async def plan_salvage(
         if not own:
             continue
         if lacking_room(temporary_directory(), sum(one.size for one in own)):
-            note = f"it is not known whether its backup is current: no room in {temporary_directory()} for a copy."
+            note = (
+                f"cannot determine whether the backup is current: {temporary_directory()} has too little free "
+                "space for a copy of the store."
+            )
             results += [
                 Salvaged(
                     name,
@@ -206,8 +210,8 @@ async def plan_salvage(
 def _copy(root: str, copy: str, streams: t.Sequence[Stored], stop: t.Callable[[], bool]) -> None:
     for one in streams:
         if stop():
-            raise BackupError("Interrupted while the store was copied.", error="interrupted")
-        with meter.waiting(f"Copying {one.stream} ({size(one.size)}) from the store"):
+            raise BackupError("Interrupted while copying the store directory.", error="interrupted")
+        with meter.waiting(f"Copying {one.stream} ({size(one.size)}) from the store directory"):
             copy_tree(os.path.join(root, one.path), os.path.join(copy, one.path))
             if not one.alone:
                 with contextlib.suppress(ValueError):  # The private server does not load it, and says why.
@@ -261,18 +265,19 @@ def _refused(one: Stored, server: LocalServer) -> BackupError:
     """Explain why the private server did not load a stream."""
     if one.several:
         return BackupError(
-            f"stream {one.stream}: it is encrypted and has several replicas, so a single server cannot load it. Restore"
-            " it from a backup.",
+            f"stream {one.stream} is encrypted and replicated, so a standalone server cannot load it. Restore it from "
+            "a backup.",
             error="salvage_incomplete",
         )
     if one.encrypted:
         return BackupError(
-            f"stream {one.stream}: it is encrypted, and encryption_key is not its key. Give the key of the"
-            " configuration of its server.",
+            f"stream {one.stream} is encrypted, and encryption_key does not decrypt it. Set encryption_key to the "
+            "JetStream key in the original server's configuration.",
             error="store_encrypted",
         )
     return BackupError(
-        f"stream {one.stream}: the private nats-server {server.version} does not load it. Its log: {server.log()}",
+        f"stream {one.stream}: the temporary nats-server {server.version} could not load it. Server log: "
+        f"{server.log()}",
         error="store_damaged",
     )
 
@@ -288,11 +293,15 @@ def without_index(result: StreamResult, one: Stored) -> StreamResult:
         limited.append("retention")
     if not limited and not state.num_deleted and state.first_seq <= 1:
         return result
-    why = f"it deletes messages ({', '.join(limited)})" if limited else "some of its messages were deleted"
+    why = (
+        f"its configuration allows messages to be removed ({', '.join(limited)})"
+        if limited
+        else "some of its messages were deleted"
+    )
     text = Note(
         "deleted_messages_back",
-        f"stream {one.stream}: its index was not on the disk, and {why}. The server rebuilt the index from"
-        " the messages, so deleted or expired messages may be back. Compare them with what the applications expect.",
+        f"stream {one.stream}: its index file was missing, and {why}. The server rebuilt the index, so deleted or "
+        "expired messages may have reappeared. Check the messages against what your applications expect.",
         cause="index_rebuilt",
         stream=one.stream,
     )
@@ -347,8 +356,8 @@ def store_root(path: str) -> str:
     """Return the server's `store_dir`, given that directory or `jetstream` below it. Raises PathError."""
     if not is_dir(path):
         raise PathError(
-            f"store_dir {path} is not a directory. Give a copy of the dead server's store directory, or the directory"
-            " itself where its disk is mounted here.",
+            f"store_dir {path} is not a directory. Set store_dir to a copy of the failed server's store directory, or "
+            "to the original mounted on this host.",
             error="path_not_found",
         )
     if is_dir(os.path.join(path, "jetstream")):
@@ -356,8 +365,8 @@ def store_root(path: str) -> str:
     if os.path.basename(path) == "jetstream":
         return os.path.dirname(path)
     raise PathError(
-        f"store_dir {path} is not the store of a nats-server, because it has no directory jetstream/. Give the"
-        " store_dir of the server's configuration.",
+        f"store_dir {path} is not a nats-server store directory: it has no jetstream/ subdirectory. Use the store_dir "
+        "from the server configuration.",
         error="store_invalid",
     )
 

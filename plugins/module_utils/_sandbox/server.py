@@ -99,7 +99,9 @@ class LocalServer:
         options: t.Mapping[str, t.Any] | None = None,
     ) -> None:
         if not accounts or (GLOBAL_ACCOUNT in accounts and len(accounts) > 1):
-            raise ValueError(f"accounts must be {GLOBAL_ACCOUNT} alone, or others: {accounts}")
+            raise ValueError(
+                f"accounts must be non-empty and must not combine {GLOBAL_ACCOUNT} with other accounts: {accounts}"
+            )
         self._binary = binary
         self._store_dir = store_dir
         self._accounts = {name: Login(f"user{index}", secrets.token_hex(16)) for index, name in enumerate(accounts)}
@@ -172,7 +174,10 @@ class LocalServer:
         """Raise ServerError with the end of the log if the server is not running."""
         if self._child is None or self._child.code is not None:
             code = self._child.code if self._child else None
-            raise ServerError(f"The private nats-server {self.version} ended by itself ({code}). Its log: {self.log()}")
+            raise ServerError(
+                f"The temporary nats-server {self.version} exited unexpectedly (exit code {code}). Server log: "
+                f"{self.log()}"
+            )
 
     def close(self) -> None:
         """Kill the server and remove its temporary directory. Repeated calls do nothing."""
@@ -189,12 +194,13 @@ class LocalServer:
             lacking = lacking_room(place, self._need + _RESERVE)
         except OSError as exc:
             raise ServerError(
-                f"The directory {place} for the private nats-server cannot be used: {exc.strerror}. Give another one.",
+                f"Cannot use directory {place} for the temporary nats-server: {exc.strerror}. Specify another "
+                "directory.",
                 error="server_directory",
             ) from exc
         if lacking:
             raise ServerError(
-                f"The private nats-server cannot start: {lacking} Free space, or give another directory.",
+                f"Cannot start the temporary nats-server: {lacking} Free up space, or specify another directory.",
                 error="server_no_space",
             )
 
@@ -211,8 +217,8 @@ class LocalServer:
             self._scratch.note_child(self._child.pid)
         except OSError as exc:
             raise ServerError(
-                f"The private nats-server cannot be started in {self._parent}: {exc.strerror or exc}. Give another"
-                " directory.",
+                f"Cannot start the temporary nats-server in {self._parent}: {exc.strerror or exc}. Specify another "
+                "directory.",
                 error="server_directory",
             ) from exc
 
@@ -246,8 +252,8 @@ class LocalServer:
         found = await until(port, bool, self._start_timeout, pause=0.02)
         if not found:
             raise ServerError(
-                f"The private nats-server {self.version} was not ready after {self._start_timeout:g} s. Its log:"
-                f" {self.log()}"
+                f"The temporary nats-server {self.version} was not ready after {self._start_timeout:g} s. Server log: "
+                f"{self.log()}"
             )
         self.port = found
 
@@ -328,8 +334,8 @@ def find_program(binary: str) -> str:
     found = shutil.which(os.path.expanduser(binary))
     if found is None:
         raise ServerError(
-            f"The program {binary} was not found, or cannot be run. Install nats-server on the host that runs the"
-            " module, or give its path.",
+            f"{binary} was not found or is not executable. Install nats-server on the managed node, or specify the "
+            "path to the binary.",
             error="server_binary",
         )
     return os.path.abspath(found)
@@ -341,13 +347,17 @@ def program_version(program: str) -> str:
         _code, printed = programs.run([program, "--version"], _VERSION_TIMEOUT, _END_OF_LOG, errors=True)
         said = printed.decode(errors="replace").strip()
     except TimeoutError:
-        text = f"{program} --version did not end within {_VERSION_TIMEOUT:g} s. Give the path of a nats-server."
+        text = (
+            f"{program} --version did not exit within {_VERSION_TIMEOUT:g} s. Specify the path to a nats-server binary."
+        )
         raise ServerError(text, error="server_binary") from None
     except OSError as exc:
         said = str(exc)
     found = re.match(r"nats-server: v(\d+\.\d+\.\d+\S*)", said)
     if found is None:
-        raise ServerError(f"{program} is not a nats-server: it says {said[:200]!r}.", error="server_binary")
+        raise ServerError(
+            f"{program} is not a nats-server binary: --version returned {said[:200]!r}.", error="server_binary"
+        )
     return found[1]
 
 

@@ -102,7 +102,7 @@ class Follow:
     def lag(self) -> str:
         """How far the archive is behind, in words. They name the streams that it leaves out."""
         left = [result.stream for result in self.done.results if result.status in ("skipped", "failed")]
-        return f"{duration(self.behind)} behind{', except for ' + listing(left, _NAMED) if left else ''}"
+        return f"{duration(self.behind)} behind{', excluding ' + listing(left, _NAMED) if left else ''}"
 
     async def run(self) -> Followed:
         """Follow the account. Raises what the first interval raises: later ones can fail and the run goes on."""
@@ -224,15 +224,15 @@ class Follow:
     def _say(self) -> None:
         done = self.done
         if done.failure is not None:
-            meter.say(f"The archive is {duration(self.behind)} behind: {done.failure}")
+            meter.say(f"Continuous backup is {duration(self.behind)} behind: {done.failure}")
             return
         new = sum(result.new_messages or 0 for result in done.results if result.changed)
         changed = sum(result.changed for result in done.results)
-        text = f"Interval {done.intervals:,}: {count(new, 'new message')} in {changed:,} of"
+        text = f"Interval {done.intervals:,}: {count(new, 'new message')}, {count(changed, 'stream')} changed"
         # A service never ends, so nobody sees the warnings of its result.
         full = [result for result in done.results if result.full_reason]
         why = f". Full backup of {full[0].stream}{and_more(len(full) - 1)}: {full[0].full_reason}" if full else ""
-        meter.say(f"{text} {count(len(done.results), 'stream')}. The archive is {self.lag}{why}")
+        meter.say(f"{text} ({len(done.results):,} selected). Continuous backup is {self.lag}{why}")
 
     async def _pause(self, until: float) -> None:
         """Wait until then, or until the run has to end."""

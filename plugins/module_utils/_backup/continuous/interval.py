@@ -174,8 +174,8 @@ class Interval(SetBackup):
         known, there = self._known, listing.names
         about = known.newest.about if known.newest else None
         held = {name for name, member in about.streams.items() if member.digest} if about else set()
-        self._require_streams(there, f"its newest set {known.newest.path if known.newest else ''}", len(held))
-        found = {name: "it is gone" for name in held - there if self._selected(name)}
+        self._require_streams(there, f"its latest backup set {known.newest.path if known.newest else ''}", len(held))
+        found = {name: "the stream no longer exists" for name in held - there if self._selected(name)}
         restoring, settled = bool(self._restoring), set[str]()
         for info in listing.items:
             marked = MARKER in (info.config.get("metadata") or {})
@@ -184,7 +184,7 @@ class Interval(SetBackup):
                 manifest = t.cast("Manifest", known.track(info.name).manifest)
                 if await merged_since(self._session, manifest, info, os.path.join(self._path, LATEST, info.name)):
                     continue
-                found[info.name] = "it went back"
+                found[info.name] = "the stream was rolled back or recreated"
                 if not marked and is_earlier_state(manifest, info):
                     settled.add(info.name)
         moment = time.monotonic()
@@ -192,7 +192,8 @@ class Interval(SetBackup):
         known.missing = {name: moment if restoring else known.missing.get(name, moment) for name in found}
         known.missing.update(dict.fromkeys(settled, moment - GRACE))
         return {
-            name: f"{why}. New sets keep its last backup for {GRACE / 60:.0f} minutes, or as long as a restore runs."
+            name: f"{why}. New backup sets carry over its last backup for {GRACE / 60:.0f} minutes, or while a "
+            "restore is running."
             for name, why in found.items()
             if moment - known.missing[name] < GRACE
         }
@@ -219,7 +220,7 @@ class Interval(SetBackup):
         if track.waits(self.listed):
             track.behind = track.ahead(info.state)
             self._postponed.add(info.name)
-            reason = "it waits for its next full backup"
+            reason = "the stream is waiting for its next full backup"
             return StreamResult(info.name, "unchanged", self._place(info.name), track.manifest, reason=reason)
         first = not track.looked
         if track.manifest:
@@ -243,7 +244,7 @@ class Interval(SetBackup):
         notes = super()._tidy()
         if (self._same and not self._writer.unchanged) or _name(self._writer.newest()) != _name(self._known.newest):
             # It had the lock until now. What this interval has found out is older than its set.
-            raise LockedError(f"Another run has just written a set into {self._path}.")
+            raise LockedError(f"Another run has just written a backup set to {self._path}.")
         return notes
 
     def _note_deleted(self, listing: Listing[StreamInfo], results: t.Sequence[StreamResult] = ()) -> list[Note]:

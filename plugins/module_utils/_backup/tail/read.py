@@ -158,7 +158,7 @@ async def _read(
         head = await take_head(js, info, limits, consumers=consumers, more=more, pause=reader.close)
         check_identity(head.info, before)
         if head.last < intake.limit:
-            raise ContinuityError(info.name, f"it went back from sequence {intake.limit} to {head.last}.")
+            raise ContinuityError(info.name, f"the stream was rolled back from sequence {intake.limit} to {head.last}.")
         intake.limit = head.last
         await reader.reach(head.newest(head.last), head)
         if intake.missing(head):
@@ -166,7 +166,7 @@ async def _read(
         check_deleted(head, before)
         if await _unchanged(js, head, intake):
             return head
-    raise TailError(info.name, "its messages are deleted faster than they can be read.")
+    raise TailError(info.name, "messages are being deleted faster than they can be read.")
 
 
 async def _unchanged(js: JetStream, head: Head, intake: Intake) -> bool:
@@ -203,7 +203,7 @@ async def take_head(
         info, gone = await _moment(js, info, limits, more, pause)
         if listing is None or _count(listing) == info.state.consumer_count:
             return Head(info, gone, _time_of(info), listing)
-    raise TailError(name, "its consumers are created and deleted all the time.")
+    raise TailError(name, "consumers are being created and deleted too often to list them consistently.")
 
 
 def _time_of(info: StreamInfo) -> int:
@@ -228,7 +228,9 @@ async def _moment(
                 return found
     if deleted > limits.gone:
         # The server would list them all, and hold the stream meanwhile.
-        raise TailError(info.name, f"{deleted} of its messages are deleted one by one, more than {limits.gone}.")
+        raise TailError(
+            info.name, f"the number of interior deletes ({deleted:,}) exceeds the limit of {limits.gone:,}."
+        )
     asked = asyncio.ensure_future(stream_and_deleted(js, info.name))
     try:
         if more is not None:
@@ -245,7 +247,9 @@ async def _moment(
     present = max(last - first + 1, 0) - gone.count
     if present != messages:
         raise TailError(
-            info.name, f"the server counts {messages} messages, and {present} without those that it calls deleted."
+            info.name,
+            f"the server reports a message count of {messages:,}, but its list of deleted sequences implies "
+            f"{present:,}.",
         )
     return info, gone
 
@@ -264,11 +268,11 @@ def check_identity(info: StreamInfo, before: Before) -> None:
     """Raise ContinuityError if this is another stream, or if it went back."""
     first, last = max(info.state.first_seq, 1), info.state.last_seq
     if info.created != before.created:
-        raise ContinuityError(info.name, f"it was created again at {info.created}.")
+        raise ContinuityError(info.name, f"the stream was recreated at {info.created}.")
     if last < before.last:
-        raise ContinuityError(info.name, f"it went back from sequence {before.last} to {last}.")
+        raise ContinuityError(info.name, f"the stream was rolled back from sequence {before.last} to {last}.")
     if first < before.first:
-        raise ContinuityError(info.name, f"its first message went back from sequence {before.first} to {first}.")
+        raise ContinuityError(info.name, f"the stream's first sequence decreased from {before.first} to {first}.")
 
 
 def check_deleted(head: Head, before: Before) -> None:
@@ -279,10 +283,8 @@ def check_deleted(head: Head, before: Before) -> None:
         # A comparison is much faster than the difference.
         back = Ranges() if was == is_now else was.without(is_now)
         if back:
-            raise ContinuityError(
-                name, f"its message {back.first} was deleted before its last backup, and is there again."
-            )
+            raise ContinuityError(name, f"message {back.first} was deleted before the last backup but has reappeared.")
         return
     present = max(last - first + 1, 0) - head.gone.between(first, last).count
     if present > before.state.messages:
-        raise ContinuityError(name, f"up to sequence {last} it has more messages than its last backup.")
+        raise ContinuityError(name, f"the stream has more messages up to sequence {last} than its last backup.")

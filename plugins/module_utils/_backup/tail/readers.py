@@ -36,7 +36,7 @@ _COST = 250
 _RECENT = 1000
 #: Seconds in which no server can crash, start again and store messages.
 MOMENT = 0.05
-OTHER = "its message {} is not the one of its last backup: the stream was restored, or its server lost messages."
+OTHER = "message {} differs from the last backup: the stream was restored, or its server lost messages."
 _VISITED = re.compile(rb"Nats-Last-Consumer: *(\d+)\r\nNats-Last-Stream: *(\d+)")
 _STALLED = re.compile(rb"Nats-Consumer-Stalled: *(\S+)")
 _HEARTBEAT = 100_000_000
@@ -278,7 +278,7 @@ class PushReader:
             if self._intake.position > position:
                 moved, position = time.monotonic(), self._intake.position
             elif time.monotonic() - moved > self._stall:
-                reason = f"none of its new messages came for {self._stall:g} s after sequence {position}"
+                reason = f"reading new messages stalled for {self._stall:g} s after sequence {position}"
                 raise TailError(self._info.name, f"{reason}.")
         if self._js.linked:
             await self.close()  # behind a leafnode, the caller's next request can need the subscription
@@ -294,7 +294,9 @@ class PushReader:
         name = self._info.name
         request = {"stream_name": name, "config": self._config(inbox.subject)}
         try:
-            answer = await self._js.call(f"CONSUMER.CREATE.{name}", request, timeout=_CREATE, what=f"tail of {name}")
+            answer = await self._js.call(
+                f"CONSUMER.CREATE.{name}", request, timeout=_CREATE, what=f"backup consumer on {name}"
+            )
         except RequestTimeoutError:
             self._broken = True  # the stream has no leader
             return inbox
@@ -470,7 +472,8 @@ class SingleReader:
         count = sequence - first + 1 - gone.between(first, sequence).count
         if count > _MOST:
             raise TailError(
-                self._name, f"{count} new messages are too many to read one by one, and no consumer can read them."
+                self._name,
+                f"there are too many new messages ({count:,}) to read individually, and no consumer can read them.",
             )
         present = _outside(gone, first, sequence)
         while wanted := [each for _number, each in zip(range(self._window), present)]:
