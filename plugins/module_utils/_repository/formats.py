@@ -52,7 +52,7 @@ def _or_nothing(each: s.Shape) -> s.Shape:
 
 #: Each stream takes more memory in a stored set than in a set file. What can be copied must also come back.
 MOST_STORED = 4 * MOST_COST
-SHA256 = s.matching("[0-9a-f]{64}", "a SHA-256 in hexadecimal")
+SHA256 = s.matching("[0-9a-f]{64}", "a hexadecimal SHA-256 checksum")
 _PAIR = s.record({"consumer_seq": s.count, "stream_seq": s.count})
 _FILE_FIELDS = {"name": s.one_of(*sorted(STREAM_FILES)), "size": s.count, "sha256": SHA256}
 FILE = s.record(_FILE_FIELDS, only=True)
@@ -113,7 +113,7 @@ MANIFEST: s.Shape = s.record(
     },
     only=True,
 )
-_SET_NAME = s.matching(r"\d{8}T\d{6}Z", "a set")
+_SET_NAME = s.matching(r"\d{8}T\d{6}Z", "a backup set name")
 _VANISHED = s.record(
     {"set": _SET_NAME, "since": s.moment},
     {"given_up": s.moment_or_nothing, "exists": s.flag, "others": s.listed(_SET_NAME)},
@@ -149,7 +149,7 @@ HELD: s.Shape = s.record(
         "account": s.text,
         "cluster": s.text,
         "phase": s.one_of("left", "changed", "deleted", "restored"),
-        "set": s.matching(r"\.|\d{8}T\d{6}Z", "a set, or ."),
+        "set": s.matching(r"\.|\d{8}T\d{6}Z", "a backup set name or '.'"),
         "digest": SHA256,
         "config": _config,
         "consumers": s.listed(s.record({"name": s.name, "config": _consumer_config}, only=True)),

@@ -150,11 +150,11 @@ class KeyValueLock:
             left = found.entry.expiry * (1 + _MARGIN) - found.age(now)
             if not deadline.left:
                 raise LockedError(
-                    f"The lock {self._options.key} in the bucket {self._options.bucket} is held by {found.entry.owner}"
-                    f" since {found.entry.since}. If that one is dead, the lock is free in {max(left, 0.0):.0f} s."
-                    " Run again then, or set lock_wait."
+                    f"Lock {self._options.key} in bucket {self._options.bucket} has been held by {found.entry.owner} "
+                    f"since {found.entry.since}. If that process has died, the lock expires in {max(left, 0.0):.0f} "
+                    "s. Run again later, or set lock_wait."
                 )
-            meter.wait(f"Waiting for the lock {self._options.key}, which {found.entry.owner} holds")
+            meter.wait(f"Waiting for lock {self._options.key}, held by {found.entry.owner}")
             await deadline.pause(max(0.05, min(_POLL, left + 0.05, deadline.left)))
 
     async def _keep(self) -> t.NoReturn:
@@ -181,15 +181,15 @@ class KeyValueLock:
             found, _now = await bucket.read(self._options.key)
             if found is None or found.entry is None or found.entry.token != self._token:
                 holder = found.entry.owner if found and found.entry else "nobody"
-                raise self._lost(f"it is held by {holder} now") from None
+                raise self._lost(f"{holder} holds it now") from None
             # Only the answer was lost. The lock is still ours.
             revision, sent = found.revision, self._sent
         self._revision, self._sent = revision, sent
 
     def _lost(self, why: str) -> LockLostError:
         return LockLostError(
-            f"The lock {self._options.key} in the bucket {self._options.bucket} was lost: {why}. The work was stopped;"
-            " what was complete before is as it was. Run again."
+            f"Lost lock {self._options.key} in bucket {self._options.bucket}: {why}. The run stopped, and previously "
+            "completed work is unaffected. Run again."
         )
 
     async def _release(self) -> None:
@@ -230,7 +230,7 @@ class Found:
         try:
             return (times.parse_ns(now) - times.parse_ns(self.time)) / 1e9
         except ValueError as exc:
-            raise BackupError(f"A server named a time that is none ({exc}).") from None
+            raise BackupError(f"The server returned an invalid timestamp ({exc}).") from None
 
 
 class Bucket(kv.Bucket):
@@ -257,12 +257,12 @@ def _found(message: StoredMessage) -> Found:
     if not kv.deleted(message):
         try:
             body = parse_json(message.data, _MOST_ENTRY)
-            require_known(body, f"The lock {message.subject}")
+            require_known(body, f"Lock {message.subject}")
             check(body, _ENTRY)
             entry = Entry(body["owner"], body["token"], body["since"], float(body["expiry"]))
         except ValueError:
             raise BackupError(
-                f"The entry {message.subject} is not one of ours. Give lock_bucket the name of a bucket of its own.",
+                f"Entry {message.subject} is not a natsops.jetstream lock. Set lock_bucket to a dedicated bucket.",
                 error="lock_foreign",
             ) from None
     return Found(message.sequence, message.time, entry)

@@ -216,14 +216,14 @@ class Manifest:
             digest = body.pop("digest", None)
             if hashlib.sha256(canonical(body)).hexdigest() != digest:
                 raise InvalidBackupError(
-                    f"{path} was changed after it was written. Use another backup.", error="manifest_invalid"
+                    f"{path} was modified after it was written. Use another backup.", error="manifest_invalid"
                 )
             del body["manifest"]
             # 0.1.0 wrote only the short names. The digest stays the same, because sets refer to it.
             body = with_long_names(body)
             check(body, formats.MANIFEST)
             if ("chain" in body) != any(entry["name"] in TAILS for entry in body["files"]):
-                raise ValueError("chain is missing for its files, or has none")
+                raise ValueError("the chain field does not match the listed files")
             body["files"] = tuple(FileDigest(**entry) for entry in body["files"])
             body["consumers"] = tuple(ConsumerRecord(**entry) for entry in body["consumers"])
             body["sources"] = tuple(SourceRecord(**entry) for entry in body.get("sources", ()))

@@ -143,15 +143,17 @@ def plan_prune(facts: Facts, keep: Keep, now: datetime.datetime, copies: t.Mappi
 
     def decide(one: BackupSet) -> Decision:
         if one.gone and finished:
-            return Decision(one, False, "its directory is gone")
+            return Decision(one, False, "its directory is missing")
         if not one.whole:
-            return Decision(one, True, "a newer version made it" if one.newer else "it is not finished")
+            return Decision(
+                one, True, "created by a newer version of the collection" if one.newer else "unfinished set"
+            )
         if reason := protected.get(one.name) or ", ".join(rules[one.name]):
             return Decision(one, True, reason)
         if lacking := tuple(place for place, last in (copies or {}).items() if last and last < one.name):
-            return Decision(one, True, f"it is not yet copied to {listing(lacking, 5)}", lacking)
+            return Decision(one, True, f"not yet copied to {listing(lacking, 5)}", lacking)
         reason = substitutes.get(one.name) or facts.locked(one)
-        return Decision(one, bool(reason), reason or "no rule covers it")
+        return Decision(one, bool(reason), reason or "no retention rule applies")
 
     decisions = tuple(map(decide, facts.sets))
     return Pruned(decisions, tuple(one.set.name for one in decisions if one.kept and one.set.name in facts.damaged))
@@ -171,13 +173,13 @@ def _protected(
 
     newest = finished[-1].about if finished else None
     reasons = [
-        *((one.name, "it is the newest") for one in finished[-1:]),
-        *((name, "it is the newest complete one") for name in _newest(finished, lambda one: one.complete)),
-        *((name, "it is the newest one that passed a full check") for name in passed(facts.verified)),
-        *((name, "it is the newest one that passed a drill") for name in passed(facts.drilled)),
+        *((one.name, "newest set") for one in finished[-1:]),
+        *((name, "newest complete set") for name in _newest(finished, lambda one: one.complete)),
+        *((name, "newest set that passed a full verification") for name in passed(facts.verified)),
+        *((name, "newest set that passed a restore drill") for name in passed(facts.drilled)),
         *facts.needed(asked).items(),
-        *((name, "a stream on hold must be restored from it") for name in facts.held),
-        *((name, "an unfinished merge needs it") for name in (newest.merging if newest else ())),
+        *((name, "needed to restore a stream on hold") for name in facts.held),
+        *((name, "needed by an unfinished merge") for name in (newest.merging if newest else ())),
         *((name, pin.text) for name, pin in facts.pins.items() if pin.holds(now)),
     ]
     return dict(reversed(reasons))
@@ -202,10 +204,10 @@ def _substitutes(
         # Each of them can have the last intact backup of a stream.
         *(one.name for one in finished if one.name >= newest),
     ]
-    found = dict.fromkeys(names, "a later set has lost data")
+    found = dict.fromkeys(names, "replaces a later, damaged set")
     later = [set(streams) for name, streams in damaged.items() if name > newest]
     if streams := sorted(set.intersection(*later) if later else ()):
-        found[newest] = f"it has the newest backup of {listing(streams, 5)} that is whole"
+        found[newest] = f"newest intact backup of {listing(streams, 5)}"
     return found
 
 
@@ -226,7 +228,7 @@ def needed_by_streams(
         own = {name for name in wanted if name in one.streams and one.streams[name].digest}
         good = {name for name in own if not (one.streams[name].suspect or found_suspect(one, name))}
         if last := sorted(good & doubted):
-            found[one.name] = f"it has the newest backup of {listing(last, 5)} that is not suspect"
+            found[one.name] = f"newest backup of {listing(last, 5)} that is not suspect"
         wanted -= good
         doubted |= own - good
     last_of: dict[str, list[str]] = {}
@@ -234,5 +236,5 @@ def needed_by_streams(
         for name in gone.sets:
             last_of.setdefault(name, []).append(stream)
     for name, streams in last_of.items():
-        found.setdefault(name, f"it has messages of {listing(streams, 5)} that the account no longer has")
+        found.setdefault(name, f"contains messages that were lost from {listing(streams, 5)}")
     return found

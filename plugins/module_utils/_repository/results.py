@@ -11,7 +11,7 @@ import enum
 import typing as t
 
 from .._base.notes import Note, kinds, stream_details
-from .._base.text import and_more
+from .._base.text import and_more, count
 from .._base.times import with_both_names
 from .._nats.model import Json, StreamState
 from .manifest import Manifest
@@ -117,7 +117,9 @@ def summary_of_failures(results: t.Sequence[StreamResult | RestoreResult], done:
     words = {getattr(result.failure, "error", "unexpected") for result in bad}
     text = " ".join(result.reason for result in bad[:5]) + and_more(len(bad) - 5)
     word = words.pop() if len(words) == 1 else ""
-    return f"{len(bad)} of {len(results)} streams could not be {done}; the others are done. {text}", word
+    if len(bad) == len(results):
+        return f"{count(len(bad), 'stream')} could not be {done}. {text}", word
+    return f"{len(bad)} of {len(results)} streams could not be {done}; the rest had no errors. {text}", word
 
 
 def result_json(result: StreamResult) -> Json:

@@ -78,8 +78,8 @@ class Selector:
         """Raise OptionsError if a stream that the user named does not exist."""
         if self.missing:
             raise OptionsError(
-                f"There is no stream {self.missing[0]} in this account. It has:"
-                f" {', '.join(sorted(self.names)[:20]) or 'no streams'}. Correct the name.",
+                f"Stream {self.missing[0]} does not exist in this account. Check the name. Available streams: "
+                f"{', '.join(sorted(self.names)[:20]) or 'none'}.",
                 error="stream_not_found",
             )
 
@@ -114,8 +114,8 @@ class Shard:
     def __post_init__(self) -> None:
         if self.host not in self.hosts:
             raise OptionsError(
-                f"shard_host is {self.host}, which is not in shard_hosts: {', '.join(self.hosts)}. Name all hosts that"
-                " share the work, the same on each of them."
+                f"shard_host {self.host} is not in shard_hosts ({', '.join(self.hosts)}). List all participating "
+                "hosts, and use the same list on each."
             )
 
     def has(self, stream: str) -> bool:
@@ -130,5 +130,5 @@ def shard_of(host: str | None, hosts: t.Sequence[str]) -> Shard | None:
     if not hosts and not host:
         return None
     if not (hosts and host):
-        raise OptionsError("shard_host and shard_hosts belong together. Give both, or none.")
+        raise OptionsError("shard_host and shard_hosts are required together. Set both or neither.")
     return Shard(host, tuple(dict.fromkeys(hosts)))

@@ -120,7 +120,7 @@ class Allowance:
         """Subtract size bytes. Raises FormatError if too few are left."""
         self._left -= size
         if self._left < 0:
-            raise too_large(f"it decodes to more than {self.most} bytes, far more than its stream has", location)
+            raise too_large(f"it expands to more than {self.most} bytes, far more than the stream size", location)
 
 
 def allowance(path: Data, known: int) -> Allowance:
@@ -145,8 +145,8 @@ class Metadata:
         self._left -= size
         if self._left < 0:
             message = (
-                f"its consumers would take more than {self._most} bytes of memory. Back the stream up with"
-                " consumers: false if it has so many"
+                f"its consumers need more than {self._most} bytes of memory. If the stream really has that "
+                "many, back it up with consumers: false"
             )
             raise too_large(message, location)
 
@@ -155,5 +155,5 @@ class Metadata:
         self.take(cost(data) + extra, location)
         value = parse_json(data, self._most)
         if not isinstance(value, dict):
-            raise ValueError("not an object")
+            raise ValueError("not a JSON object")
         return value

@@ -46,7 +46,7 @@ class Ranges:
         for sequence in sequences:
             if sequence != last + 1 or last < 0:
                 if sequence <= last:
-                    raise ValueError(f"sequence {sequence} comes after {last}")
+                    raise ValueError(f"sequence {sequence} is out of order after {last}")
                 if last >= 0:
                     lasts.append(last)
                 firsts.append(sequence)
@@ -172,21 +172,21 @@ class Ranges:
         try:
             count, pos = read_uvarint(data, 0)
             if count > len(data):
-                raise ValueError("more ranges than bytes")
+                raise ValueError("the range count exceeds the available data")
             end = -1
             for _range in range(count):
                 distance, pos = read_uvarint(data, pos)
                 length, pos = read_uvarint(data, pos)
                 first = max(end, 0) + distance
                 if first <= end:
-                    raise ValueError("ranges that do not rise")
+                    raise ValueError("the ranges are not in ascending order")
                 end = first + length
                 firsts.append(first)
                 lasts.append(end)
             if pos != len(data):
-                raise ValueError("data after the last range")
+                raise ValueError("unexpected data after the last range")
         except IndexError:
-            raise ValueError("ranges that are cut off") from None
+            raise ValueError("the ranges are truncated") from None
         except OverflowError:
-            raise ValueError("a sequence of more than 64 bits") from None
+            raise ValueError("a sequence number exceeds 64 bits") from None
         return cls.of_ends(firsts, lasts)

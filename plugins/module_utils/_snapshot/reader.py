@@ -117,7 +117,7 @@ def _open_v2(path: Path, known: int) -> Snapshot:
         if entry.sequence or entry.is_end:
             for one, content in zip(order.consumers, order.contents):
                 if (one.state or {}).get("num_ack_pending") is None:
-                    raise too_large(f"the state of the consumer {one.name[:200]!r} is too long", entry.place)
+                    raise too_large(f"the state of consumer {one.name[:200]!r} is too large", entry.place)
                 consumers.append(Consumer(one.name, content["config"], content["state"]))
             break
     return Snapshot(path, "V2", StreamState(state), tuple(consumers), known=known)
@@ -145,7 +145,7 @@ def _open_v1(path: Path, stop: Stop, known: int) -> Snapshot:
     try:
         config = decode_json(found["meta.inf"], MOST_CONFIG) if "meta.inf" in found else None
     except ValueError as error:
-        raise FormatError("meta_invalid", f"the stream's configuration cannot be read: {error}", "meta.inf") from None
+        raise FormatError("meta_invalid", f"cannot read the stream configuration: {error}", "meta.inf") from None
     of_blocks = {int(match[1]): data for name, data in found.items() if (match := BLOCK_INDEX.fullmatch(name))}
     index: StreamIndex | None = None
     state: dict[str, Any] = {}
@@ -179,7 +179,7 @@ def _v1_consumers(found: dict[str, bytes]) -> Iterator[Consumer]:
             metadata.take(len(positions) * _POSITION_COST, member)
             state = decode_consumer_positions(positions)
         except ValueError as error:
-            raise FormatError("consumer_invalid", f"the consumer {name!r} cannot be read: {error}", member) from None
+            raise FormatError("consumer_invalid", f"cannot read consumer {name!r}: {error}", member) from None
         yield Consumer(name, {key: value for key, value in config.items() if key not in ("Created", "Name")}, state)
 
 
@@ -193,7 +193,7 @@ def _v1_messages(snapshot: Snapshot, stop: Stop) -> Iterator[Message]:
             sequence, time_ns, subject, header, payload, _size = record
             if sequence <= last:
                 place = f"member {parser.name}"
-                raise FormatError("v1_sequence", f"message {sequence} comes after {last}", place)
+                raise FormatError("v1_sequence", f"sequence {sequence} is out of order after {last}", place)
             last = sequence
             yield Message(sequence, time_ns, subject_text(subject), header, len(payload), payload)
         parser.tombstones.clear()

@@ -31,7 +31,7 @@ _KINDS = (("age1tagpq1", "tagpq"), ("age1tag1", "tag"), ("age1", "x25519"), ("ss
 _SECRET_KEY = re.compile(r"""^[^\S\n]*["']?(AGE-(?:SECRET-KEY|PLUGIN)-[^\s"']+)""", re.MULTILINE | re.IGNORECASE)
 # YAML folds lines into one. Then a second key of SSH would pass as the comment of the first.
 _NEXT_KEY = re.compile(r"[\s,;]+(?=age1\w{50}|(?:ssh|ecdsa|sk)-\S+\s+AAAA)", re.IGNORECASE)
-_PROGRAM = "the program age 1.3 or newer, which is not installed here"
+_PROGRAM = "the age binary 1.3 or later, which is not installed on this host"
 #: A key is much smaller. So much fits into a pipe that nobody reads yet.
 MOST_KEY = 60_000
 _SECONDS = 60.0
@@ -52,11 +52,11 @@ def one_key_each(texts: t.Sequence[str]) -> list[str]:
         lines = [line for line in lines if line and not line.startswith("#")]
         if any(_NEXT_KEY.search(f" {line.partition('#')[2]}") for line in lines):
             raise _invalid(
-                "recipients has a key behind a # in the line of another key. Give it its own entry, or remove it"
+                "recipients has a key in the # comment of another key. Move it to its own entry, or remove it"
             )
         keys = [key for line in lines for key in _NEXT_KEY.split(line)]
         if not keys:
-            raise _invalid("recipients has an entry that is empty, or only a comment. Give a public key, or remove it")
+            raise _invalid("recipients has an empty or comment-only entry. Specify a public key, or remove the entry")
         found += [key.partition("#")[0].strip().lower() if key.lower().startswith("age1") else key for key in keys]
     return found
 
@@ -68,7 +68,7 @@ def recipients_of(texts: t.Sequence[str]) -> list[t.Any]:
     """
     texts = [text.strip() for text in texts]
     if any("SECRET-KEY-" in text.upper() or "PRIVATE KEY" in text for text in texts):
-        raise _invalid("recipients has a secret key in it. Give the public key: age-keygen -y prints it")
+        raise _invalid("recipients contains a private key. Specify the public key, which age-keygen -y prints")
     found = [_recipient(text) for text in texts]
     if None not in found:
         return found
@@ -76,14 +76,16 @@ def recipients_of(texts: t.Sequence[str]) -> list[t.Any]:
         try:
             list(through_age(_for(texts), []))
         except AgeError as exc:
-            raise _invalid(f"recipients: age refuses these keys: {exc}") from None
+            raise _invalid(f"recipients: age rejected the keys: {exc}") from None
         return texts
     if pyrage is None:
         raise MissingStoreLibraryError("pyrage")
     text = texts[found.index(None)]
     if text.startswith("age1"):
-        raise _invalid(f"recipients: {text[:20]}... is a key of a newer kind, or mistyped. New kinds need {_PROGRAM}")
-    raise _invalid(f"recipients: {text[:20]!r}... is not a public key. Give keys of age, ssh-ed25519 or ssh-rsa")
+        raise _invalid(
+            f"recipients: {text[:20]}... is mistyped or uses a newer key type. Newer types require {_PROGRAM}"
+        )
+    raise _invalid(f"recipients: {text[:20]!r}... is not a public key. Use age, ssh-ed25519 or ssh-rsa keys")
 
 
 def _recipient(text: str) -> t.Any:
@@ -107,14 +109,12 @@ def identities_of(path: str | None, command: str | None = None) -> list[t.Any]:
     except OSError as exc:
         raise StoreError(f"identity_file {unreadable(exc, named=True)}", error="invalid_options") from None
     if "age-encryption.org/v1" in text or "BEGIN AGE ENCRYPTED" in text:
-        raise _invalid(
-            f"The key of {where} is protected with a passphrase. Decrypt it first: age --decrypt -o key.txt FILE"
-        )
+        raise _invalid(f"The key from {where} is passphrase-protected. Decrypt it first: age --decrypt -o key.txt FILE")
     texts = [*(key.upper() for key in _SECRET_KEY.findall(text)), *(block.strip() for block in blocks(text))]
     if not texts or len(text) > MOST_KEY:
         raise _invalid(
-            f"{where} has no secret key of age or SSH. Give the file that age-keygen or ssh-keygen wrote, not the"
-            " public key"
+            f"{where} provides no age or SSH private key. Use the private key from age-keygen or ssh-keygen, not the "
+            "public key"
         )
     found = [_identity(text, where) for text in texts]
     if None not in found:
@@ -123,7 +123,7 @@ def identities_of(path: str | None, command: str | None = None) -> list[t.Any]:
         return texts
     if pyrage is None:
         raise MissingStoreLibraryError("pyrage")
-    raise _invalid(f"The key of {where} is damaged, or of a newer kind. New kinds need {_PROGRAM}")
+    raise _invalid(f"The key from {where} is damaged or uses a newer key type. Newer types require {_PROGRAM}")
 
 
 def _identity(text: str, where: str) -> t.Any:
@@ -136,11 +136,11 @@ def _identity(text: str, where: str) -> t.Any:
     except (pyrage.IdentityError, ValueError) as exc:
         if "decrypted first" in str(exc):
             raise _invalid(
-                f"The SSH key of {where} is protected with a passphrase. Remove it from a copy of the key:"
-                " ssh-keygen -p -N '' -f COPY"
+                f"The SSH key from {where} is passphrase-protected. Remove the passphrase from a copy of the key: "
+                "ssh-keygen -p -N '' -f COPY"
             ) from None
         if "unsupported key" in str(exc):
-            raise _invalid(f"The SSH key of {where} cannot decrypt. Only ed25519 and rsa keys can") from None
+            raise _invalid(f"The SSH key from {where} has an unsupported type. Use an ed25519 or rsa key") from None
         return None
 
 
@@ -241,7 +241,7 @@ def encrypted(chunks: t.Iterable[bytes], recipients: t.Sequence[t.Any]) -> t.Ite
         else:
             yield from _piped(lambda reader, pipe: pyrage.encrypt_io(reader, pipe, recipients), chunks)
     except (AgeError, getattr(pyrage, "EncryptError", AgeError)) as exc:
-        raise StoreError(f"The data cannot be encrypted: {exc}. Run again.") from None
+        raise StoreError(f"Cannot encrypt the data: {exc}. Run again.") from None
 
 
 def _decrypt(reader: _Reader, pipe: _Pipe, identities: t.Sequence[t.Any]) -> None:
@@ -261,7 +261,7 @@ def decrypted(chunks: t.Iterable[bytes], identities: t.Sequence[t.Any]) -> t.Ite
     except (AgeError, getattr(pyrage, "DecryptError", AgeError)) as exc:
         if "No matching keys" in str(exc) or "no identity matched" in str(exc):
             raise StoreError(
-                "This key cannot open the backup. Give the key of one of its recipients.", error="wrong_key"
+                "This key cannot decrypt the backup. Use the private key of one of its recipients.", error="wrong_key"
             ) from None
         raise StoreError(f"The encrypted content is damaged: {exc}.", error="backup_invalid") from None
 
@@ -290,12 +290,12 @@ def key_from(command: str) -> str:
     try:
         code, content = programs.run(shlex.split(command), _SECONDS, MOST_KEY)
     except TimeoutError:
-        raise _refused(f"did not end within {_SECONDS:.0f} s. It gets no input, so it must not ask for any") from None
+        raise _refused(f"timed out after {_SECONDS:.0f} s. It must not prompt for input") from None
     except (OSError, ValueError, IndexError) as exc:
         reason = exc.strerror if isinstance(exc, OSError) else exc
-        raise _refused(f"cannot be started ({reason}). Give a program and its arguments") from None
+        raise _refused(f"cannot be started ({reason}). Specify an executable and its arguments") from None
     if len(content) > MOST_KEY:
-        raise _refused(f"printed more than {MOST_KEY} bytes. It must print the key only")
+        raise _refused(f"printed more than {MOST_KEY} bytes. It must print only the key")
     if code:
         raise _refused(f"failed with exit code {code}. Run it on this host, as the same user, to see the reason")
     return decoded(content, "identity_command", strict=False)
@@ -359,8 +359,8 @@ def through_age(
                 moved = time.monotonic()
         except TimeoutError:
             raise _invalid(
-                f"age made no progress for {_SECONDS:.0f} s. Its plugin gets no input, so it must not wait for a PIN or"
-                " a touch"
+                f"age made no progress for {_SECONDS:.0f} s. Its plugin runs non-interactively, so it must not wait "
+                "for a PIN or a touch"
             ) from None
         finally:
             programs.kill(process)

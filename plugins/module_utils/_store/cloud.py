@@ -159,14 +159,14 @@ class CloudStore(Store):
         end = min(start + _RANGE, size)
         found = self._do(key, obstore.get, self._key(key), options={**self._options(key), "range": (start, end)})
         if found.meta["size"] < size:
-            text = f"{self.place}: {key} ends at byte {found.meta['size']} of {size}: it is damaged."
+            text = f"{self.place}: {key} is damaged: it ends at byte {found.meta['size']} of {size}."
             raise StoreError(text, error="backup_invalid")
         pieces = iter(found.stream(_PIECE))
         while piece := self._do(key, lambda _store: next(pieces, b"")):
             start += len(piece)
             yield bytes(piece)
         if start < end:
-            raise StoreError(f"{self.place}: the answer for {key} broke off. Run again.")
+            raise StoreError(f"{self.place}: the download of {key} was interrupted. Run again.")
 
     def list(self, prefix: str) -> t.Iterator[Stored]:
         cut = len(self._key(""))

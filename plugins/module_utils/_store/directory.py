@@ -23,7 +23,7 @@ from .place import Place, StoreError
 # How a file is named before it is whole. obstore does not list such names.
 _PART_OF_FILE = re.compile(r"#\d+$")
 _IN_MEMORY = ("tmpfs", "ramfs", "devtmpfs")
-_TABLE = Kind("table of mounts", 64 << 20, follow=True)
+_TABLE = Kind("mount table", 64 << 20, follow=True)
 MOUNTED, TO_MOUNT = "/proc/self/mounts", "/etc/fstab"
 
 
@@ -41,8 +41,8 @@ def write(place: Place, key: str, chunks: t.Iterable[bytes], *, replace: bool) -
         _sync_name(path)
     except OSError as exc:
         if exc.errno in (errno.ENOSPC, errno.EDQUOT):
-            raise StoreError(f"{place}: the disk is full. Free some room there.", error="store_full") from None
-        raise StoreError(f"{place}: {key} cannot be written: {why(exc)}. Check that directory.") from None
+            raise StoreError(f"{place}: the disk is full. Free up space.", error="store_full") from None
+        raise StoreError(f"{place}: cannot write {key}: {why(exc)}. Check the directory.") from None
     finally:
         with contextlib.suppress(OSError):
             os.unlink(part)
@@ -115,13 +115,14 @@ def require_lasting(place: Place) -> None:
     planned, planned_kind = _mount_of(path, TO_MOUNT)
     if point and len(planned) > len(point) and planned_kind not in _IN_MEMORY:
         raise StoreError(
-            f"{place}: {planned} is in {TO_MOUNT}, but it is not mounted. The copies would go to the disk below it."
-            " Mount it, then run again.",
+            f"{place}: {planned} is listed in {TO_MOUNT} but is not mounted, so backups would be written to the "
+            "underlying disk. Mount it, then run again.",
             error="store_not_found",
         )
     if kind in _IN_MEMORY:
         raise StoreError(
-            f"{place} is in memory ({kind} on {point}), so a restart would lose the copies. Give one on a disk.",
+            f"{place} is in memory ({kind} on {point}), so a restart would lose the backups. Use a directory on "
+            "persistent storage.",
             error="invalid_options",
         )
 

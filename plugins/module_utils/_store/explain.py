@@ -28,46 +28,51 @@ class _Cause:
 
 # By the code of an S3 server, or of Azure.
 _CODES = {
-    "NoSuchBucket": _Cause(
-        "this bucket does not exist. Correct the address, or create the bucket", word="store_not_found"
+    "NoSuchBucket": _Cause("the bucket does not exist. Check the URL, or create the bucket", word="store_not_found"),
+    "InvalidBucketName": _Cause("the bucket name is invalid. Check the URL", word="store_not_found"),
+    "InvalidAccessKeyId": _Cause(
+        "the object store does not recognize the access key. Check access_key", word="store_denied"
     ),
-    "InvalidBucketName": _Cause("this is not the name of a bucket. Correct the address", word="store_not_found"),
-    "InvalidAccessKeyId": _Cause("the store does not know this access key. Correct access_key", word="store_denied"),
     "SignatureDoesNotMatch": _Cause(
-        "the secret key does not belong to the access key. Correct secret_key", word="store_denied"
+        "the secret key does not match the access key. Check secret_key", word="store_denied"
     ),
-    "AccessDenied": _Cause("this user may not do this. It must list, read and write there", word="store_denied"),
-    "ExpiredToken": _Cause("the session token has expired. Get a new one", word="store_denied"),
-    "InvalidTokenId": _Cause("the session token is not valid, or has expired. Get a new one", word="store_denied"),
+    "AccessDenied": _Cause("access denied. Grant the user list, read and write permissions", word="store_denied"),
+    "ExpiredToken": _Cause("the session token has expired. Request a new one", word="store_denied"),
+    "InvalidTokenId": _Cause("the session token is invalid or has expired. Request a new one", word="store_denied"),
     "RequestTimeTooSkewed": _Cause(
-        "the clock of this host differs from the store's by more than 15 minutes. Correct the clock",
+        "the clock skew between this host and the object store exceeds 15 minutes. Synchronize the clock",
         word="store_denied",
     ),
-    "AuthorizationHeaderMalformed": _Cause("the bucket is in another region. Correct region", word="store_denied"),
-    "PermanentRedirect": _Cause("the bucket is in another region. Correct region or endpoint", word="store_denied"),
-    "XMinioStorageFull": _Cause("the disk of the store is full. Free some room there", word="store_full"),
-    "QuotaExceeded": _Cause("the quota of the store is used up. Raise it, or remove old sets", word="store_full"),
-    "BadDigest": _Cause("the data arrived damaged. Run again", word="store_failed"),
+    "AuthorizationHeaderMalformed": _Cause(
+        "the bucket is in another region. Check the region option", word="store_denied"
+    ),
+    "PermanentRedirect": _Cause(
+        "the bucket is in another region. Check the region and endpoint options", word="store_denied"
+    ),
+    "XMinioStorageFull": _Cause("the object store is full. Free up space", word="store_full"),
+    "QuotaExceeded": _Cause("the storage quota is exceeded. Raise it, or prune old backup sets", word="store_full"),
+    "BadDigest": _Cause("the data was corrupted in transit. Run again", word="store_failed"),
     "ContainerNotFound": _Cause(
-        "this container does not exist. Correct the address, or create the container", word="store_not_found"
+        "the container does not exist. Check the URL, or create the container", word="store_not_found"
     ),
     "AuthenticationFailed": _Cause(
-        "the store refused the login. Correct secret_key, or the clock of this host", word="store_denied"
+        "authentication failed. Check secret_key and this host's clock", word="store_denied"
     ),
     "AuthorizationFailure": _Cause(
-        "the store refused the login, or this host. Correct secret_key, or the store's firewall", word="store_denied"
+        "the object store rejected the credentials or this host. Check secret_key and the store's firewall rules",
+        word="store_denied",
     ),
     "AuthorizationPermissionMismatch": _Cause(
-        "this user may not do this. It must list, read, write and delete there", word="store_denied"
+        "access denied. Grant the user list, read, write and delete permissions", word="store_denied"
     ),
     "InvalidObjectState": _Cause(
-        "a lifecycle rule has moved data into an archive, such as Glacier. Restore the objects of the account there"
-        " (aws s3api restore-object), wait until that is done, then run again",
+        "a lifecycle rule moved data to an archive storage class, such as Glacier. Restore the account's objects "
+        "(aws s3api restore-object), and run again when they are available",
         word="store_archived",
     ),
     "BlobArchived": _Cause(
-        "a lifecycle rule has moved data into the archive tier. Rehydrate the blobs of the account, wait until that is"
-        " done, then run again",
+        "a lifecycle rule moved data to the archive tier. Rehydrate the account's blobs, and run again when they are "
+        "available",
         word="store_archived",
     ),
     "BlobBeingRehydrated": _Cause(
@@ -81,32 +86,36 @@ _CODES = {
             word="store_denied",
         ),
     ),
-    "SlowDown": _Cause("the store asks to send less. Run again later", word="store_unreachable"),
+    "SlowDown": _Cause("the object store is throttling requests. Run again later", word="store_unreachable"),
 }
 # What to set, if no login was found.
 _LOGINS = {
-    "s3": "access_key and secret_key, or profile, or the variables AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY",
-    "gs": "credentials to the key file of a service account, or the variable GOOGLE_APPLICATION_CREDENTIALS",
-    "az": "access_key to the name of the storage account and secret_key to its key, or the variables"
-    " AZURE_STORAGE_ACCOUNT_NAME and AZURE_STORAGE_ACCOUNT_KEY",
+    "s3": "access_key and secret_key, or profile, or the environment variables AWS_ACCESS_KEY_ID and "
+    "AWS_SECRET_ACCESS_KEY",
+    "gs": "credentials or the environment variable GOOGLE_APPLICATION_CREDENTIALS to a service account key file",
+    "az": "access_key to the storage account name and secret_key to its key, or use the environment variables "
+    "AZURE_STORAGE_ACCOUNT_NAME and AZURE_STORAGE_ACCOUNT_KEY",
 }
 _NO_LOGIN = ("169.254.169.254", "Missing AccessKeyId", "No credentials", "Account must be specified")
 _BAD_LOGIN = (
-    ("service account file", "credentials is not the key file of a service account"),
-    ("pem file", "credentials is not the key file of a service account"),
-    ("Invalid Access Key", "secret_key is not the key of a storage account"),
+    ("service account file", "credentials is not a service account key file"),
+    ("pem file", "credentials is not a service account key file"),
+    ("Invalid Access Key", "secret_key is not a storage account key"),
 )
 _CLOSED = ("ConnectionReset", "Connection reset", "handshake eof", "IncompleteMessage", "BrokenPipe")
 _TRANSPORT = (
-    ("dns error", "its name cannot be resolved. Correct endpoint"),
-    ("UnknownIssuer", "its certificate is from an authority that this host does not trust. Set ca_cert"),
-    ("invalid peer certificate", "its certificate is not valid for this address. Correct endpoint, or set ca_cert"),
-    ("InvalidContentType", "it answers without TLS. Begin endpoint with http://"),
-    ("CorruptMessage", "it answers without TLS. Begin endpoint with http://"),
-    ("Connection refused", "nothing listens there. Start the store, or correct endpoint"),
-    *((sign, "it closed the connection. Check the store, and proxies on the way") for sign in _CLOSED),
-    ("TimedOut", "it did not answer in time. Run again when it does"),
-    ("timed out", "it did not answer in time. Run again when it does"),
+    ("dns error", "the host name cannot be resolved. Check the endpoint option"),
+    ("UnknownIssuer", "its TLS certificate is signed by an untrusted authority. Set ca_cert"),
+    (
+        "invalid peer certificate",
+        "its TLS certificate is not valid for this address. Check the endpoint option, or set ca_cert",
+    ),
+    ("InvalidContentType", "it does not use TLS. Set endpoint to an http:// URL"),
+    ("CorruptMessage", "it does not use TLS. Set endpoint to an http:// URL"),
+    ("Connection refused", "connection refused. Start the object store, or check the endpoint option"),
+    *((sign, "the connection was closed. Check the object store and any proxies") for sign in _CLOSED),
+    ("TimedOut", "the request timed out. Run again when the object store responds"),
+    ("timed out", "the request timed out. Run again when the object store responds"),
 )
 
 
@@ -116,19 +125,19 @@ def explained_code(code: str, place: Place) -> StoreError:
         return NotLockedError(f"{place}: the object has no lock.")
     if code == "ObjectLockConfigurationNotFoundError":
         return NotLockedError(
-            f"{place}: this bucket cannot lock objects. Create a bucket with object lock, or leave lock_days out.",
+            f"{place}: Object Lock is not enabled on the bucket. Create a bucket with Object Lock, or omit lock_days.",
             error="store_no_lock",
         )
     cause = _CODES.get(code)
     if cause:
         return StoreError(f"{place}: {cause.text}.", error=cause.word)
-    return StoreError(f"{place}: the store refused the request ({code[:60]}). Look at its log.")
+    return StoreError(f"{place}: the object store rejected the request ({code[:60]}). Check its log.")
 
 
 def no_login(place: Place) -> StoreError:
     """The error for a cloud store without any credentials."""
     return StoreError(
-        f"{place}: there are no credentials for this store. Set {_LOGINS[place.scheme]}.", error="store_denied"
+        f"{place}: no object store credentials were found. Set {_LOGINS[place.scheme]}.", error="store_denied"
     )
 
 
@@ -139,26 +148,28 @@ def explained(exc: Exception, place: Place, key: str = "") -> StoreError:
     if code and code[1] in _CODES:
         return explained_code(code[1], place)
     if kept := _NOT_DELETED.search(text):
-        return StoreError(f"{place}: this user may not delete {kept[1]}. Correct its policy.", error="store_denied")
+        return StoreError(
+            f"{place}: permission to delete {kept[1]} was denied. Check the user's access policy.", error="store_denied"
+        )
     if isinstance(exc, FileNotFoundError):
-        return MissingObjectError(f"{place} has no object {key}.")
+        return MissingObjectError(f"{place}: object {key} does not exist.")
     if place.scheme in _LOGINS and any(sign in text for sign in _NO_LOGIN):
         return no_login(place)
     for sign, sentence in _BAD_LOGIN:
         if sign in text:
-            return StoreError(f"{place}: {sentence}. Correct it.", error="invalid_options")
+            return StoreError(f"{place}: {sentence}. Check that option.", error="invalid_options")
     for sign, sentence in _TRANSPORT:
         if sign in text:
-            return StoreError(f"{place} cannot be reached: {sentence}.", error="store_unreachable")
+            return StoreError(f"Cannot reach {place}: {sentence}.", error="store_unreachable")
     if "No space left" in text:
-        return StoreError(f"{place}: the disk is full. Free some room there.", error="store_full")
+        return StoreError(f"{place}: the disk is full. Free up space.", error="store_full")
     status = _STATUS.search(text)
     if status and status[1] in ("401", "403"):
-        return StoreError(
-            f"{place}: the store refused this user ({status[1]}). Correct the login.", error="store_denied"
-        )
-    detail = code[1] if code else f"status {status[1]}" if status else text.partition("\n")[0][:200]
-    return StoreError(f"{place}: the store failed ({detail}). Run again; if that fails too, look at its log.")
+        return StoreError(f"{place}: access denied (HTTP {status[1]}). Check the credentials.", error="store_denied")
+    detail = code[1] if code else f"HTTP {status[1]}" if status else text.partition("\n")[0][:200]
+    return StoreError(
+        f"{place}: the request failed ({detail}). Run again. If the error persists, check the object store's log."
+    )
 
 
 _NATS_WORDS = {
@@ -181,5 +192,7 @@ _NATS_FULL = (10047, 10077)
 def explained_nats(exc: NatsError, place: Place) -> StoreError:
     """An error of a JetStream object store."""
     if exc.err_code in _NATS_FULL:
-        return StoreError(f"{place}: there is no room left ({exc.message}). Raise the limit.", error="store_full")
+        return StoreError(
+            f"{place}: the storage limit was reached ({exc.message}). Raise the limit.", error="store_full"
+        )
     return StoreError(f"{place}: {exc.message}", error=_NATS_WORDS.get(exc.error, "store_failed"))

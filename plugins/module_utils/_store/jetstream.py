@@ -72,7 +72,8 @@ class NatsStore(Store):
         super().__init__(place)
         if not login.nats.get("servers") and not login.nats.get("context"):
             raise StoreError(
-                f"{place} needs the address of its cluster. Set servers or context in store.", error="invalid_options"
+                f"{place} requires a cluster address. Set servers or context in the store option.",
+                error="invalid_options",
             )
         self._first, self._later = (_BRIEF, _BRIEF) if brief else (_FIRST, _LATER)
         self._bucket: Bucket | None = None
@@ -133,15 +134,15 @@ class NatsStore(Store):
         found = await js.find_stream(f"OBJ_{self.place.bucket}")
         if found is None:
             raise StoreError(
-                f"{self.place}: this bucket does not exist. Create it in that cluster: nats object add"
-                f" {self.place.bucket} --storage file --replicas 3",
+                f"{self.place}: the bucket does not exist. Create it in that cluster: nats object add "
+                f"{self.place.bucket} --storage file --replicas 3",
                 error="store_not_found",
             )
 
     def require_lasting(self) -> None:
         config = self._do(lambda bucket: bucket.js.stream_info(bucket.stream)).config
         if loses := _how_it_loses(config):
-            raise StoreError(f"{self.place}: this bucket {loses}.", error="invalid_options")
+            raise StoreError(f"{self.place}: the bucket {loses}.", error="invalid_options")
 
     def has_stream(self, name: str, created: str) -> bool:
         with contextlib.suppress(StoreError):  # This user may have no right to look.
@@ -158,7 +159,7 @@ class NatsStore(Store):
     def _there(self, key: str) -> Entry:
         found, _sequence = self._find(key)
         if found is None:
-            raise MissingObjectError(f"{self.place} has no object {key}.")
+            raise MissingObjectError(f"{self.place}: object {key} does not exist.")
         return found
 
     def _purge(self, subject: str) -> None:
@@ -208,7 +209,7 @@ class NatsStore(Store):
             yield chunk
         if size != found.size or (size and _text(digest.digest()) != found.digest):
             raise StoreError(
-                f"{self.place}: {key} is damaged: its content does not have its digest.", error="backup_invalid"
+                f"{self.place}: {key} is damaged: its content does not match its checksum.", error="backup_invalid"
             )
 
     def _content(self, entry: Entry) -> t.Iterator[bytes]:
@@ -258,15 +259,14 @@ class NatsStore(Store):
 def _how_it_loses(config: Json) -> str:
     """How a bucket loses objects by itself, and the remedy; empty if it keeps them."""
     if config.get("storage") == "memory":
-        return "is in memory, so a restart would lose the copies. Use a bucket with --storage file"
+        return "uses memory storage, so a restart would lose the backups. Use a bucket with --storage file"
     if config.get("max_age"):
-        return (
-            "deletes everything after some time, also data that newer sets share. Use a bucket without a time limit"
-            " (--ttl)"
-        )
+        return "expires objects, including data that newer backup sets share. Use a bucket without a TTL (--ttl)"
     full = config.get("discard") != "new" and max(config.get("max_bytes", -1), config.get("max_msgs", -1)) > 0
     if full or config.get("max_msgs_per_subject", -1) > 0 or config.get("retention", "limits") != "limits":
-        return "deletes messages because of its limits or its retention. Use a bucket as nats object add creates it"
+        return (
+            "has limits or a retention policy that delete messages. Use a bucket with the defaults of nats object add"
+        )
     return ""
 
 
@@ -472,7 +472,9 @@ class Reader:
                 if status == _NO_MORE:
                     break
                 if status == _NO_RESPONDERS:
-                    raise NoRespondersError(f"No server sends {self._subject}. Check that the bucket has a leader.")
+                    raise NoRespondersError(
+                        f"No server is delivering {self._subject}. Check that the bucket has a leader."
+                    )
                 if status:
                     raise RequestTimeoutError(f"The server stopped sending {self._subject} ({status}).")
                 found.append(message)
@@ -501,7 +503,7 @@ def _entry(data: bytes, sequence: int, modified: datetime.datetime) -> Entry | N
     try:
         body = check(parse_json(data, _MOST_DESCRIPTION), _DESCRIPTION)
     except ValueError as exc:
-        raise NatsError(f"The description of an object is damaged: {exc}.") from None
+        raise NatsError(f"An object's metadata is damaged: {exc}.") from None
     if body.get("deleted"):
         return None
     size, chunks, digest = body.get("size") or 0, body.get("chunks") or 0, body.get("digest") or ""

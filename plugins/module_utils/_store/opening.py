@@ -23,6 +23,7 @@ def open_store(address: str, login: Login, *, brief: bool = False) -> Store:
     foreign = login.nats.keys() - ({"credentials"} if place.scheme == "gs" else set())
     if foreign:
         raise StoreError(
-            f"{place} is not in NATS, so store must not have {', '.join(sorted(foreign))}.", error="invalid_options"
+            f"{place} is not a NATS object store. Remove {', '.join(sorted(foreign))} from the store option.",
+            error="invalid_options",
         )
     return CloudStore(place, login, brief=brief)

@@ -45,7 +45,10 @@ class Place:
         for one in (path, *path.parents):
             other = one.parent / urllib.parse.unquote(one.name)
             if other != one and os.path.isdir(other):
-                text = f"{self} is in the directory {one}, which exists. If you mean {other}, write it without %."
+                text = (
+                    f"{self} resolves to the existing directory {one}. If you meant {other}, write it without "
+                    "percent-encoding."
+                )
                 return (Note("option_ambiguous", text, cause="percent_encoding"),)
         return ()
 
@@ -76,28 +79,30 @@ def parse_place(text: str) -> Place:
     match = _URL.fullmatch(text.strip())
     if match is None or match[1] not in SCHEMES:
         raise StoreError(
-            "The address of the place is not valid. Write it as s3://bucket/prefix, gs://bucket/prefix,"
-            " az://container/prefix, nats-object://bucket/prefix or file:///directory, without a user or a password.",
+            "The object store URL is invalid. Use s3://bucket/prefix, gs://bucket/prefix, az://container/prefix, "
+            "nats-object://bucket/prefix or file:///directory, without a user name or password.",
             error="invalid_options",
         )
     scheme, bucket, path = match[1], match[2], match[3] or ""
     if "@" in bucket or ":" in bucket:
         raise StoreError(
-            "The address of the place has a login or a port in it. Use the options of store.", error="invalid_options"
+            "The object store URL contains credentials or a port. Specify them in the store option instead.",
+            error="invalid_options",
         )
     if scheme == "file":
         if bucket or not path.strip("/"):
             raise StoreError(
-                f"{text} is not a directory. Write file:///directory, with three slashes.", error="invalid_options"
+                f"{text} is not a valid directory URL. Use file:///directory, with three slashes.",
+                error="invalid_options",
             )
         return Place(scheme, "", path_of_url(path.rstrip("/")), path.rstrip("/"))
     if not bucket:
-        raise StoreError(f"{text} names no bucket. Write {scheme}://bucket/prefix.", error="invalid_options")
+        raise StoreError(f"{text} has no bucket name. Use {scheme}://bucket/prefix.", error="invalid_options")
     if scheme == NATS and not re.fullmatch(r"[A-Za-z0-9_-]+", bucket):
-        raise StoreError(f"{bucket!r} is not the name of a bucket. Correct the address.", error="invalid_options")
+        raise StoreError(f"{bucket!r} is not a valid bucket name. Check the URL.", error="invalid_options")
     if any(part in ("", ".", "..") for part in path.strip("/").split("/")) and path.strip("/"):
         raise StoreError(
-            f"{text} has an empty part, or one of dots. Write {scheme}://bucket/prefix.", error="invalid_options"
+            f"{text} has an empty, '.' or '..' path segment. Use {scheme}://bucket/prefix.", error="invalid_options"
         )
     return Place(scheme, bucket, path.strip("/"))
 
@@ -107,7 +112,7 @@ def certificate(login: Login, *, as_path: bool = False) -> str:
     try:
         return pem_path(login.ca_cert) if as_path else pem_text(login.ca_cert)
     except OSError as exc:
-        raise StoreError(f"ca_cert of the store {unreadable(exc, named=True)}", error="invalid_options") from None
+        raise StoreError(f"store.ca_cert {unreadable(exc, named=True)}", error="invalid_options") from None
 
 
 # ------------------------------------------------------------

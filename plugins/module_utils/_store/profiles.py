@@ -36,9 +36,7 @@ def _parsed(path: str) -> configparser.RawConfigParser:
         pass
     except OSError as exc:
         if os.path.realpath(path) != os.devnull:  # the usual way to turn a file off
-            raise StoreError(
-                f"The file of AWS profiles {unreadable(exc, named=True)}", error="invalid_options"
-            ) from None
+            raise StoreError(f"AWS profile file {unreadable(exc, named=True)}", error="invalid_options") from None
     except configparser.Error:  # its text can quote a secret
         raise damaged_file(path) from None
     return parser
@@ -53,8 +51,8 @@ def static_keys(name: str, settings: dict[str, str]) -> dict[str, str]:
         needs = settings.keys() & {*_DYNAMIC, "credential_process"}
         if not needs:
             raise StoreError(
-                f"The profile {name!r} lacks aws_access_key_id or aws_secret_access_key. Add them, or set"
-                " access_key and secret_key.",
+                f"AWS profile {name!r} is missing aws_access_key_id or aws_secret_access_key. Add them, or set "
+                "access_key and secret_key.",
                 error="store_denied",
             )
     if needs:
@@ -65,8 +63,8 @@ def static_keys(name: str, settings: dict[str, str]) -> dict[str, str]:
 def needs_boto3(name: str, setting: str) -> StoreError:
     """The error for a setting of a profile that only boto3 understands."""
     return StoreError(
-        f"The profile {name!r} has {setting}, which needs the Python library boto3. Install it: {sys.executable} -m pip"
-        " install boto3. Or use a profile with static keys.",
+        f"AWS profile {name!r} uses {setting}, which requires the Python library boto3. Install it with "
+        f"{sys.executable} -m pip install boto3, or use a profile with static keys.",
         error="missing_library",
     )
 
@@ -74,12 +72,12 @@ def needs_boto3(name: str, setting: str) -> StoreError:
 def no_profile(name: str) -> StoreError:
     """The error for a profile that neither file has."""
     return StoreError(
-        f"There is no profile {name!r} in the files of the AWS command line. Correct profile, or set access_key and"
-        " secret_key.",
+        f"Profile {name!r} does not exist in the AWS CLI configuration. Check the profile option, or set access_key "
+        "and secret_key.",
         error="invalid_options",
     )
 
 
 def damaged_file(path: str) -> StoreError:
     """The error for a file that is not in the INI format."""
-    return StoreError(f"{path} cannot be read as a file of profiles.", error="invalid_options")
+    return StoreError(f"Cannot parse {path} as an AWS profile file. Check its syntax.", error="invalid_options")

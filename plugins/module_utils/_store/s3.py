@@ -60,8 +60,7 @@ class S3:
     def __init__(self, place: Place, login: Login) -> None:
         if place.scheme != "s3":
             raise StoreError(
-                f"{place}: only S3 buckets have locks and versions that this module can use. Use an address that"
-                " begins with s3://.",
+                f"{place}: Object Lock and versioning are supported only for S3 buckets. Use an s3:// URL.",
                 error="invalid_options",
             )
         self._place = place
@@ -166,8 +165,8 @@ class S3:
             keys = found and found.get_frozen_credentials()
         except TimeoutError:
             raise StoreError(
-                f"{self._place}: the credential_process of the profile {session.profile_name} did not end within"
-                f" {_SECONDS:.0f} s. It gets no input, so it must not ask for any.",
+                f"{self._place}: the credential_process of AWS profile {session.profile_name} timed out after "
+                f"{_SECONDS:.0f} s. It must not prompt for input.",
                 error="store_denied",
             ) from None
         except Exception as exc:  # a program that prints keys can cause any kind
@@ -176,8 +175,8 @@ class S3:
             reason = answer.get("Error", {}).get("Code") or type(exc).__name__
             profile = session.profile_name
             raise StoreError(
-                f"{self._place}: the login of the profile {profile} failed ({reason}). To see why, run on this host as"
-                f" the same user: aws sts get-caller-identity --profile {profile}",
+                f"{self._place}: authentication with AWS profile {profile} failed ({reason}). For details, run this "
+                f"on the same host as the same user: aws sts get-caller-identity --profile {profile}",
                 error="store_denied",
             ) from None
         if not (keys and keys.access_key):
@@ -210,7 +209,7 @@ class S3:
             )
         except ValueError:
             raise StoreError(
-                f"{self._place}: endpoint or region is not valid. Write endpoint as https://host:port.",
+                f"{self._place}: endpoint or region is invalid. Specify endpoint as https://host:port.",
                 error="invalid_options",
             ) from None
         client.meta.events.register("before-call.s3.PutObjectRetention", _add_md5)
@@ -266,8 +265,8 @@ def _refuse_mfa(name: str, profiles: t.Mapping[str, t.Mapping[str, str]]) -> Non
         settings = profiles.get(name, {})
         if "role_arn" in settings and "mfa_serial" in settings:
             raise StoreError(
-                f"The profile {name!r} has mfa_serial, and a module cannot ask for a code. Get temporary keys with aws"
-                " configure export-credentials, and set access_key, secret_key and session_token.",
+                f"AWS profile {name!r} uses mfa_serial, but a module cannot prompt for an MFA code. Get temporary "
+                "keys with aws configure export-credentials, and set access_key, secret_key and session_token.",
                 error="store_denied",
             )
         name = settings.get("source_profile", "")

@@ -113,5 +113,5 @@ class Store(abc.ABC):
         """The content of a small object. Raises MissingObjectError."""
         size = self.size(key)
         if size > DOCUMENT:
-            raise StoreError(f"{self.place}: {key} has {size} bytes, more than such an object can have.")
+            raise StoreError(f"{self.place}: {key} is {size} bytes, which exceeds the limit for its object type.")
         return b"".join(self.chunks(key, size))

@@ -69,8 +69,8 @@ class Locks:
             write(other)
         if other and self.try_hold(other):
             raise StoreError(
-                f"{self._place}: the bucket locks each new object in another mode than {self._mode.lower()}, and S3"
-                " does not change that. Correct lock_mode, or the default retention of the bucket.",
+                f"{self._place}: the bucket's default Object Lock mode is not {self._mode.lower()}, and S3 refuses to "
+                "change an object's mode. Change lock_mode or the bucket's default retention.",
                 error="store_no_lock",
             )
 
@@ -93,8 +93,8 @@ class Locks:
             if exc.error != "store_denied":
                 raise
             raise StoreError(
-                f"{self._place}: this user may not lock objects for {self._days:g} days. Give it s3:PutObjectRetention."
-                " If its policy limits the days, raise that limit or lower lock_days.",
+                f"{self._place}: permission to set a {self._days:g}-day object lock was denied. Grant the user "
+                "s3:PutObjectRetention. If a policy limits the retention period, raise that limit or lower lock_days.",
                 error=exc.error,
             ) from None
         return True
@@ -121,7 +121,7 @@ class Past(CloudStore):
         super().__init__(place, login)
 
     def put(self, _key: str, _chunks: t.Iterable[bytes], _size: int) -> None:
-        raise StoreError(f"{self.place}: the past cannot be changed.")
+        raise StoreError(f"{self.place}: a repository opened with as_of is read-only.")
 
     def list(self, prefix: str) -> t.Iterator[Stored]:
         return self._look(self._versioned.full(f"{prefix}/" if prefix else ""))
@@ -138,7 +138,7 @@ class Past(CloudStore):
 
     def _version(self, key: str) -> tuple[str, int]:
         if key not in self._versions and not any(one.key == key for one in self._look(self._versioned.full(key))):
-            raise MissingObjectError(f"{self.place} had no object {key}.")
+            raise MissingObjectError(f"{self.place}: object {key} did not exist at the as_of time.")
         return self._versions[key]
 
     def _look(self, start: str) -> t.Iterator[Stored]:

@@ -57,7 +57,7 @@ class Watchdog:
             since = self._since = self._since or now
             if now - since > self._silence:
                 raise StoreError(
-                    f"{self._place} has not responded for {now - since:.0f} s. Check the store and the network.",
+                    f"{self._place} has not responded for {now - since:.0f} s. Check the object store and the network.",
                     error="store_unreachable",
                 )
             if now - max(since, self._probed) > self._silence / 3:

@@ -44,17 +44,18 @@ if t.TYPE_CHECKING:
 #: What each problem of a directory means for a restore. Problems of the archive are in _snapshot/report.py.
 MEANINGS = {
     **PROBLEMS,
-    "backup_json_missing": "The directory has no backup, or an incomplete one: nothing can be restored.",
-    "data_missing": "The stream's data is missing: nothing can be restored.",
-    "data_ambiguous": "There are two data files, and only one belongs to this backup. Remove the other one.",
-    "manifest_invalid": "The manifest is damaged, so the other files cannot be checked.",
-    "manifest_unknown": "A newer version of this collection wrote the manifest: use that version.",
+    "backup_json_missing": "The backup is missing or incomplete, so nothing can be restored.",
+    "data_missing": "The stream data is missing, so nothing can be restored.",
+    "data_ambiguous": "Only one of the two snapshot files belongs to this backup. Remove the other one.",
+    "manifest_invalid": "The manifest is damaged, so the other files cannot be verified.",
+    "manifest_unknown": "A newer version of this collection wrote the manifest. Upgrade the collection.",
     "digest_differs": "The file was damaged or replaced after the backup.",
-    "chain_lost": "No moment of these increments can be restored. Use a set with an older full backup.",
-    "damage_known": "An earlier full check found damage, and the files are the same: do not rely on this backup.",
+    "chain_lost": "None of these incremental backups can be restored. Use a backup set with an older full backup.",
+    "damage_known": "An earlier full verification found damage, and the files have not changed since. Do not rely on "
+    "this backup.",
     "unreadable": "The file cannot be read.",
-    "suspect": "The backup lacks messages that the stream should have. Keep the earlier backups.",
-    "empty_directory": "The directory is empty. The nats command line leaves such directories for memory streams.",
+    "suspect": "The backup is missing messages that the stream should contain. Keep the earlier backups.",
+    "empty_directory": "The directory is empty. The nats CLI leaves empty directories for memory streams.",
 }
 _SET = re.compile(r"\d{8}T\d{6}Z")
 # A smaller file is hashed in less time than it takes to remove a failed restore.
@@ -164,7 +165,7 @@ class Backup:
         if errors:
             lines = "; ".join(f"{problem.id} ({problem.place}): {problem.message}" for problem in errors)
             raise InvalidBackupError(
-                f"The backup {self.path} is damaged: {lines}. {MEANINGS.get(errors[0].id, '')} Use another backup.",
+                f"Backup {self.path} is damaged: {lines}. {MEANINGS.get(errors[0].id, '')} Use another backup.",
                 values={"problems": problems_json(self.problems)},
             )
 
@@ -326,9 +327,14 @@ def chain_problems(
     after, newest, found = chain["after"], chain["since"], 0
     if not base:
         count = chain["moments"]
-        text = f"with the full backup, all {count} increments behind it are lost, so every moment since {newest}"
+        text = (
+            f"the full backup is unusable, so its incremental backups ({count}) and all recovery points since "
+            f"{newest} are lost"
+        )
         older = _older_set(path)
-        return [Problem("chain_lost", tails_of(manifest)[0], f"{text}. The set {older} is older" if older else text)]
+        return [
+            Problem("chain_lost", tails_of(manifest)[0], f"{text}. Try the older backup set {older}" if older else text)
+        ]
     for name in tails_of(manifest):
         try:
             for one in read_moments(data_of(name), after, stop):
@@ -336,8 +342,8 @@ def chain_problems(
         except (FormatError, OSError) as exc:
             file = os.path.join(path, name)
             cause = Problem(exc.error, name, exc.message) if isinstance(exc, FormatError) else wrong_file(file, exc)
-            lost = f"{chain['moments'] - found} of {chain['moments']} increments are lost"
-            text = f"{cause.message}. {lost}. The newest moment that can be restored is {newest}"
+            lost = f"Incremental backups lost: {chain['moments'] - found} of {chain['moments']}"
+            text = f"{cause.message}. {lost}. The latest usable recovery point is {newest}"
             return [Problem(cause.id, name, text)]
     return []
 

@@ -157,7 +157,9 @@ def consumer_differences(
         created = not record.in_archive and (may_give_up(record) or retention == "workqueue")
         behind = stays_behind_given_up(record, consumer) or created
         if have < want and not starts_at and not behind:
-            differences.append(f"consumer {record.name}: acknowledged up to {want} in the backup, {have} in the stream")
+            differences.append(
+                f"consumer {record.name}: acknowledged up to sequence {want} in the backup, but {have} in the stream"
+            )
     return differences, absent
 
 

@@ -24,7 +24,7 @@ UNREADABLE = "unreadable"
 
 def wrong_digest(name: str) -> Problem:
     """The problem of a file with another SHA-256 than the manifest has."""
-    return Problem("digest_differs", name, "its SHA-256 differs from the manifest")
+    return Problem("digest_differs", name, "its SHA-256 checksum does not match the manifest")
 
 
 def wrong_file(path: str, exc: OSError) -> Problem:
@@ -59,9 +59,9 @@ def find_data(path: str) -> tuple[str, list[Problem]]:
     """The path of the data file, empty if there is not exactly one, and what is wrong."""
     found = [name for name in (DATA_V2, DATA_V1) if exists(os.path.join(path, name))]
     if not found:
-        return "", [Problem("data_missing", path, f"there is neither {DATA_V2} nor {DATA_V1}")]
+        return "", [Problem("data_missing", path, f"neither {DATA_V2} nor {DATA_V1} exists")]
     if len(found) > 1:
-        return "", [Problem("data_ambiguous", path, f"there are both {DATA_V2} and {DATA_V1}")]
+        return "", [Problem("data_ambiguous", path, f"both {DATA_V2} and {DATA_V1} exist")]
     return os.path.join(path, found[0]), []
 
 
@@ -92,7 +92,7 @@ def manifest_problems(
             continue
         actual_size = size if file_path == data else os.lstat(file_path).st_size
         if actual_size != expected.size:
-            text = f"the file has {actual_size} bytes; it had {expected.size} when it was backed up"
+            text = f"the file size is {actual_size} bytes, but the manifest records {expected.size}"
             yield Problem("digest_differs", expected.name, text)
             continue
         if file_path == data and report is not None and report.sha256:

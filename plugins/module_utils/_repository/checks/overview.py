@@ -141,11 +141,11 @@ class Overview:
                 cell[part] = last.get((key, part))
             checked = cell["verified"]
             if checked and not checked["valid"] and not cell["problems"]:
-                text = f"a full check on {checked['time'][:16]}Z found {', '.join(checked['problems'])}"
+                text = f"a full verification at {checked['time'][:16]}Z found {', '.join(checked['problems'])}"
                 cell.update(valid=False, problems=[{"id": "damage_known", "message": text}])
             doubts = checked and [one for one in checked.get("problems") or () if one in DAMAGE]
             if doubts and not cell["suspect"]:
-                cell["suspect"] = f"a full check on {checked['time'][:16]}Z found that messages are missing or damaged"
+                cell["suspect"] = f"a full verification at {checked['time'][:16]}Z found missing or damaged messages"
 
 
 def as_member(found: Json, member: Member | None, about: SetFile | None) -> Json:
@@ -157,7 +157,7 @@ def as_member(found: Json, member: Member | None, about: SetFile | None) -> Json
         if member.reason:
             cell["reason"] = member.reason
     if member and status in ("new", "carried") and not found:
-        cell["problems"] = [{"id": "directory_missing", "message": "the directory of the backup is missing"}]
+        cell["problems"] = [{"id": "directory_missing", "message": "the backup directory is missing"}]
     return cell
 
 

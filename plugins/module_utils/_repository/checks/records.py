@@ -169,7 +169,7 @@ def save_check(backup: Backup) -> Note | None:
     """Save the full check that was just done. Returns a warning if that fails."""
     checked = check_of(backup)
     wrong = write_note(backup, CHECKED, vars(checked), damage=not checked.valid)
-    text = f"{backup.path}: the result of the check could not be saved: {wrong}. The next run checks again."
+    text = f"{backup.path}: cannot save the verification result: {wrong}. The next run verifies the backup again."
     return Note("check_not_saved", text, cause="check", stream=backup.stream) if wrong else None
 
 
@@ -177,7 +177,7 @@ def with_known_damage(backup: Backup, checked: FullCheck | None) -> Backup:
     """The backup, with the damage that an earlier full check found and this check was too quick to find."""
     if checked is None or checked.valid or backup.level == _LEVEL or not backup.valid:
         return backup
-    message = f"a full check on {checked.time} found: {', '.join(checked.problems)}"
+    message = f"a full verification at {checked.time} found: {', '.join(checked.problems)}"
     problem = Problem("damage_known", os.path.basename(backup.data), message, ERROR)
     return dataclasses.replace(backup, problems=(*backup.problems, problem))
 
@@ -197,7 +197,7 @@ def why_suspect(backup: Backup, checked: FullCheck | None = None) -> str:
     past = [one for one in checked.problems if one in DAMAGE] if checked else []
     if found or not past or checked is None:
         return found[0] if found else ""
-    return f"a full check on {checked.time[:16]}Z found that messages are missing or damaged"
+    return f"a full verification at {checked.time[:16]}Z found missing or damaged messages"
 
 
 # ------------------------------------------------------------
@@ -223,8 +223,8 @@ class DrillRecord:
     @property
     def damage(self) -> str:
         """The damage that the drill found; empty if it passed, or failed for another reason such as a full disk."""
-        found = {"invalid": "found it damaged", "different": "restored something different from what was backed up"}
-        return f"a drill on {self.time[:16]}Z {found[self.status]}" if self.status in found else ""
+        found = {"invalid": "found the backup damaged", "different": "restored a stream that differs from the backup"}
+        return f"a restore drill at {self.time[:16]}Z {found[self.status]}" if self.status in found else ""
 
 
 def last_drill(backup: Backup) -> DrillRecord | None:
@@ -243,7 +243,7 @@ def known_damage(backup: Backup) -> str:
 def save_drill(backup: Backup, drilled: DrillRecord) -> Note | None:
     """Save a drill. Returns a warning if that fails."""
     wrong = write_note(backup, DRILLED, vars(drilled), damage=bool(drilled.damage))
-    text = f"{backup.path}: the result of the drill could not be saved beside the backup: {wrong}."
+    text = f"{backup.path}: cannot save the drill result next to the backup: {wrong}."
     return Note("check_not_saved", text, cause="drill", stream=backup.stream) if wrong else None
 
 

@@ -53,7 +53,7 @@ def describe_set(one: BackupSet, first: bool) -> Json:
         "newest": first,
         **with_both_names({"finished_at": one.finished_at}),
         "checked": (about.checked or about.finished_at) if about else "",
-        "trouble": one.trouble or ("" if one.whole else "the run that made it did not finish"),
+        "trouble": one.trouble or ("" if one.whole else "the backup run did not finish"),
     }
 
 

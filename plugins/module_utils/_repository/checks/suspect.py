@@ -56,28 +56,33 @@ class Suspicion:
         """What is wrong, without the stream's name."""
         named = ", ".join(self.sequences[:_NAMED])
         more = " and more" if len(self.sequences) > _NAMED else ""
-        where = f" (sequence {named}{more})" if named else ""
+        where = (
+            f" ({'sequence' if len(self.sequences) == 1 and named.isdigit() else 'sequences'} {named}{more})"
+            if named
+            else ""
+        )
         if self.kind == "missing":
             return (
-                f"{self.count} of {self.of} messages are not in the backup{where}. None was deleted and none expired"
-                " meanwhile, so the server cannot read them"
+                f"the backup is missing {self.count} of {self.of} messages{where}. Nothing was deleted or expired "
+                "during the backup, so the server cannot read that data"
             )
         if self.kind == "damaged":
-            return (
-                f"{self.count} of {self.of} messages are damaged on the server's disk: their checksums are wrong{where}"
-            )
+            return f"the checksum is wrong for {self.count} of {self.of} messages on the server's disk{where}"
         if self.kind == "lost":
-            return f"the server reports that its disk lost {self.count or 'some'} messages of this stream{where}"
+            return (
+                f"the server reports that {self.count or 'some'} of the stream's messages "
+                f"{'was' if self.count == 1 else 'were'} lost on disk{where}"
+            )
         return (
-            f"its sequences reach {named}, and servers cannot keep sequences from {UNKEEPABLE} (2^62) on. These"
-            " messages are lost when the server restarts, or in a restore"
+            f"its sequence numbers reach {named}, but servers cannot persist sequences of {UNKEEPABLE} (2^62) or "
+            "higher. A server restart or a restore loses those messages"
         )
 
     def sentence(self, stream: str) -> Note:
         """The warning about a stream."""
         what = {
             "sequences": "Publish to a new stream.",
-            "lost": "Keep the earlier backups, and compare with them.",
+            "lost": "Keep the earlier backups, and compare the stream with them.",
         }.get(self.kind, "Check the server's disk, and keep the earlier backups.")
         return Note(
             "backup_suspect",

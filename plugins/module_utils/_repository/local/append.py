@@ -69,4 +69,4 @@ def _verified(directory: str, expected: FileDigest) -> t.Iterator[bytes]:
         yield piece
     # Damage must not get a new digest that fits.
     if hasher.hexdigest() != expected.sha256:
-        raise FormatError("tail_invalid", "it was changed after it was written", expected.name)
+        raise FormatError("tail_invalid", "it was modified after it was written", expected.name)

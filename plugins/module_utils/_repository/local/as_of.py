@@ -90,7 +90,9 @@ def backups_at(
         taken = found.get(name, chosen)
         member = taken.streams.get(name) if taken and taken.name < damaged.name else None
         if member is not None and member.digest != damaged.streams[name].digest:
-            carried[name] = dataclasses.replace(member, reason=f"its manifest in the set {damaged.name} cannot be read")
+            carried[name] = dataclasses.replace(
+                member, reason=f"its manifest in backup set {damaged.name} cannot be read"
+            )
     if chosen:
         fetch(chosen, successors.keys() - found.keys())
     for name, successor in successors.items():
@@ -117,10 +119,10 @@ def _has_gap(one: BackupSet, stream: str, successor: Manifest, moment: datetime.
 
 def older_backup(subject: str, stream: str, member: Member) -> Note:
     """The warning for a backup that is older than the user has asked for. `subject`: names the stream or bucket."""
-    cause, why = "later_backups_failed", f"older than the set, because later backups failed: {member.reason}"
+    cause, why = "later_backups_failed", f"and was carried over because later backups failed: {member.reason}"
     if member.status == _CHAIN_ENDED:
-        cause, why = _CHAIN_ENDED, "when its incremental backups ended. Later messages are in the next full backup."
-    text = f"{subject}: its backup is from {member.current_at or 'an earlier set'}, {why}"
+        cause, why = _CHAIN_ENDED, "when its backup chain ended. Later messages are in the next full backup."
+    text = f"{subject}: its backup is from {member.current_at or 'an earlier backup set'}, {why}"
     return Note("older_backup", text, cause=cause, stream=stream)
 
 

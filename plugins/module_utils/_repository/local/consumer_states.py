@@ -260,12 +260,18 @@ class _Candidate:
             pair = consumer.state["delivered"]
             likely = self.most is not None or self.limit == 1 or pair["consumer_seq"] > pair["stream_seq"]
             some = listing(as_ranges(self.possible), 5)
-            doubt = "the backup does not say whether it gave up messages that another consumer still needs"
+            doubt = (
+                "the backup does not record whether it reached max_deliver on messages that another consumer "
+                "still needs"
+            )
             if likely and len(marked) + len(self.possible) <= _MOST_MARKED:
                 marked += self.possible
-                doubt += f" ({some}). They are kept as given up, and stay until somebody deletes them"
+                doubt += f" ({some}). They are treated as having reached max_deliver, and remain until you delete them"
             else:
-                doubt += f" (from {self.possible[0]} on). If it did, they go when that consumer acknowledges them"
+                doubt += (
+                    f" (from sequence {self.possible[0]}). If it did, they are removed when the other consumer "
+                    "acknowledges them"
+                )
         if marked:
             marks = {str(sequence): max(self.limit, 1) for sequence in sorted(marked)}
             state = {**consumer.state, "redelivered": {**marks, **(consumer.state.get("redelivered") or {})}}

@@ -23,7 +23,7 @@ from .directory import os_errors
 from .set_file import SetFile, load
 from .sets import LATEST, BackupSet, Unread, parse_moment
 
-REASON = "the directory is empty, because the nats command line does not back up memory streams"
+REASON = "the directory is empty, because the nats CLI does not back up memory streams"
 
 
 def move_latest_aside(path: str, *, check: bool) -> list[Note]:
@@ -41,8 +41,8 @@ def move_latest_aside(path: str, *, check: bool) -> list[Note]:
     done = "would be moved" if check else "was moved"
     text = Note(
         "repository_damaged",
-        f"{directory} is a directory, not a link to a set: the repository was copied with links followed. It {done} to"
-        f" {os.path.join(path, aside)}. Check the sets, then remove that directory.",
+        f"{directory} is a directory instead of a symbolic link, because links were followed when the repository was "
+        f"copied. It {done} to {os.path.join(path, aside)}. Verify the backup sets, then remove that directory.",
         cause="latest_copied",
     )
     return [text]
@@ -71,15 +71,17 @@ def loss_warnings(sets: t.Iterable[BackupSet]) -> list[Note]:
         if one.unreadable:
             warnings.append(
                 Note(
-                    "repository_damaged", f"{one.unreadable} Until then, this set is not used.", cause="set_unreadable"
+                    "repository_damaged",
+                    f"{one.unreadable} This backup set is skipped until it is readable.",
+                    cause="set_unreadable",
                 )
             )
         elif one.gone:
             warnings.append(
                 Note(
                     "repository_damaged",
-                    f"The set {one.path} cannot be used: its directory is missing. jetstream_backup_prune removes the"
-                    " rest.",
+                    f"Backup set {one.path} is unusable: its directory is missing. Run jetstream_backup_prune to "
+                    "remove what remains of it.",
                     cause="set_missing",
                 )
             )
@@ -87,7 +89,7 @@ def loss_warnings(sets: t.Iterable[BackupSet]) -> list[Note]:
             for stream in lost_streams(one):
                 lost.setdefault(stream, []).append(one.path)
     for stream, paths in lost.items():
-        text = f"stream {stream}: its backup is missing in {listing(paths, 3)}. Find out who removed it."
+        text = f"stream {stream}: its backup is missing from {listing(paths, 3)}. Find out what removed it."
         warnings.append(Note("repository_damaged", text, cause="backup_missing", stream=stream))
     return warnings
 
@@ -97,8 +99,8 @@ def skipped_sets(sets: t.Iterable[BackupSet], used: BackupSet, before: str = "")
     return [
         Note(
             "repository_damaged",
-            f"The newer set {one.path} cannot be used ({one.trouble.rstrip('.') or 'its file is missing'}), so this run"
-            f" uses {used.name}. Newer messages may be missing.",
+            f"The newer backup set {one.path} is unusable ({one.trouble.rstrip('.') or 'its set file is missing'}), "
+            f"so this run uses {used.name}. Newer messages may be missing.",
             cause="newer_set_unusable",
         )
         for one in sets

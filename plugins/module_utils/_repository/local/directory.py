@@ -70,11 +70,11 @@ def has_increments(path: str) -> bool:
 def normal_path(path: str) -> str:
     """The absolute path without a trailing slash. Symbolic links are not resolved. Raises PathError."""
     if not path.strip() or "\0" in path:
-        raise PathError(f"path {path!r} is empty or has a NUL character. Give the directory of the backup.")
+        raise PathError(f"path {path!r} is empty or contains a NUL character. Specify the backup directory.")
     if is_address(path):
         raise PathError(
-            f"path {path} is the address of an object store. Give a directory. To bring backups into one, use"
-            " jetstream_backup_fetch."
+            f"path {path} is an object store URL, but a local directory is required. To download backups, use "
+            "jetstream_backup_fetch."
         )
     return os.path.abspath(path)
 
@@ -87,13 +87,13 @@ def check_directory_path(path: str) -> None:
         raise _not_writable(path, why(exc)) from exc
     if is_link(path):
         raise PathError(
-            f"path {path} is a symbolic link to {os.readlink(path)}. Give the real directory.",
+            f"path {path} is a symbolic link to {os.readlink(path)}. Specify the target directory.",
             error="path_symlink",
         )
     if folder == os.path.abspath(path) and not is_dir(path):
-        raise PathError(f"path {path} is a file. Give a directory, or remove the file.", error="path_not_directory")
+        raise PathError(f"path {path} is a file. Specify a directory, or remove the file.", error="path_not_directory")
     if len(os.fsencode(os.path.basename(path))) > _LONGEST:
-        raise PathError(f"path {path}: its last part is longer than {_LONGEST} bytes. Give a shorter one.")
+        raise PathError(f"path {path}: the last component is longer than {_LONGEST} bytes. Use a shorter name.")
     if not is_dir(folder):
         raise PathError(
             f"path {path} cannot be created: {folder} is a file. Choose another path.", error="path_not_directory"
@@ -129,15 +129,15 @@ def path_error(path: str, exc: OSError) -> PathError:
     text = why(exc)
     if exc.errno in (errno.ENOSPC, errno.EDQUOT, errno.EFBIG):
         return PathError(
-            f"There is no room for the backup {path}: {text}. Earlier backups are untouched. Free space, or choose"
-            " another path.",
+            f"Not enough free space for backup {path}: {text}. Earlier backups are unchanged. Free up space, or "
+            "choose another path.",
             error="no_space",
         )
     refused = exc.errno in (errno.EPERM, errno.EACCES, errno.EROFS, errno.ENOENT)
     word = "path_symlink" if exc.errno == errno.ELOOP else "path_not_writable" if refused else "path_invalid"
     remedy = exc.remedy if isinstance(exc, FileError) else "Check the directory and its permissions"
     at = f" ({shown(exc.filename)})" if exc.filename and str(exc.filename) != path else ""
-    return PathError(f"path {path} cannot be written to: {text}{at}. {remedy}.", error=word)
+    return PathError(f"Cannot write to path {path}: {text}{at}. {remedy}.", error=word)
 
 
 class Staging:

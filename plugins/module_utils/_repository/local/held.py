@@ -135,14 +135,14 @@ class Record:
         """Why a record belongs to another account or cluster; empty if it does not. Unknown names count as the same."""
         if entry.account and self._account and entry.account != self._account:
             return (
-                f"it is held in the account {entry.account}, but these credentials belong to {self._account}. Use"
-                f" credentials of {entry.account}"
+                f"it is on hold in account {entry.account}, but these credentials belong to {self._account}. Use "
+                f"credentials for {entry.account}"
             )
         if entry.cluster in ("", self._cluster):
             return ""
         return (
-            f"it is held in the cluster {entry.cluster}, but this is {self._cluster or 'another cluster'}. Connect to"
-            f" {entry.cluster}"
+            f"it is on hold in cluster {entry.cluster}, but this is {self._cluster or 'another cluster'}. Connect "
+            f"to {entry.cluster}"
         )
 
     def backup(self, entry: Entry) -> tuple[str, Manifest | None, str]:
@@ -156,7 +156,7 @@ class Record:
         if manifest is None:
             return directory, None, f"its backup {path} is missing"
         if manifest.digest != entry.digest:
-            return directory, None, f"its backup {path} was replaced after the stream was held"
+            return directory, None, f"its backup {path} was replaced after the stream was put on hold"
         return directory, manifest, ""
 
 
@@ -181,11 +181,11 @@ def _read_all(records: Records) -> list[Entry]:
         why = (
             files.unreadable(exc)
             if isinstance(exc, (PermissionError, files.UnreadableError))
-            else f"cannot be read: {exc}. Repair the file. Or check that every stream of the backup exists and has its"
-            " subjects, then remove the file."
+            else f"cannot be read: {exc}. Repair the file, or remove it after confirming that every stream in the "
+            "backup exists and has its subjects."
         )
         path = getattr(exc, "filename", None) or path
-        raise InvalidBackupError(f"{path} records which streams are held, and {why}", error="held_unreadable") from exc
+        raise InvalidBackupError(f"{path}, which records the streams on hold, {why}", error="held_unreadable") from exc
     return found
 
 

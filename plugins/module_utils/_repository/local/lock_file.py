@@ -54,8 +54,8 @@ class LockFile:
                     time.sleep(0.05)
                     continue
                 raise LockedError(
-                    f"Another run is working on {self._path} ({owner or 'just started'}). Wait for it to end, or give"
-                    " each run its own path."
+                    f"Another run has locked {self._path} ({owner or 'just started'}). Wait for it to finish, or use "
+                    "a separate path for each run."
                 ) from None
             try:
                 if self._is_there(lock):

@@ -95,12 +95,11 @@ def merge(wanted: Wanted, target: str, stop: Stop | None = None, moved: Moved = 
             done = rewrite(snapshot, chosen, "move", None, 0, stop, v1)
     except FormatError as exc:
         raise InvalidBackupError(
-            f"The backup {wanted.source} cannot be merged: {exc.error} ({exc.place}): {exc.message}. Use another"
-            " backup."
+            f"Cannot consolidate backup {wanted.source}: {exc.error} ({exc.place}): {exc.message}. Use another backup."
         ) from exc
     if stop is not None and stop():
         # What was written is only a part, and nothing in it shows that.
-        raise BackupError(f"Interrupted while {wanted.source} was merged.", error="interrupted")
+        raise BackupError(f"Interrupted while consolidating {wanted.source}.", error="interrupted")
     known = moment is not None and moment["exact"]
     state = (snapshot.state if known else done.state).replace(consumer_count=len(done.consumers))
     form = "V1" if v1 else "V2"
@@ -155,7 +154,7 @@ def _open(backup: Backup, until_ns: int | None, stop: Stop | None) -> tuple[Snap
         return chain, lies_between(chain, backup.manifest)
     snapshot = open_snapshot(backup.data, stop, backup.known_bytes)
     if not snapshot.knows_deleted:
-        raise FormatError("state_unreadable", "the archive has no index", backup.data)
+        raise FormatError("state_unreadable", "the snapshot has no index", backup.data)
     return snapshot, None
 
 

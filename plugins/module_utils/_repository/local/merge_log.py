@@ -143,7 +143,8 @@ def parse(content: bytes, path: str) -> list[MergeRecord]:
         ]
     except ValueError as exc:
         raise InvalidBackupError(
-            f"The merge log {path} is damaged: {exc}. Delete it. A repeated merge can then return finished jobs again."
+            f"Merge log {path} is damaged: {exc}. Delete it. Without the log, repeating a merge can redeliver "
+            "acknowledged messages."
         ) from None
 
 

@@ -71,7 +71,7 @@ def link_verified(source: str, target: str, stream: str) -> str:
     """Check a backup, then `link_stream`; returns what is wrong with the backup, or an empty text."""
     backup = inspect(source, "digest")
     if not backup.valid or backup.stream != stream:
-        return backup.problems[0].message if backup.problems else f"it is a backup of the stream {backup.stream}"
+        return backup.problems[0].message if backup.problems else f"it is a backup of stream {backup.stream}"
     link_stream(source, target)
     return ""
 

@@ -66,7 +66,7 @@ async def require_digest(backup: Backup) -> None:
         with open_data(backup) as descriptor:
             _RunningDigest(backup, descriptor).finish(stop)
 
-    with meter.waiting(f"Checking the backup {backup.path}"):
+    with meter.waiting(f"Verifying backup {backup.path}"):
         await in_thread(check)
 
 
@@ -165,6 +165,6 @@ def _edits(backup: Backup, descriptor: int, wanted: dict[str, int], most: int) -
 
 def _exchanged(backup: Backup) -> InvalidBackupError:
     return InvalidBackupError(
-        f"The backup {backup.path} was replaced by a new one after it was checked. Wait until no backup writes to this"
-        " directory, then run again."
+        f"Backup {backup.path} was replaced after it was verified. Wait until no backup is writing to this directory, "
+        "then run again."
     )

@@ -68,8 +68,8 @@ class DirectoryBackups(PreviousBackups):
         foreign = foreign_entries(path)
         if foreign:
             raise PathError(
-                f"path {path} holds files that are not part of a backup: {', '.join(foreign[:3])}. Nothing was"
-                " overwritten. Give an empty directory, or one with an earlier backup of this stream.",
+                f"path {path} contains files that are not part of a backup: {', '.join(foreign[:3])}. Nothing was "
+                "overwritten. Specify an empty directory, or one with an earlier backup of this stream.",
                 error="path_not_backup",
             )
         # A failing disk must not prevent all further backups.
@@ -82,12 +82,11 @@ class DirectoryBackups(PreviousBackups):
             if write:
                 save_check(backup)
         if backup.stream != stream and not (force and not backup.stream):
-            held = (
-                f"a backup of the stream {backup.stream}" if backup.stream else "a damaged backup of an unknown stream"
-            )
+            held = f"a backup of stream {backup.stream}" if backup.stream else "a damaged backup of an unknown stream"
             raise PathError(
-                f"path {path} holds {held}, not of {stream}. Nothing was overwritten. Give each stream its own"
-                " directory" + ("." if backup.stream else ", remove the damaged backup, or set force."),
+                f"Cannot back up stream {stream}: path {path} contains {held}. Nothing was overwritten. Use a "
+                "separate directory for each stream"
+                + ("." if backup.stream else ", remove the damaged backup, or set force."),
                 error="path_other_stream",
             )
         return backup

@@ -45,7 +45,7 @@ class DirectoryRetention(Retention):
 
     def remove(self, sets: t.Sequence[BackupSet]) -> None:
         for number, one in enumerate(sets, 1):
-            meter.wait(f"Removing set {one.name}, {number} of {len(sets)}")
+            meter.wait(f"Removing backup set {one.name} ({number} of {len(sets)})")
             if one.gone:
                 os.unlink(set_path(one.path))
             else:
@@ -72,7 +72,7 @@ def facts_of(sets: t.Sequence[BackupSet], *, damage: bool = True) -> Facts:
         verified=verified,
         drilled=drilled,
         needed=lambda asked: needed_by_streams(finished, asked, suspect),
-        locked=lambda one: "another run reads it now" if is_held(one.path) else "",
+        locked=lambda one: "in use by another run" if is_held(one.path) else "",
     )
 
 

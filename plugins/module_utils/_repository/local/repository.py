@@ -74,7 +74,9 @@ class DirectoryRepository(Repository):
         with os_errors(self.path):
             make_directories(above)
         with os_errors(self.path), directory(above) as parent:
-            lock = LockFile(f"the archive of {self.path}", f".{name}.natsops-archive", parent, like=status(self.path))
+            lock = LockFile(
+                f"the continuous backup in {self.path}", f".{name}.natsops-archive", parent, like=status(self.path)
+            )
             while True:
                 try:
                     lock.take()

@@ -10,6 +10,7 @@ import dataclasses
 import datetime
 import typing as t
 
+from ..._base.text import count
 from ..._base.values import period
 from .sets import BackupSet, parse_moment
 
@@ -60,13 +61,18 @@ def kept_by(sets: t.Sequence[BackupSet], keep: Keep, now: datetime.datetime) -> 
         return found
     if keep.last:
         for one, _moment in dated[-keep.last :]:
-            found[one.name].append(f"one of the last {keep.last}")
+            found[one.name].append(f"last {count(keep.last, 'set')}")
     # A set from the future, made while a clock was wrong, must not make the others look old.
     newest = min(max(moment for _one, moment in dated), now)
     limits = []
     if keep.days is not None:
         # More days than a calendar has keep everything.
-        limits.append((newest - datetime.timedelta(days=min(keep.days, newest.toordinal() - 2)), f"{keep.days:g} days"))
+        limits.append(
+            (
+                newest - datetime.timedelta(days=min(keep.days, newest.toordinal() - 2)),
+                f"{keep.days:g} {'day' if keep.days == 1 else 'days'}",
+            )
+        )
     if keep.within is not None:
         limits.append((_back(newest, keep.within), keep.within))
     for limit, words in limits:

@@ -64,8 +64,8 @@ def check_root(root: str, backup: str, option: str = "safety_path") -> None:
         inside = beside
     if inside:
         raise PathError(
-            f"{option} {root} is inside the repository {inside}, where safety backups would look like ordinary"
-            " backups. Give a directory outside of all repositories.",
+            f"{option} {root} is inside repository {inside}, where safety backups would be mistaken for regular "
+            "backups. Specify a directory outside any repository.",
             error="path_invalid",
         )
 
@@ -230,12 +230,12 @@ def not_replaced(stream: str, exc: Exception, *, merges: bool = False) -> Backup
     """The error if the safety backup cannot be made, so the stream is not replaced or merged."""
     message = getattr(exc, "message", str(exc))
     without = (
-        " With safety_backup: false, the stream is replaced without a backup: if the restore then fails, its messages"
-        " are lost."
+        " With safety_backup: false, the stream is replaced without a backup, and its messages are lost if the "
+        "restore fails."
     )
     return BackupError(
-        f"stream {stream} is not {'merged' if merges else 'replaced'}, because its safety backup failed: {message} The"
-        f" stream is untouched. Correct that, then run again.{'' if merges else without}",
+        f"stream {stream} was not {'merged' if merges else 'replaced'}, because its safety backup failed: {message} "
+        f"The stream is unchanged. Fix the cause, then run again.{'' if merges else without}",
         error=getattr(exc, "error", "backup_failed"),
         err_code=getattr(exc, "err_code", None),
         values={**getattr(exc, "values", {}), "now": "old stream"},
@@ -246,7 +246,7 @@ def check_room(place: SafetyDirectory, need: int) -> None:
     """Refuse if the disk has less than `need` free bytes. Raises PathError."""
     lacking = lacking_room(place.directory, need)
     if lacking:
-        raise PathError(f"{lacking} Free space, or set safety_path.", error="no_space")
+        raise PathError(f"{lacking} Free up space, or set safety_path.", error="no_space")
 
 
 def restore_command(
@@ -271,8 +271,8 @@ def restore_command(
         login = {name: value for name, value in (opens["store"] or {}).items() if value}
         public = {name: login[name] for name in _PUBLIC if name in login}
         args.update({name: one for name, one in (("store", public), ("identity_file", opens["identity_file"])) if one})
-        secrets += ["the login of the store"] if login != public else []
+        secrets += ["the object store credentials"] if login != public else []
         secrets += ["identity_command"] if opens["identity_command"] else []
     text = json.dumps(args).replace("'", "'\\''")
-    secret = f" (and {', and '.join(secrets)})" if secrets else ""
+    secret = f" (add {', and '.join(secrets)})" if secrets else ""
     return f"ansible localhost -m natsops.jetstream.jetstream_stream_restore -a '{text}'{secret}"

@@ -46,7 +46,8 @@ class Member:
     @property
     def refused(self) -> bool:
         """Whether the backup refused an empty stream that has messages elsewhere. Files have only the words for it."""
-        return "not backed up" in self.reason
+        # The first phrase is in the set files of earlier releases.
+        return "not backed up" in self.reason or "last backup was kept" in self.reason
 
 
 @dataclasses.dataclass(frozen=True)
@@ -149,8 +150,8 @@ def parse(content: bytes, file_path: str) -> SetFile:
         return SetFile(body["account"], body["finished_at"], body["complete"], members, *more, consistent, merging)
     except ValueError as exc:
         raise InvalidBackupError(
-            f"{file_path} is damaged: {exc}. Use another backup. Or restore its streams one by one, or remove this"
-            " file to restore every directory.",
+            f"{file_path} is damaged: {exc}. Use another backup, restore the streams individually, or remove this "
+            "file to restore every stream directory.",
             error="manifest_invalid",
         ) from None
 
@@ -163,7 +164,7 @@ def _require_places(members: t.Mapping[str, Member]) -> None:
     for name, member in members.items():
         wrong = wrong_in_name(name, ours=True)
         if wrong and (member.status not in ("failed", "skipped") or member.digest):
-            raise ValueError(f"it lists the stream {shown(name)!r}, whose name {wrong}")
+            raise ValueError(f"it lists stream {shown(name)!r}, whose name {wrong}")
 
 
 def update(

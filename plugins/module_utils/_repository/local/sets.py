@@ -129,7 +129,7 @@ def listed_sets(path: str) -> list[BackupSet]:
     for name in sorted(filter(is_set_name, names), reverse=True):
         directory = os.path.join(path, name)
         if name not in there:
-            found.append(BackupSet(name, directory, trouble="its directory is gone", gone=True))
+            found.append(BackupSet(name, directory, trouble="its directory is missing", gone=True))
             continue
         if not is_dir(directory, follow=False):
             continue
@@ -212,12 +212,12 @@ def _choose(sets: t.Sequence[BackupSet], path: str, wanted: str, before: str) ->
     there = ", ".join(f"{one.name} (finished {one.finished_at})" for one in whole[-10:]) or "none"
     there = f"... {there}" if len(whole) > 10 else there
     if not whole:
-        half = f" {count(len(sets), 'set')} {is_or_are(len(sets))} not finished." if sets else ""
-        raise PathError(f"There is no finished set in {path}.{half} Make a backup first.", error="set_not_found")
+        half = f" {count(len(sets), 'set')} {is_or_are(len(sets))} unfinished." if sets else ""
+        raise PathError(f"{path} contains no finished backup set.{half} Run a backup first.", error="set_not_found")
     if before:
         if not fitting:
             raise PathError(
-                f"No set in {path} was finished before {before}. Choose one of these: {there}.", error="set_not_found"
+                f"No backup set in {path} finished before {before}. Available sets: {there}.", error="set_not_found"
             )
         return fitting[-1]
     if wanted == LATEST:
@@ -227,17 +227,17 @@ def _choose(sets: t.Sequence[BackupSet], path: str, wanted: str, before: str) ->
             return one
         if one.name == wanted:
             raise PathError(
-                f"The set {one.path} is not finished: {one.trouble or 'its file is missing'}. Choose one of these:"
-                f" {there}.",
+                f"Backup set {one.path} is unfinished: {one.trouble.rstrip('.') or 'its set file is missing'}. "
+                f"Available sets: {there}.",
                 error="set_not_found",
             )
-    raise PathError(f"There is no set {wanted!r} in {path}. Choose one of these: {there}.", error="set_not_found")
+    raise PathError(f"Backup set {wanted!r} does not exist in {path}. Available sets: {there}.", error="set_not_found")
 
 
 def in_ns(text: str) -> int:
     """A moment, stored or typed, in nanoseconds since 1970. Raises PathError."""
     try:
-        return values.moment(text, "moment")
+        return values.moment(text, "point in time")
     except InputError as exc:
         raise PathError(str(exc), error="invalid_options") from None
 
@@ -270,8 +270,8 @@ def check_repository(path: str) -> None:
             and looks_like_backup(entry.path)
         ):
             raise PathError(
-                f"path {path} is a backup without sets: it has the backup of the stream {entry.name}. Give the"
-                " account's sets their own directory.",
+                f"path {path} contains a backup of stream {entry.name} that is not part of a backup set. Use a "
+                "separate directory for the account's sets.",
                 error="path_not_backup",
             )
 

@@ -23,8 +23,9 @@ def directory_of(directory: str, name: str, *, ours: bool = False) -> str:
         return child(directory, name, ours=ours)
     except NameRefusedError as exc:
         raise PathError(
-            f"stream {name!r} cannot have a directory in {directory}: its name {wrong_in_name(name, ours=ours)}. Back"
-            " it up with jetstream_stream_backup into a directory that you name, or exclude it.",
+            f"Cannot create a directory for stream {name!r} in {directory}: its name "
+            f"{wrong_in_name(name, ours=ours)}. Back it up to a directory of your choice with "
+            "jetstream_stream_backup, or exclude it.",
             error="name_refused",
         ) from exc
 
@@ -60,9 +61,9 @@ def colliding_names(directory: str, names: t.Iterable[str], stage: str) -> dict[
             name,
             "",
             PathError(
-                f"stream {name}: the file system of {directory} cannot tell its directory from that of the stream"
-                f" {other}. Back it up with jetstream_stream_backup into another directory, or choose another file"
-                " system.",
+                f"stream {name}: its directory name collides with that of stream {other} on the file system of "
+                f"{directory}. Back it up to another directory with jetstream_stream_backup, or use another file "
+                "system.",
                 error="name_refused",
             ),
         )
@@ -72,11 +73,9 @@ def colliding_names(directory: str, names: t.Iterable[str], stage: str) -> dict[
 
 def unreachable_streams(listing: Listing[StreamInfo]) -> dict[str, BackupError]:
     """Errors for the streams that the server lists but cannot describe."""
-    reasons = dict.fromkeys(listing.missing, "none of its servers answers")
+    reasons = dict.fromkeys(listing.missing, "none of its servers responds")
     reasons.update({name: f"offline: {reason}" for name, reason in listing.offline.items()})
     return {
-        name: BackupError(
-            f"stream {name}: {reason}. Start its servers again, then run again.", error="stream_unreachable"
-        )
+        name: BackupError(f"stream {name}: {reason}. Start its servers, then run again.", error="stream_unreachable")
         for name, reason in reasons.items()
     }

@@ -104,13 +104,13 @@ def loss_notes(vanished: t.Mapping[str, Vanished]) -> list[Note]:
         sets = listing(sorted({one.set, *one.others}), 5)
         if one.exists:
             text = (
-                f"stream {name} went back. The lost messages are in {sets}. That is kept until you restore them, or"
-                " confirm the loss with given_up."
+                f"stream {name} was rolled back or recreated. The lost messages are kept in {sets} until you "
+                "restore them or accept the loss with given_up."
             )
         else:
             text = (
-                f"stream {name} no longer exists. The last backup is in {sets}. It is kept until you confirm the loss"
-                " with given_up."
+                f"stream {name} no longer exists. Its last backup is kept in {sets} until you accept the loss with "
+                "given_up."
             )
         notes.append(Note("stream_went_back" if one.exists else "stream_deleted", text, cause="set_kept", stream=name))
     return notes
@@ -121,7 +121,8 @@ def lacking(one: BackupSet, selector: Selector) -> list[Note]:
     return [
         Note(
             "stream_went_back",
-            f"the set {one.name} lacks messages of {name}, which were lost before it. They are in {gone.set}.",
+            f"backup set {one.name} is missing messages that stream {name} had already lost. They are in set "
+            f"{gone.set}.",
             cause="lost_before_set",
             stream=name,
         )

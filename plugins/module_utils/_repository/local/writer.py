@@ -50,8 +50,8 @@ class DirectoryWriter(SetWriter):
         unfinished = [
             Note(
                 "repository_damaged",
-                f"The set {one.path} is not finished ({one.trouble or 'its file is missing'}). It is not used, and not"
-                " changed.",
+                f"Backup set {one.path} is unfinished ({one.trouble.rstrip('.') or 'its set file is missing'}). It is "
+                "ignored and left unchanged.",
                 cause="set_unfinished",
             )
             for one in sets

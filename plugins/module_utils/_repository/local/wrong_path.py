@@ -19,11 +19,11 @@ from .directory import looks_like_backup
 from .sets import LATEST, is_set_name, listed_sets, newest
 
 T = t.TypeVar("T")
-STREAM = "the backup of one stream"
-STREAMS = "the backup of an account"
-SETS = "the directory of an account's sets"
-REPOSITORY = "a repository of several accounts"
-ABOVE = "above a repository"
+STREAM = "a stream backup"
+STREAMS = "an account backup"
+SETS = "an account's directory of backup sets"
+REPOSITORY = "a multi-account repository"
+ABOVE = "a parent directory of a repository"
 OTHER = ""
 # How many levels to look, and how many directories on each. A path can be the root of a file system.
 _DEPTH = 3
@@ -110,34 +110,37 @@ def wrong_path_error(path: str, wanted: t.Sequence[str], what: str, *, then: str
     if not there:
         text = f"path {path} is not a directory"
         if os.path.basename(path) == LATEST and is_dir(os.path.dirname(path)):
-            text = f"path {path} does not lead to a set"
+            text = f"path {path} does not point to a backup set"
     elif found:
         text = f"path {path} is {found}, not {what}"
     else:
-        text = f"path {path} does not hold a backup"
+        text = f"path {path} does not contain a backup"
     right = candidates(path, wanted)
     if right:
-        more = f" (there are {len(right)} such directories)" if len(right) > _NAMED else ""
-        remedy = f"Give {' or '.join(right[:_NAMED])}{more}"
+        more = f" ({len(right)} directories qualify)" if len(right) > _NAMED else ""
+        remedy = f"Specify {' or '.join(right[:_NAMED])}{more}"
         if then and kind(right[0]) == SETS:
             remedy += f", {then}"
     else:
-        remedy = f"Give {what}"
+        remedy = f"Specify {what}"
     return PathError(f"{text}. {remedy}.", error="path_not_backup" if there else "path_not_found")
 
 
 def no_sets(path: str) -> PathError:
     """The error for a path in which no set can be chosen."""
     if is_dir(path) and kind(path) == REPOSITORY:
-        text = "Leave out set and before. For the runbooks, back up with the playbook backup, or with sets: true."
-        return PathError(f"path {path} has only backups without sets. {text}", error="path_not_backup")
-    return wrong_path_error(path, (SETS, REPOSITORY), "a repository, or the directory of an account's sets")
+        text = (
+            "Omit the set and before options. Runbooks require backup sets, which the backup playbook or sets: "
+            "true creates."
+        )
+        return PathError(f"path {path} contains backups, but no backup sets. {text}", error="path_not_backup")
+    return wrong_path_error(path, (SETS, REPOSITORY), "a repository or an account's directory of backup sets")
 
 
 def no_account(path: str) -> PathError:
     """The error for a path that is not the backup of an account."""
-    which = "with set (latest, or a name) or before (a moment)"
-    return wrong_path_error(path, (STREAMS, SETS), "the backup of an account", then=which)
+    which = "with the option set (latest or a set name) or before (a point in time)"
+    return wrong_path_error(path, (STREAMS, SETS), "an account backup", then=which)
 
 
 def account_path(path: str) -> str:
@@ -166,7 +169,7 @@ def account_path(path: str) -> str:
 def check_account(path: str, *, sets: bool) -> None:
     """Refuse a directory above accounts; with `sets`, also one without sets. Raises PathError."""
     if sets and not has_sets(path):
-        raise wrong_path_error(path, (SETS,), "the directory of an account's sets")
+        raise wrong_path_error(path, (SETS,), "an account's directory of backup sets")
     if not is_dir(path) or kind(path) in (REPOSITORY, ABOVE):
         raise no_account(path)
 
@@ -177,13 +180,14 @@ def check_backup_path(path: str, *, sets: bool) -> None:
     inside = is_set_name(os.path.basename(real)) and has_sets(os.path.dirname(real))
     if inside:
         raise PathError(
-            f"path {path} is a finished set, and sets never change. Give {os.path.dirname(real)}, with sets.",
+            f"path {path} is a finished backup set, which is immutable. Specify {os.path.dirname(real)} with sets: "
+            "true.",
             error="path_not_backup",
         )
     if has_sets(path):
         if not sets:
             raise PathError(
-                f"path {path} is the directory of an account's sets. Set sets, or give another directory.",
+                f"path {path} contains an account's backup sets. Use sets: true, or specify another directory.",
                 error="path_not_backup",
             )
         return
@@ -191,7 +195,7 @@ def check_backup_path(path: str, *, sets: bool) -> None:
     if found in (REPOSITORY, ABOVE):
         right = candidates(path, (SETS, STREAMS))
         raise PathError(
-            f"path {path} is {found}, not the directory of one account. Give {' or '.join(right[:_NAMED])}, or another"
-            " directory in it for a new account.",
+            f"path {path} is {found}, not an account directory. Specify {' or '.join(right[:_NAMED])}, or a new "
+            "subdirectory for a new account.",
             error="path_not_backup",
         )

@@ -194,7 +194,7 @@ class StoreReader(BackupReader):
                     if source.account == account.name and self._is_verified(path):
                         account.labels.write(f"{source.about.name}.{VERIFIED}")
             except StoreError as exc:
-                text = f"{self._store.place}/{account.name}: the results could not be saved, so later runs lack them."
+                text = f"{self._store.place}/{account.name}: cannot save the results, so later runs cannot use them."
                 cause = "drill" if self._scratch else "check"
                 self.warnings.append(Note("check_not_saved", f"{text} {exc.message}", cause=cause))
 
@@ -269,7 +269,7 @@ class _Objects:
     @contextlib.contextmanager
     def _file(self, name: str) -> t.Iterator[FileDigest]:
         if name not in self.files:
-            raise FormatError(_DIFFERS, "the set does not have the file that the manifest lists")
+            raise FormatError(_DIFFERS, "the file is listed in the manifest, but missing from the backup set")
         try:
             yield self.files[name]
         except StoreError as exc:
@@ -294,5 +294,5 @@ class _Objects:
     def read(self, name: str, kind: Kind) -> bytes:
         """The content of a small file."""
         if self.remote(name).size > (kind.most or 0):
-            raise FormatError(_DIFFERS, f"a {kind.name} has at most {kind.most} bytes, and this one has more")
+            raise FormatError(_DIFFERS, f"the file exceeds the limit of {kind.most} bytes for a {kind.name}")
         return b"".join(self.chunks(name))

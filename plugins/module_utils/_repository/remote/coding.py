@@ -66,8 +66,8 @@ def decompressed(chunks: t.Iterable[bytes], where: str, most: float = float("inf
 def damaged(where: str) -> StoreError:
     """The error for an object whose content is wrong."""
     return StoreError(
-        f"{where} is damaged. Use another set or place, or an earlier point in time. If the bucket keeps versions,"
-        " as_of can bring back the earlier content.",
+        f"{where} is damaged. Use another backup set, another repository, or an earlier point in time. In a versioned "
+        "bucket, use as_of to read the earlier content.",
         error="backup_invalid",
     )
 
@@ -75,7 +75,7 @@ def damaged(where: str) -> StoreError:
 def lacks(place: object, key: str) -> StoreError:
     """The error for an object that a set needs and the store does not have."""
     return StoreError(
-        f"{place} lacks {key}, which the set needs. Use another set, or an earlier point in time. If the bucket keeps"
-        " versions, as_of can bring it back.",
+        f"{place} is missing {key}, which the backup set requires. Use another set or an earlier point in time. In a "
+        "versioned bucket, use as_of to recover it.",
         error="backup_invalid",
     )

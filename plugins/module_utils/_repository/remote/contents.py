@@ -65,7 +65,7 @@ def too_early(store: Store, account: str, before: str) -> PathError:
     """The error for a point in time that no backup reaches back to."""
     there = ", ".join(one.name for one in set_heads(store, account, parse_moment(before))[:10]) or "none"
     return PathError(
-        f"No backup of {account} in {store.place} reaches back to {before}. Choose a later moment. The oldest sets"
-        f" are: {there}.",
+        f"{store.place} has no backup of account {account} as old as {before}. Choose a later point in time. Oldest "
+        f"backup sets: {there}.",
         error="set_not_found",
     )

@@ -64,8 +64,8 @@ def _naming_the_repair() -> t.Iterator[None]:
         if exc.error != "backup_invalid":
             raise
         raise StoreError(
-            f"{exc.message} To repair the copy, run jetstream_backup_copy with resend: true on the host that has this"
-            " set. For an older set, add sets: all.",
+            f"{exc.message} To repair the off-site copy, run jetstream_backup_copy with resend: true on the host that "
+            "has this backup set. For an older set, add sets: all.",
             error=exc.error,
         ) from None
 
@@ -121,7 +121,7 @@ def _parts_of(
             parts.append((source, dataclasses.replace(index, streams={name: index.streams[name] for name in names})))
     if selector.names and not any(index.streams for _source, index in parts):
         first = parts[0][0].about.name
-        raise PathError(f"No stream of the set {first} matches {', '.join(streams)}.", error="nothing_selected")
+        raise PathError(f"No stream in backup set {first} matches {', '.join(streams)}.", error="nothing_selected")
     return parts, selector
 
 
@@ -204,8 +204,9 @@ def _require_account(path: str, here: BackupSet | None, arriving: SetFile) -> No
     about = here.about if here else None
     if about and about.account and not (about.of(arriving.account) or about.of(arriving.account_name)):
         raise PathError(
-            f"path {path} has backups of the account {about.account_name or about.account}, and these are of"
-            f" {arriving.account_name or arriving.account}. Give each account its own directory.",
+            f"path {path} contains backups of account {about.account_name or about.account}, but the requested "
+            f"backups belong to {arriving.account_name or arriving.account}. Use a separate directory for each "
+            "account.",
             error="path_other_account",
         )
 

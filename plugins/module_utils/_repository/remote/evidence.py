@@ -133,12 +133,13 @@ def read_evidence(store: Store, account: str, needs: t.Sequence[str] = ()) -> Ev
         found = Evidence(body["verified"], body["drilled"], tuple(body["needed"]), body["pinned"])
         # One wrong digit would let a set go that is needed. Older versions write no checksum.
         if body.get("crc32") not in (None, _checksum(found)):
-            raise ValueError("its checksum is wrong")
+            raise ValueError("checksum mismatch")
     except MissingObjectError:
         return Evidence(needed=tuple(needs))
     except ValueError as exc:
         raise StoreError(
-            f"{store.place}: {_key(account)} is damaged: {exc}. The next copy or backup there writes it again.",
+            f"{store.place}: {_key(account)} is damaged: {exc}. The next copy or backup to this repository rewrites "
+            "it.",
             error="backup_invalid",
         ) from None
     return found

@@ -117,11 +117,11 @@ def parse_index(content: bytes, where: str, changes: t.Iterable[bytes] = ()) -> 
             index = Index(body["set_file"], {name: _files(files) for name, files in body["streams"].items()})
         for name, files in index.streams.items():
             if not any(file.name == MANIFEST for file in files):
-                raise ValueError(f"the stream {name} has no manifest")
+                raise ValueError(f"stream {name} has no manifest")
     except NewerBackupError:
         raise
     except (ValueError, InvalidBackupError) as exc:
-        raise StoreError(f"{where}: the index of the set is damaged: {exc}.", error="backup_invalid") from None
+        raise StoreError(f"{where}: the backup set index is damaged: {exc}.", error="backup_invalid") from None
     return index
 
 
@@ -135,7 +135,7 @@ def _replay(contents: t.Sequence[bytes], where: str) -> Index:
     inline: dict[str, bytes] = {}
     packed: dict[str, Packed] = {}
     for content in contents:
-        lines = io.BytesIO(b"".join(decompressed([content], f"{where}: the index of the set", DOCUMENT)))
+        lines = io.BytesIO(b"".join(decompressed([content], f"{where}: the backup set index", DOCUMENT)))
         first = formats.read(lines.readline(), _FIRST, formats.MOST_STORED)
         about = parse(first["set_file"].encode(), where)
         members.update(about.streams)

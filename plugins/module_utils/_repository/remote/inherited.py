@@ -84,9 +84,9 @@ class Heir:
         held = [one.name for one in inherited if one.files]
         if held and not any(member.digest for member in own.streams.values()) and not self.gives_up_all:
             raise BackupError(
-                f"The set {own.path} has no streams at all, but the set {held[0]} in {store.place} has some. Nothing"
-                " was copied. If the cluster lost the streams, restore them from there. If somebody deleted them on"
-                ' purpose, set given_up to "*".',
+                f"Backup set {own.path} is empty, but set {held[0]} in {store.place} contains streams. Nothing was "
+                "copied. If the cluster lost the streams, restore them from that set. If they were deleted on "
+                'purpose, set given_up to "*".',
                 error="account_emptied",
             )
 
@@ -114,8 +114,9 @@ class Heir:
                 raise
             if not known:
                 text = (
-                    f"The set {name} in {store.place}/{account} was not compared with the newest backups, so it is"
-                    f' kept. {exc.message} If nobody needs it, set given_up to "*" once.'
+                    f"Backup set {name} in {store.place}/{account} is kept, because it could not be compared with "
+                    f'the newest backups. {exc.message} If you no longer need it, set given_up to "*" for one '
+                    "run."
                 )
                 self.notes.append(Note("not_compared", text, cause="set_unreadable"))
                 return None

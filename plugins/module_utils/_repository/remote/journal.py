@@ -43,12 +43,12 @@ ID = r"\d{8}T\d{6}Z-[0-9a-f]{8}"
 MARKER = re.compile(rf"({ID})\.journal")
 _PARALLEL = 16
 _FENCE = b"fence\n"
-_NAME = s.matching(r"\d{8}T\d{6}Z", "a set")
+_NAME = s.matching(r"\d{8}T\d{6}Z", "a backup set name")
 _HEAD = s.record(
     {
         "place": s.one_of(FORMAT),
         "journal": s.matching(ID, "a journal"),
-        "keys": s.matching("[0-9a-f]{8}", "a digest"),
+        "keys": s.matching("[0-9a-f]{8}", "a checksum"),
         "known": s.count,
     },
     {"last": _NAME},
@@ -252,8 +252,14 @@ class Journal:
         if entry and entry.public["name"] == name:
             return entry
         if name in self.listed():
-            hint = f" To give up all its points, delete {set_key(self.account, self.first)}." if self.last else ""
-            text = damaged(f"{self.store.place}: the end of a continuous backup, {self.key(self.end)},").message
+            hint = (
+                f" To discard all of its recovery points, delete {set_key(self.account, self.first)}."
+                if self.last
+                else ""
+            )
+            text = damaged(
+                f"{self.store.place}: the last journal entry of a continuous backup, {self.key(self.end)},"
+            ).message
             raise StoreError(text + hint, error="backup_invalid")
         return None
 

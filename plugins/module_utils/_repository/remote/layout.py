@@ -56,7 +56,7 @@ _SET = s.record(
         "locked": s.flag,
         "packed": s.flag,
         "size": s.count,
-        "packs": s.listed(s.record({"folder": s.matching(packs.FOLDER, "a folder of packs"), "numbers": RANGES})),
+        "packs": s.listed(s.record({"folder": s.matching(packs.FOLDER, "a pack folder"), "numbers": RANGES})),
         "more": s.listed(_OBJECT),
         "checked": s.moment,
         **dict.fromkeys(("hosts", "names", "tags", "needs", "metadata_recipients", "merging"), s.listed(s.text)),
@@ -266,10 +266,10 @@ def parse_head(content: bytes, name: str, where: str) -> SetHead:
     beginning, more, _objects = content.partition(END_OF_HEAD)
     try:
         body = formats.document(beginning + b"}" if more else content)
-        formats.require_known(body, f"{where}: the set {name}", "place", FORMAT)
+        formats.require_known(body, f"{where}: backup set {name}", "place", FORMAT)
         s.check(body, _HEAD)
     except ValueError as exc:
-        raise StoreError(f"{where}: the set {name} cannot be read: {exc}.", error="backup_invalid") from None
+        raise StoreError(f"{where}: cannot read backup set {name}: {exc}.", error="backup_invalid") from None
     names = tuple(body.get("names") or ())
     about = (body["finished_at"], body["complete"], tuple(body["recipients"]), body["size"])
     return SetHead(name, *about, names, body.get("checked") or "")

@@ -150,7 +150,9 @@ class StoredData:
         for file in about.objects:
             if not self._fits(file, about):
                 key = layout.data_key(self.account, file.sha256, about.recipients_for(file))
-                raise StoreError(f"{self.store.place} does not list {key} as it was sent. Run again.")
+                raise StoreError(
+                    f"{self.store.place}: the object listing does not match the upload of {key}. Run again."
+                )
         self.expect(about.objects, about)
         tags = tuple(self._tag(about.name_of(file)) for file in about.objects)
         return dataclasses.replace(about, tags=tags)

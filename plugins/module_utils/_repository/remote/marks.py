@@ -70,8 +70,8 @@ class Mark:
                 break
             if time.monotonic() > deadline:
                 raise StoreError(
-                    f"{self._store.place}: its list of objects lags behind. It lacks an object that was written"
-                    f" {_LAG:.0f} s ago. Run again when the store works as it should."
+                    f"{self._store.place}: the object listing is stale, and omits an object written {_LAG:.0f} s ago. "
+                    "Run again when the object store has recovered."
                 )
             time.sleep(0.5)
         marks = {key: one for key, one in marks.items() if not key.startswith(self._run)}
@@ -79,8 +79,8 @@ class Mark:
         # A slow link can outlast a short mark. That does no harm if no other run has left a mark meanwhile.
         if expired and (self._kind != FOLLOWS or marks != self.others):
             raise StoreError(
-                f"{self._store.place}: this run stood still for so long that another one could have removed data that"
-                " it needs. Run again.",
+                f"{self._store.place}: this run stalled for so long that another run may have pruned data it needs. "
+                "Run again.",
                 error="lock_lost",
             )
         self._renewed, self.others = own.modified, marks
@@ -125,7 +125,7 @@ class Turns:
             at_work = mark.renew()
             self._yield_to_earlier_run()
             if {WRITES, REMOVES, FOLLOWS}.intersection(at_work):
-                raise LockedError(f"Another run is working on {self._where}.")
+                raise LockedError(f"Another run has locked {self._where}.")
             yield mark
 
     def _yield_to_earlier_run(self) -> None:
@@ -136,8 +136,8 @@ class Turns:
         for key, one in self._tried.items():
             if _kind_of(key) == FOLLOWS and key < self._mark.key and one != before.get(key):
                 raise FollowedError(
-                    f"Another continuous backup is writing into {self._where}. Wait for it to end, or give each run"
-                    " its own prefix."
+                    f"Another continuous backup is writing to {self._where}. Wait for it to exit, or use a separate "
+                    "prefix for each run."
                 )
 
 
@@ -146,8 +146,10 @@ def _await_interval(mark: Mark, stop: t.Callable[[], bool]) -> None:
     deadline = time.monotonic() + TURN
     while FOLLOWS in mark.renew():
         if stop() or time.monotonic() > deadline:
-            raise LockedError(f"A continuous backup has not ended its interval in {TURN / 60:g} minutes. Run again.")
-        with meter.waiting("Waiting until the continuous backup has ended its interval"):
+            raise LockedError(
+                f"A continuous backup did not finish its interval within {TURN / 60:g} minutes. Run again."
+            )
+        with meter.waiting("Waiting for the continuous backup to finish its interval"):
             time.sleep(0.5)
 
 
@@ -180,7 +182,7 @@ def using(store: Store, account: str, *, required: bool = True) -> t.Iterator[Ma
     mark: Mark | None = Mark(store, account, USES)
     try:
         while mark and REMOVES in mark.renew():
-            with meter.waiting("Waiting until another run has removed old data"):
+            with meter.waiting("Waiting for another run to finish pruning"):
                 time.sleep(1)
     except StoreError:
         if required:
@@ -201,10 +203,10 @@ def writing(store: Store, account: str, stop: t.Callable[[], bool]) -> t.Iterato
         mark.end()
         if stop() or time.monotonic() > deadline:
             raise LockedError(
-                f"Another run has been backing up into {store.place}/{account} for more than {TURN / 60:g} minutes. Run"
-                " again when it has ended."
+                f"Another run has been backing up to {store.place}/{account} for more than {TURN / 60:g} minutes. Run "
+                "again when it has finished."
             )
-        with meter.waiting("Waiting until another backup into this place has ended"):
+        with meter.waiting("Waiting for another backup to this repository to finish"):
             time.sleep(pause * (0.5 + secrets.randbelow(100) / 100))
         pause = min(pause * 1.5, 15.0)
     with _renewed(mark):

@@ -81,7 +81,7 @@ def download(source: Source, directory: str, files: t.Iterable[FileDigest], stop
     with os_errors(directory), contextlib.ExitStack() as undo:
         wanted = _lacking(directory, files)
         if lacking := lacking_room(directory, sum(one.size for one in wanted.values()), spare=SPARE):
-            raise PathError(f"{lacking} Set temp_path to a directory with more room.", error="no_space")
+            raise PathError(f"{lacking} Set temp_path to a directory with more free space.", error="no_space")
         for path, file in wanted.items():
             undo.callback(remove_path, path)
             chunks = source.chunks(file, hashed=file.name == MANIFEST)
@@ -146,7 +146,7 @@ class Outlines:
             files = {path: own for path, own in every.items() if path in new}
             for path, own in files.items():
                 stream = os.path.basename(path)
-                with store_errors(f"No stream was touched, because the selected stream {stream} cannot be restored. "):
+                with store_errors(f"No stream was changed, because the selected stream {stream} cannot be restored. "):
                     source.require(own)
             write_small_files(source, {path: small_files(own) for path, own in files.items()})
             for path, own in files.items():

@@ -29,8 +29,8 @@ def require_unused(store: Store, account: str) -> None:
         # Consoles make empty objects for folders, and file managers leave hidden files.
         if one.size and "/." not in one.key and not layout.is_own(one.key):
             raise BackupError(
-                f"{store.place} has {shown(one.key)}, which is not part of a copy. Give the copies a prefix or a"
-                " directory of their own.",
+                f"{store.place} contains {shown(one.key)}, which is not part of a backup. Use a dedicated prefix or "
+                "directory.",
                 error="store_other_content",
             )
 
@@ -66,8 +66,8 @@ def require_own(
         raise other_repository(path, store, name)
     if twin and twin is whole[-1]:
         raise BackupError(
-            f"{store.place} has another set with the name {name}, so {twin.path} cannot be copied. Copy the next set,"
-            " or use another prefix.",
+            f"Cannot copy {twin.path}: {store.place} already has a different backup set named {name}. Copy the next "
+            "set, or use another prefix.",
             error="store_other_repository",
         )
     return True
@@ -78,8 +78,8 @@ def require_mounted(path: str, store: Store) -> None:
     account, newest = os.path.basename(path), last_copy(path, str(store.place)).newest
     if store.place.scheme == "file" and newest and not any(store.list(account)):
         raise StoreError(
-            f"{store.place} had the set {newest} of {account}, and now has nothing of it. If its disk or share is not"
-            " mounted, mount it. If it is a new disk, set resend: true for one run.",
+            f"{store.place} previously held backup set {newest} of account {account}, but now has no data for that "
+            "account. Check that its disk or share is mounted. For a new disk, set resend: true for one run.",
             error="store_not_found",
         )
 
@@ -92,9 +92,9 @@ def moment_after(name: str) -> str:
 def other_repository(path: str, store: Store, name: str) -> BackupError:
     """The error for a set at the place that is not from the directory `path`."""
     return BackupError(
-        f"{store.place}/{os.path.basename(path)} has the set {name}, which is not from {path}. If another repository"
-        " copies there, give each one its own prefix. If this host replaces the one that copied there, set"
-        f" take_over: {moment_after(name)} for this place. If no host keeps its disk, give the place as the"
-        " repository.",
+        f"{store.place}/{os.path.basename(path)} contains backup set {name}, which did not come from {path}. If "
+        "several repositories share this destination, use a separate prefix for each. If this host replaces the "
+        f"previous backup host, set take_over: {moment_after(name)} for this destination. If the host has no "
+        "persistent disk, use the destination itself as the repository.",
         error="store_other_repository",
     )

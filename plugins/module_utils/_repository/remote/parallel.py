@@ -24,7 +24,7 @@ def side_by_side(work: t.Callable[[T, Counted], None], items: t.Iterable[T], par
     def counted(chunks: t.Iterable[bytes], name: str) -> t.Iterator[bytes]:
         for chunk in chunks:
             if failed:
-                raise StoreError("Another file of the set failed.")
+                raise StoreError("The transfer stopped because another file in the backup set failed.")
             meter.moved(name, len(chunk))
             yield chunk
 

@@ -47,7 +47,7 @@ class Points:
 
     def conflict(self) -> LockedError:
         """The error if one has."""
-        return LockedError(f"Another run has just written into {self.journal.store.place}/{self.journal.account}.")
+        return LockedError(f"Another run wrote to {self.journal.store.place}/{self.journal.account} at the same time.")
 
     def _with_earlier(self, about: layout.StoredSet, sent: t.Iterable[FileDigest]) -> layout.StoredSet:
         """The point with the objects of all before it: retention reads only the last one."""

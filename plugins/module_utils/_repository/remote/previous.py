@@ -57,7 +57,7 @@ class StoredBackups(PreviousBackups):
         return self.manifests[stream] if usual and stream not in self.notes else None
 
     def described(self, path: str, manifest: Manifest) -> Backup:
-        lost = () if manifest.stream in self.files else (Problem("data_missing", path, "an object is lost", ERROR),)
+        lost = () if manifest.stream in self.files else (Problem("data_missing", path, "an object is missing", ERROR),)
         notes = self.notes.get(manifest.stream, {})
         return Backup(
             path, "none", manifest.stream, manifest.config, manifest.state, manifest, problems=lost, notes=notes
@@ -73,7 +73,7 @@ class StoredBackups(PreviousBackups):
     def damage(self, path: str) -> str:
         """What is known to be wrong with a backup; empty if nothing is."""
         backup = self.inspect(path, os.path.basename(path))
-        return known_damage(backup) or why_suspect(backup, last_check(backup)) if backup else "its manifest is lost"
+        return known_damage(backup) or why_suspect(backup, last_check(backup)) if backup else "its manifest is missing"
 
     def has_increments(self, path: str) -> bool:
         manifest = self.manifests.get(os.path.basename(path))

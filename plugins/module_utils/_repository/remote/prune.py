@@ -56,7 +56,9 @@ _READERS = 8
 def require_sets(store: Store, account: str) -> None:
     """Raise StoreError if the place has no sets of an account."""
     if not layout.set_names(store, account):
-        raise StoreError(f"{store.place} has no sets of {account}. Correct the address.", error="set_not_found")
+        raise StoreError(
+            f"{store.place} has no backup sets for account {account}. Check the URL.", error="set_not_found"
+        )
 
 
 def read_sets(store: Store, account: str) -> dict[str, layout.StoredSet]:
@@ -72,7 +74,10 @@ def read_sets(store: Store, account: str) -> dict[str, layout.StoredSet]:
                 raise
             if rest := layout.truncated_journal(store, account, name):
                 return rest
-            remedy = "Copy that set again with sets: all, or delete this one object with the tools of the store."
+            remedy = (
+                "Copy that backup set again with sets: all, or delete only this object with the object store's "
+                "own tools."
+            )
             raise StoreError(f"{exc.message} {remedy}", error=exc.error) from None
 
     with ThreadPoolExecutor(_READERS) as pool:
@@ -111,7 +116,7 @@ class StoreRetention(Retention):
                 verified=lambda one: one.name in verified,
                 drilled=lambda one: one.name == known.drilled or bool(results.last_passed(DRILLED, sets[one.name])),
                 needed=lambda _asked: dict.fromkeys(
-                    map(self._holder, known.needed), "a stream may have to be restored from it"
+                    map(self._holder, known.needed), "may be needed to restore a stream"
                 ),
                 locked=self._locked,
             )

@@ -96,7 +96,7 @@ class PrivateRecords(Records):
             name = None
         if not isinstance(name, str) or _hash(name) != key:
             raise StoreError(
-                f"The record {where} ({folder}) is damaged. Restore an earlier version of the object, or delete it.",
+                f"Record {where} ({folder}) is damaged. Restore an earlier version of the object, or delete it.",
                 error="backup_invalid",
             )
         return name, content
@@ -111,11 +111,11 @@ def _unseal(stored: bytes, identities: t.Callable[[], list[t.Any]], where: str) 
     if not (line := _KEYS.match(stored)):
         return stored
     if not (keys := identities()):
-        raise StoreError(f"The record {where} is encrypted. Set identity_file.", error="wrong_key")
+        raise StoreError(f"Record {where} is encrypted. Set identity_file.", error="wrong_key")
     try:
         return b"".join(decrypted([stored[line.end() :]], keys))
     except StoreError as exc:
-        raise StoreError(f"Cannot open the record {where}. {exc.message}", error=exc.error) from None
+        raise StoreError(f"Cannot decrypt record {where}. {exc.message}", error=exc.error) from None
 
 
 def rekey_records(
@@ -136,7 +136,9 @@ def rekey_records(
                 content = _seal(_unseal(stored, lambda: identities, f"{store.place}/{key}"), recipients)
             except StoreError as exc:
                 if prefix == account:  # those of the cluster can have the keys of another account
-                    failures.append(StoreError(f"A record keeps its old keys. {exc.message}", error=exc.error))
+                    failures.append(
+                        StoreError(f"A record is still encrypted for its old keys. {exc.message}", error=exc.error)
+                    )
                 continue
             done.append(key)
             if not check:

@@ -89,7 +89,11 @@ def rekey(
             except StoreError as exc:
                 if exc.error not in CLOSED:
                     raise
-                failures.append(StoreError(f"The set {one.name} keeps its old keys. {exc.message}", error=exc.error))
+                failures.append(
+                    StoreError(
+                        f"Backup set {one.name} is still encrypted for its old keys. {exc.message}", error=exc.error
+                    )
+                )
     return Rekeyed(tuple(reversed(done)), len(sent), sum(sent.values()), next(iter(failures + unopened), None), records)
 
 
@@ -99,7 +103,9 @@ def _rekey_set(
     """Returns the sizes of what is sent. Without `mark`, nothing is."""
     store, account = source.store, source.account
     if mark and new.is_growing:
-        raise StoreError("A continuous backup still writes for them. Change its recipients first.", error="wrong_key")
+        raise StoreError(
+            "A continuous backup is still using the old keys. Change its recipients first.", error="wrong_key"
+        )
     if new.metadata_recipients or new.point:
         documents = {one.sha256 for own in source.index().streams.values() for one in own if layout.is_document(one)}
         new = dataclasses.replace(new, metadata=new.metadata | documents)
@@ -170,6 +176,8 @@ def _look(store: Store, account: str, keys: str) -> tuple[list[layout.StoredSet]
         if one.key_digest != keys:
             old.append(one)
         elif not holdings.is_whole(one) and one is sets[0]:
-            text = f"{store.place}: the set {one.name} has lost data there. Make a backup and copy it, then run again."
+            text = (
+                f"{store.place}: backup set {one.name} is missing data. Create and copy a new backup, then run again."
+            )
             failures.append(StoreError(text, error="backup_invalid"))
     return old, holdings, failures

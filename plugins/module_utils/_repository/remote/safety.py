@@ -129,7 +129,7 @@ class StoredSafety(SafetyDirectory):
 
     def check(self, backup: str, need: int) -> None:
         if self._in_past:
-            self._fall_back("as_of is read-only.")
+            self._fall_back("A repository opened with as_of is read-only.")
         if self._is_staged(self.directory):
             check_room(self, need)
         else:
@@ -190,7 +190,7 @@ class StoredSafety(SafetyDirectory):
             if name in self._saved:
                 layout.write_set(store, self.prefix, about)
             elif not store.create(set_key(self.prefix, name), layout.set_bytes(about)):
-                raise LockedError(f"Another run has just written the safety backup {path}.")
+                raise LockedError(f"Another run wrote safety backup {path} at the same time.")
         self._saved[name] = about
         self._names.add(name)
 
@@ -202,7 +202,7 @@ class StoredSafety(SafetyDirectory):
     def fetch(self, path: str) -> None:
         # What this run has saved is still here, so it can roll back during an outage of the store.
         if self._is_staged(path) and _name_of(path) not in self._saved:
-            with store_errors(f"The safety backup {path} cannot be read. "):
+            with store_errors(f"Cannot read safety backup {path}. "):
                 source, files = self._open(path)
                 download(source, path, files, never)
 
@@ -229,8 +229,8 @@ class StoredSafety(SafetyDirectory):
             super().write(self._refused(note), content)
             self._warn(
                 "safety_note",
-                f"the repository still shows an unfinished restore, which another host would resume: {refusal} Delete"
-                f" {self.address(path)}.",
+                f"the repository still records an unfinished restore, which another host would resume: {refusal} "
+                f"Delete {self.address(path)}.",
             )
         super().write(path, content)
 

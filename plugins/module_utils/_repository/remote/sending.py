@@ -54,8 +54,8 @@ class Content:
                 yield chunk
         if digest.hexdigest() != self.digest.sha256:
             raise InvalidBackupError(
-                f"{self.path} is damaged: its SHA-256 is not the one in the manifest. This set is not copied. Run a"
-                " backup again, and verify the repository.",
+                f"{self.path} is damaged: its SHA-256 checksum does not match the manifest. The backup set was not "
+                "copied. Run a new backup, and verify the repository.",
                 error="backup_invalid",
             )
 
@@ -66,11 +66,11 @@ def _readable(path: str) -> t.Iterator[None]:
     try:
         yield
     except UnreadableError as exc:
-        raise InvalidBackupError(f"{exc} This set is not copied.", error=exc.error) from None
+        raise InvalidBackupError(f"{exc} The backup set was not copied.", error=exc.error) from None
     except OSError as exc:
         raise InvalidBackupError(
-            f"{path} cannot be read: {why(exc)}. This set is not copied. Run a backup again, and verify the"
-            " repository.",
+            f"Cannot read {path}: {why(exc)}. The backup set was not copied. Run a new backup, and verify the "
+            "repository.",
             error="backup_invalid",
         ) from None
 
@@ -106,14 +106,16 @@ def stream_contents(place: str, only: t.Container[str] | None = None) -> list[Co
     """The files of a stream's backup, or `only` these, and its manifest last. Raises InvalidBackupError."""
     manifest = load_manifest(place)
     if manifest is None:
-        raise InvalidBackupError(f"{place} has no manifest. Run a backup again.", error="manifest_invalid")
+        raise InvalidBackupError(f"{place} has no manifest. Run a new backup.", error="manifest_invalid")
     found = []
     for file in (one for one in manifest.files if only is None or one.name in only):
         source = os.path.join(place, file.name)
         with _readable(source):
             size = file_size(source, DATA)
         if size != file.size:
-            raise InvalidBackupError(f"{source} does not have the size that its manifest says.", error="backup_invalid")
+            raise InvalidBackupError(
+                f"The size of {source} does not match its manifest. Run a new backup.", error="backup_invalid"
+            )
         found.append(Content(file, source))
     raw = read_bytes(os.path.join(place, MANIFEST), MANIFEST_FILE)
     return [*found, Content(FileDigest(MANIFEST, len(raw), hashlib.sha256(raw).hexdigest()), content=raw)]

@@ -44,7 +44,8 @@ def choose(store: Store, account: str, wanted: str) -> layout.StoredSet:
             return layout.read_set(store, account, name)
     there = ", ".join(names[-10:]) or "none"
     raise PathError(
-        f"There is no set {wanted!r} of {account} in {store.place}; there are: {there}.", error="set_not_found"
+        f"Backup set {wanted!r} of account {account} does not exist in {store.place}. Available sets: {there}.",
+        error="set_not_found",
     )
 
 
@@ -63,8 +64,8 @@ class Source:
         if self.about.recipients and not self.identities:
             keys = ", ".join(f"{one[:16]}..." for one in self.about.recipients)
             raise StoreError(
-                f"The set {self.about.name} is encrypted for {keys}. Set identity_file to a file with the secret key of"
-                " one of them.",
+                f"Backup set {self.about.name} is encrypted for {keys}. Set identity_file to a file with a matching "
+                "private key.",
                 error="wrong_key",
             )
 
@@ -77,8 +78,9 @@ class Source:
         """Raise StoreError unless `opens_data`. It sends no request."""
         if not self.opens_data:
             raise StoreError(
-                f"This key cannot open the messages in the set {self.about.name}: a key of metadata_recipients opens"
-                " only manifests and indexes. Set identity_file to the secret key of one of its recipients.",
+                f"This key cannot decrypt the messages in backup set {self.about.name}: metadata_recipients keys "
+                "decrypt only manifests and indexes. Set identity_file to the private key of one of the set's "
+                "recipients.",
                 error="wrong_key",
             )
 
@@ -112,8 +114,8 @@ class Source:
         """The content of a small file."""
         if file.size > DOCUMENT:
             raise StoreError(
-                f"{self.store.place}: {self.about.name} has a file of {file.size} bytes, more than such a file can"
-                " have.",
+                f"{self.store.place}: backup set {self.about.name} contains a file of {file.size} bytes, which "
+                "exceeds the limit for its type.",
                 error="backup_invalid",
             )
         return b"".join(self.chunks(file))
@@ -126,7 +128,7 @@ class Source:
         if where is None:
             name, chunks = self._key(file), self._object(self._key(file), self._size(self._key(file)))
         else:
-            name = f"{file.name} in the set {self.about.name}"
+            name = f"{file.name} in backup set {self.about.name}"
             chunks = iter([where]) if isinstance(where, bytes) else self._unpacked(where, file.size)
         digest, size = hashlib.sha256(), 0
         for chunk in chunks:

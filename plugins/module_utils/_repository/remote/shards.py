@@ -62,7 +62,7 @@ def copy_part(
     if one is None and options.check:
         return [], there, []  # a real run makes a backup first
     if one is None:
-        raise PathError(f"{path} has no finished set. Run a backup first.", error="set_not_found")
+        raise PathError(f"{path} contains no finished backup set. Run a backup first.", error="set_not_found")
     hold(one.path)
     one = _carried(one) if stale else one
     if options.locks is not None:
@@ -112,7 +112,7 @@ def _carried(one: BackupSet) -> BackupSet:
     """An old set, as a set of this run would have its streams. Without it, the other hosts would get no set either."""
     if one.about is None:
         return one
-    why = "the backup failed on the host that has this stream"
+    why = "the backup failed on the host assigned to this stream"
     members = {
         name: dataclasses.replace(member, status="carried", reason=why) if member.status == "current" else member
         for name, member in one.streams.items()
@@ -130,7 +130,7 @@ def _read_part(store: Store, account: str, host: str) -> tuple[str, layout.Store
     try:
         body = formats.read_note(store.read(key), _PART, f"{store.place}: {key}")
         if not is_set_name(body["name"]):
-            raise ValueError("its name is not that of a set")
+            raise ValueError("its backup set name is invalid")
     except MissingObjectError:
         return None
     except ValueError as exc:
@@ -176,7 +176,8 @@ def _publish(store: Store, account: str, shard: Shard, run: str, options: CopyOp
         return [host for host in shard.hosts if host not in parts]
     if len({one.key_digest for one in parts.values()}) > 1:
         raise StoreError(
-            "The hosts encrypt for different recipients. Give all the same recipients and metadata_recipients.",
+            "The shard hosts encrypt for different recipients. Use the same recipients and metadata_recipients on "
+            "every host.",
             error="invalid_options",
         )
     first, *others = (parts[host] for host in shard.hosts)

@@ -258,8 +258,8 @@ def _require_place(path: str, store: Store, local: t.Sequence[BackupSet], there:
 def _not_here(store: Store, path: str, name: str) -> InvalidBackupError:
     """The error for a copy that has lost data, and cannot be made whole."""
     return InvalidBackupError(
-        f"{store.place}: the set {name} has lost data there, and {path} does not have all of it. Make a new backup and"
-        " copy it. If the bucket keeps versions, as_of of jetstream_backup_fetch can help.",
+        f"{store.place}: backup set {name} is missing data, and cannot be fully repaired from {path}. Create and copy "
+        "a new backup. In a versioned bucket, jetstream_backup_fetch with as_of may recover the data.",
         error="backup_invalid",
     )
 
@@ -279,7 +279,7 @@ def require_other_account(store: Store, streams: t.Iterable[tuple[str, str]]) ->
     for name, created in streams:
         if created and store.has_stream(name, created):
             raise StoreError(
-                f"{store.place} is in the account that is backed up (it has the stream {name}), and would be lost"
-                " together with it. Use a bucket in another cluster.",
+                f"{store.place} is in the account being backed up (which has stream {name}), and would be lost with "
+                "it. Use a bucket in another cluster.",
                 error="invalid_options",
             )

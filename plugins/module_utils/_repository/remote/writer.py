@@ -98,8 +98,9 @@ class StoreWriter(SetWriter):
         recipients_of(copies.recipients)
         if copies.recipients and not self._heir.gives_up_all and not self._heir.identities(copies.recipients):
             raise StoreError(
-                f"The sets in {store.place} are encrypted, and without a key no run could see what has changed or is"
-                ' gone. Set identity_file. Or set given_up to "*": then each run transfers and trusts all it finds.',
+                f"The backup sets in {store.place} are encrypted, so detecting changed or lost streams requires a "
+                'private key. Set identity_file. Alternatively, set given_up to "*" to transfer everything on each '
+                "run, without loss detection.",
                 error="invalid_options",
             )
         store.require_lasting()
@@ -149,8 +150,8 @@ class StoreWriter(SetWriter):
                 about = layout.read_set(self._store, self._account, name)
                 if about.recipients and not self._copies.recipients:
                     raise StoreError(
-                        f"The set {name} in {self._store.place} is encrypted, and the next one would not be. Set"
-                        " recipients.",
+                        f"Backup set {name} in {self._store.place} is encrypted, but the next set would be "
+                        "unencrypted. Set recipients.",
                         error="invalid_options",
                     )
                 source = self._source_of(about)
@@ -162,7 +163,7 @@ class StoreWriter(SetWriter):
                 if exc.error not in ("backup_invalid", "store_object_missing"):
                     self._closed = (name, exc)
                     return None
-                text = f"The set {name} cannot be restored. {exc.message}"
+                text = f"Backup set {name} cannot be restored. {exc.message}"
                 self._notes.append(Note("repository_damaged", text, cause="set_unusable"))
         else:
             return None
@@ -213,18 +214,20 @@ class StoreWriter(SetWriter):
         if not (self._closed or at_stake) or self._heir.gives_up_all:
             return None
         name, take_over = max(self._sets), self._copies.take_over
-        remedy = f"To go on, set take_over: {moment_after(name)} for this place. That set is then kept."
+        remedy = f"To continue and keep that backup set, set take_over: {moment_after(name)} for this repository."
         refusal = BackupError(
-            f"{self._store.place}/{self._account} has the set {name}, and no stream of this account goes on from"
-            " there. If the cluster lost them, restore them. If another cluster is backed up there, give each its"
-            f" own prefix. {remedy}",
+            f"{self._store.place}/{self._account} contains backup set {name}, but no stream in this account shares "
+            "its history. If the cluster lost those streams, restore them. If several clusters use this repository, "
+            f"use a separate prefix for each. {remedy}",
             error="store_other_repository",
         )
         if self._closed:
             _closed, exc = self._closed
-            refusal = BackupError(f"The set {name} cannot be compared. {exc.message} {remedy}", error=exc.error)
+            refusal = BackupError(
+                f"Cannot compare the account with backup set {name}. {exc.message} {remedy}", error=exc.error
+            )
         taken_over = take_over and parse_moment(name) <= parse_moment(take_over)
-        where = f"the set {name} in {self._store.place}"
+        where = f"backup set {name} in {self._store.place}"
         return Claim(where, None if self._closed else manifests, None if taken_over else refusal)
 
     def _is_reusable(self, last: layout.StoredSet) -> bool:
@@ -285,7 +288,7 @@ class StoreWriter(SetWriter):
         self._batch.backups.pop(stream, None)  # a consistent backup can fail in a later round
         if stream in self.previous.for_old_keys:
             return "this run cannot encrypt it for the new recipients"
-        return "" if stream in self.previous.files else f"{self._store.place} has lost data of it"
+        return "" if stream in self.previous.files else f"some of its data is missing from {self._store.place}"
 
     def commit(self, stage: str, name: str, about: SetFile) -> None:  # noqa: ARG002 - `add` has emptied it
         self._write(name, about, new=True)
@@ -313,8 +316,8 @@ class StoreWriter(SetWriter):
                 layout.write_set(store, account, about)
             elif not store.create(set_key(account, name), layout.set_bytes(about)):
                 raise BackupError(
-                    f"{store.place}/{account} got a set {name} from a host that copies there. Give each its own"
-                    " prefix.",
+                    f"Another host copied a backup set named {name} to {store.place}/{account}. Use a separate prefix "
+                    "for each host.",
                     error="store_other_repository",
                 )
         if locks is not None:

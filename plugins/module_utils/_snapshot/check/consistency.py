@@ -90,7 +90,7 @@ def _shape(config: Any, state: Any) -> list[Problem]:
             problems.append(Problem("backup_json_invalid", f"state.{key}", f"{key} is {state[key]!r}, not a number"))
     for key in _TIMES:
         if _time(state, key) is None:
-            problems.append(Problem("backup_json_invalid", f"state.{key}", f"{key} is {state[key]!r}, not a time"))
+            problems.append(Problem("backup_json_invalid", f"state.{key}", f"{key} is {state[key]!r}, not a timestamp"))
     return problems
 
 
@@ -102,7 +102,7 @@ def _time(state: dict[str, Any], key: str) -> int | None:
 
 
 def _differs(key: str, snapshot: Any, described: Any, severity: str = ERROR) -> Problem:
-    message = f"the archive says {key} {snapshot}, backup.json {described}"
+    message = f"{key} is {snapshot} in the snapshot, but {described} in backup.json"
     return Problem("state_differs", f"state.{key}", message, severity)
 
 
@@ -135,7 +135,9 @@ def _v2_first(report: SnapshotReport) -> list[Problem]:
     start = _time(state, "first_ts")
     if first is None or not start or first["sequence"] != state.get("first_seq") or first["time_ns"] == start:
         return []
-    message = f"message {first['sequence']} is not of the time that the archive's state gives, {state.get('first_ts')}"
+    message = (
+        f"the timestamp of message {first['sequence']} does not match the snapshot state ({state.get('first_ts')})"
+    )
     return [Problem("state_differs", "first message", message, WARNING)]
 
 
@@ -173,7 +175,7 @@ def rebuilt_problems(rebuilt: dict[str, Any], config: dict[str, Any], state: dic
         return [_differs("messages", rebuilt["messages"], said)]
     if rebuilt["messages"] > said + grown:
         # A limit had deleted them, and was raised before the server wrote its index again.
-        message = f"{rebuilt['messages']} messages are in the archive, the stream had {said}"
+        message = f"the message count is {rebuilt['messages']} in the snapshot, but was {said} in the stream"
         return [Problem("v1_count_high", "state.messages", message, WARNING)]
     return []
 
@@ -182,14 +184,14 @@ def _v1_config(report: SnapshotReport, config: dict[str, Any]) -> list[Problem]:
     if report.config is None:
         return []
     if report.stream != config["name"]:
-        message = f"the data file is of the stream {report.stream!r}, backup.json of {config['name']!r}"
+        message = f"the snapshot belongs to stream {report.stream!r}, but backup.json describes {config['name']!r}"
         return [Problem("stream_differs", "config.name", message)]
     archived = report.config
     compared = sorted({*config, *_KNOWN_TO_ALL} - _VOLATILE)
     keys = [key for key in compared if _plain(archived.get(key)) != _plain(config.get(key))]
     if not keys:
         return []
-    message = f"the archive was taken under another configuration: {', '.join(keys[:_MOST_NAMES])}"
+    message = f"the snapshot was taken with different settings: {', '.join(keys[:_MOST_NAMES])}"
     return [Problem("config_differs", "config", message, WARNING)]
 
 
@@ -205,20 +207,22 @@ def _consumers(report: SnapshotReport, config: dict[str, Any], state: dict[str, 
     counted, present = state.get("consumer_count", 0), len(report.consumers)
     if present < counted:
         names = ", ".join(consumer.name for consumer in report.consumers[:_MOST_NAMES]) or "none"
-        message = f"backup.json counts {counted} consumers, the archive has {present} ({names})"
+        message = f"the consumer count is {counted} in backup.json, but {present} in the snapshot ({names})"
         # With these retentions and without consumers, a server deletes all messages during the restore.
         fatal = not present and config.get("retention") in ("interest", "workqueue")
         problems.append(Problem("consumers_missing", "state.consumer_count", message, ERROR if fatal else WARNING))
     elif present > counted and (report.format == "V1" or not counted):
         # In a cluster, a V2 snapshot can have more consumers than the leader counts. If the leader counts none, the
         # file probably belongs to another stream.
-        message = f"backup.json counts {counted} consumers, the archive has {present}"
+        message = f"the consumer count is {counted} in backup.json, but {present} in the snapshot"
         problems.append(Problem("consumers_extra", "state.consumer_count", message, WARNING))
     last = max((report.state or state).get("last_seq", 0), state.get("last_seq", 0))
     for consumer in report.consumers:
         delivered = (consumer.state or {}).get("delivered", {}).get("stream_seq", 0)
         if delivered > last:
-            message = f"the consumer {consumer.name!r} has delivered up to {delivered}, the stream ends at {last}"
+            message = (
+                f"consumer {consumer.name!r} has delivered up to sequence {delivered}, but the stream ends at {last}"
+            )
             problems.append(Problem("consumer_ahead", f"consumer {consumer.name}", message, WARNING))
     return problems
 
@@ -250,11 +254,13 @@ def _subjects(report: SnapshotReport, config: dict[str, Any]) -> list[Problem]:
             break  # This only decides about a warning.
         if filters and not any(overlaps(subject, asked) for subject in subjects for asked in filters):
             wanted = ", ".join(filters[:_MOST_NAMES])
-            message = f"the consumer {consumer.name!r} asks for {wanted}, the stream takes in none of it"
+            message = f"consumer {consumer.name!r} filters on {wanted}, which matches no stream subject"
             problems.append(Problem("consumer_filter_differs", f"consumer {consumer.name}", message, WARNING))
     known = [message["subject"] for message in (report.first_message, report.last_message) if message]
     if known and not any(overlaps(subject, stored) for subject in subjects for stored in known):
         taken_in = ", ".join(subjects[:_MOST_NAMES])
-        message = f"the messages are of {' and '.join(sorted(set(known)))}, the stream takes in {taken_in}"
+        message = (
+            f"the messages were published to {' and '.join(sorted(set(known)))}, but the stream listens on {taken_in}"
+        )
         problems.append(Problem("subject_differs", "config.subjects", message, WARNING))
     return problems

@@ -143,14 +143,14 @@ def scan_entries(data: bytes, pos: int, least: int, most: int, tally: Tally) -> 
             start = found.end()
             content += header
             if name_size > MOST_SUBJECT or content > _MOST_CONTENT:
-                raise FormatError("v2_entry_invalid", "an entry announces more than a message can hold", str(pos))
+                raise FormatError("v2_entry_invalid", "an entry exceeds the maximum message size", str(pos))
             stop = start + name_size + content
             if stop > end:
                 break
             if not least <= sequence <= most:
                 if not sequence and start - pos == 5 and stop == start and data[pos:start] == bytes(5):
                     return start, True
-                message = f"message {sequence} is where one from {least} to {most} should be"
+                message = f"found sequence {sequence}, expected {least} to {most}"
                 raise FormatError("v2_sequence", message, str(pos))
             least = sequence + 1
             if subjects is not None:
@@ -184,8 +184,8 @@ def _explain(data: bytes, pos: int) -> None:
     except IndexError:
         return
     except ValueError as error:
-        raise FormatError("v2_entry_invalid", f"an entry announces {error}", str(pos)) from None
-    raise FormatError("v2_entry_invalid", "an entry announces more than a message can hold", str(pos))
+        raise FormatError("v2_entry_invalid", f"an entry declares {error}", str(pos)) from None
+    raise FormatError("v2_entry_invalid", "an entry exceeds the maximum message size", str(pos))
 
 
 def _ignore(_place: RecordSpan) -> None:
@@ -220,19 +220,19 @@ def scan_records(
         stop = pos + length
         content = length - _RECORD_LEAST - subject_size - (4 if with_header else 0)
         if content < 0 or length > _MOST_RECORD or stop > end:
-            raise FormatError("v1_record_invalid", f"a record of {length} bytes", str(pos))
+            raise FormatError("v1_record_invalid", f"invalid record length {length}", str(pos))
         if sequence >= _TOMBSTONE:
             marks += 1 if sequence & _TOMBSTONE else 0
         elif index is not None and (sequence < first_seq or not index.holds(sequence)):
             pass
         elif sequence <= last:
             if sequence:
-                raise FormatError("v1_sequence", f"message {sequence} comes after {last}", str(pos))
+                raise FormatError("v1_sequence", f"sequence {sequence} is out of order after {last}", str(pos))
         else:
             if with_header:
                 start = pos + _RECORD.size + subject_size
                 if int.from_bytes(data[start : start + 4], "little") > content:
-                    raise FormatError("v1_record_invalid", "headers longer than their record", str(pos))
+                    raise FormatError("v1_record_invalid", "the headers are longer than their record", str(pos))
             note(RecordSpan(sequence, pos, length, subject_size, bool(with_header)))
             last = sequence
             last_at = sequence, time_ns

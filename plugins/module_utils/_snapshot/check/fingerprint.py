@@ -97,7 +97,7 @@ class Fingerprint:
             if "end" in answer:
                 return
             yield Part(**answer)
-        raise OSError("The process that read the archive is gone.")
+        raise OSError("The process reading the snapshot exited unexpectedly.")
 
     def close(self) -> None:
         """End the process, if there is one."""

@@ -41,7 +41,7 @@ _MOST_PROBLEMS = 20
 # About the part of the time that the first pass takes.
 _QUICK_SHARE = 0.2
 _MOST_PIECES = 4096
-_END = "end of the archive"
+_END = "end of the snapshot"
 _MEMORY_RECORD = 16
 _NAMED = 20
 
@@ -109,7 +109,7 @@ def _checked(
 
 def _asked(stop: Stop) -> None:
     if stop is not None and stop():
-        raise FormatError("stopped", "the check was stopped")
+        raise FormatError("stopped", "the verification was interrupted")
 
 
 class _Work:
@@ -183,7 +183,7 @@ def _v2(work: _Work, parts: QuickV2, report: SnapshotReport) -> SnapshotReport:
     order = parts.order
     first = order.first.offset if order.first else order.end
     if first is None or order.state is None:
-        raise FormatError("v2_end_missing", "the archive has no messages and no end", "decoded byte 0")
+        raise FormatError("v2_end_missing", "the snapshot has no messages and no end marker", "decoded byte 0")
     links = EntryChain(work.raw_size, first, max(order.state["first_seq"], 1), order.most)
     tasks = (
         {**task, "aligned": first if task["offset"] <= first else None, "least": links.least, "most": links.most}
@@ -224,7 +224,7 @@ def _v1(work: _Work, parts: QuickTar, report: SnapshotReport, index: StreamIndex
         links.add(result)
         expanded += result.get("expanded", 0)
         if expanded > work.most:
-            message = f"its message blocks become more than {work.most} bytes, far more than the stream has"
+            message = f"its message blocks expand to more than {work.most} bytes, far more than the stream size"
             links.problems.append(Problem(TOO_LARGE, "message blocks", message))
         if links.problems:
             break
@@ -327,7 +327,7 @@ class EntryChain:
     def _take(self, task: dict[str, Any], result: dict[str, Any], size: int) -> None:
         tally = Tally.from_json(result["tally"])
         if tally.first and tally.first[0] < self.least:
-            message = f"message {tally.first[0]} is where one from {self.least} to {self.most} should be"
+            message = f"found sequence {tally.first[0]}, expected {self.least} to {self.most}"
             self._break("v2_sequence", result["begin"], message)
             return
         self.tally.add(tally)
@@ -352,16 +352,16 @@ class EntryChain:
         try:
             name, time_ns, sequence, header, payload, start = read_numbers(data, 0)
         except IndexError:
-            self._break("v2_end_missing", begin, "the archive ends within an entry")
+            self._break("v2_end_missing", begin, "the snapshot is truncated inside an entry")
             return
         except ValueError as error:
-            self._break("v2_entry_invalid", begin, f"an entry announces {error}")
+            self._break("v2_entry_invalid", begin, f"an entry declares {error}")
             return
         if not (name or time_ns or sequence or header or payload):
             self._end(begin + start)
             return
         if not self.least <= sequence <= self.most:
-            message = f"message {sequence} is where one from {self.least} to {self.most} should be"
+            message = f"found sequence {sequence}, expected {self.least} to {self.most}"
             self._break("v2_sequence", begin, message)
             return
         content = header + payload
@@ -375,7 +375,7 @@ class EntryChain:
     def _end(self, position: int) -> None:
         self._ended = True
         if position != self._raw_size:
-            self._break("trailing_data", position, "there is data after the end marker")
+            self._break("trailing_data", position, "unexpected data after the end marker")
 
     def _break(self, problem: str, position: int, message: str) -> None:
         self._broken = True
@@ -384,7 +384,7 @@ class EntryChain:
     def finish(self) -> None:
         """Note a problem if the snapshot has no end."""
         if not self._ended and not self._broken:
-            self.problems.append(Problem("v2_end_missing", _END, "the archive ends without its end marker"))
+            self.problems.append(Problem("v2_end_missing", _END, "the snapshot has no end marker"))
 
 
 class BlockChain:
@@ -408,7 +408,7 @@ class BlockChain:
         self.bad += result["bad"]
         last = self.tally.last
         if tally.first and last and tally.first[0] <= last[0]:
-            message = f"message {tally.first[0]} comes after {last[0]}"
+            message = f"sequence {tally.first[0]} is out of order after {last[0]}"
             self.problems.append(Problem("v1_sequence", "message blocks", message))
         self.tally.add(tally)
 
@@ -451,10 +451,10 @@ def compare_v2(report: SnapshotReport, tally: Tally) -> SnapshotReport:
     state, problems, found = report.state or {}, list(report.problems), tally.messages
     said = state.get("messages", 0)
     if found < said:
-        message = f"{found} messages are in the archive, which says that it has {said}"
+        message = f"the message count is {found}, but the snapshot declares {said}"
         problems.append(Problem("v2_count_low", "state.json", message, WARNING))
     elif said and found > said:
-        message = f"{found} messages are in the archive, which says that it has {said}"
+        message = f"the message count is {found}, but the snapshot declares {said}"
         problems.append(Problem("v2_count_high", "state.json", message, WARNING))
     elif said:
         problems += _same_count(state, tally)
@@ -466,11 +466,11 @@ def _same_count(state: dict[str, Any], tally: Tally) -> list[Problem]:
     size = state.get("bytes", 0)
     in_memory = tally.plain + _MEMORY_RECORD * tally.messages
     if size and size not in (tally.size, in_memory):
-        message = f"the messages have {tally.size} bytes, {size} were noted"
+        message = f"the messages total {tally.size} bytes, but the recorded size is {size}"
         problems.append(Problem("bytes_differ", "state.bytes", message, WARNING))
     first = tally.first[0] if tally.first else 0
     if first and first != state.get("first_seq"):
-        message = f"the first message is {first}, {state.get('first_seq')} was noted"
+        message = f"the first sequence is {first}, but {state.get('first_seq')} was recorded"
         problems.append(Problem("state_differs", "state.first_seq", message, WARNING))
     return problems
 
@@ -498,10 +498,13 @@ def compare_v1(report: SnapshotReport, tally: Tally, index: StreamIndex | None) 
     if found == said:
         problems += _same_count(state, tally)
     elif said - found <= grown and found < said:
-        message = f"{found} messages are in the archive, {said} in its index; {grown} of these can be newer"
+        message = (
+            f"the message count is {found} in the snapshot, but {said} in its index, of which {grown} may have "
+            "arrived during the backup"
+        )
         problems.append(Problem("v1_count_low", "msgs/index.db", message, WARNING))
     else:
-        message = f"{found} messages are in the archive, {said} in its index"
+        message = f"the message count is {found} in the snapshot, but {said} in its index"
         problems.append(Problem("v1_messages_missing", "msgs/index.db", message, ERROR))
     return _counted(report, tally, problems)
 
@@ -515,6 +518,6 @@ def compare_checksums(report: SnapshotReport, hashed: int, bad: list[int]) -> Sn
     if not bad or len(bad) == hashed:
         return replace(report, content=content)
     named = ", ".join(map(str, bad[:_NAMED])) + (" and more" if len(bad) > _NAMED else "")
-    message = f"{count(len(bad), 'message')} {is_or_are(len(bad))} damaged, with a wrong checksum: {named}"
+    message = f"{count(len(bad), 'message')} {is_or_are(len(bad))} damaged (checksum mismatch): {named}"
     problem = Problem("v1_checksum", "message blocks", message, WARNING)
     return replace(report, content=content, problems=(*report.problems, problem), damaged=tuple(sorted(bad)))

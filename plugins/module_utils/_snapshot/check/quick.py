@@ -30,10 +30,10 @@ _BOUND = 1024 * 1024
 _MOST_PROBLEMS = 20
 _MOST_WAITING = 64
 _MOST_HASHING = 4
-_STOPPED = "the check was stopped"
+_STOPPED = "the verification was interrupted"
 Decode = Callable[[Frame], bytes]
 _END_MARKER = bytes(5)
-_END = "end of the archive"
+_END = "end of the snapshot"
 # Decoded bytes of the end that are kept. They are enough for a last message of 2 MiB.
 _TAIL_SIZE = 3 * 1024 * 1024
 _TAIL_FRAMES = 64
@@ -141,7 +141,7 @@ class QuickCheck:
                 try:
                     self._frames.finish()
                     if self._part is None:
-                        raise FormatError("not_an_archive", "the archive holds too little to be one", "byte 0")
+                        raise FormatError("not_an_archive", "the file is too short to be a snapshot", "byte 0")
                     self._part.finish()
                 except FormatError as error:
                     self._give_up(error)
@@ -171,7 +171,7 @@ class QuickCheck:
         head = b"".join(self._decode(waiting) for waiting in self._waiting)
         if len(head) < len(MAGIC) and MAGIC.startswith(head):
             if len(self._waiting) > _MOST_WAITING:
-                raise FormatError("not_an_archive", "the archive begins with empty chunks", frame.place)
+                raise FormatError("not_an_archive", "the snapshot starts with empty chunks", frame.place)
             return
         self._part = (QuickV2 if head.startswith(MAGIC) else QuickTar)(self._whole, self._decode)
         waiting, self._waiting = self._waiting, []
@@ -208,10 +208,10 @@ def bounded(report: SnapshotReport, known: int) -> SnapshotReport:
     if report.raw_size <= most:
         return report
     message = (
-        f"a file of {report.size} bytes decodes to {report.raw_size}, and the stream has {known}: it was made to use up"
-        f" memory and time. At most {most} are decoded"
+        f"possible decompression bomb: the {report.size}-byte file expands to {report.raw_size} bytes, but the "
+        f"stream size is {known}. The limit is {most} bytes"
     )
-    return replace(report, problems=(*report.problems, Problem(TOO_LARGE, "the whole file", message)))
+    return replace(report, problems=(*report.problems, Problem(TOO_LARGE, "entire file", message)))
 
 
 def settle_end(
@@ -322,7 +322,7 @@ class QuickV2:
         if self._walking:
             self._walk(self._decode(frame))
         elif frame.starts_stream and self._decode(frame).startswith(MAGIC):
-            raise FormatError("trailing_data", "a second archive begins within the file", frame.place)
+            raise FormatError("trailing_data", "the file contains a second snapshot", frame.place)
 
     def finish(self) -> None:
         if self._walking:
@@ -331,7 +331,7 @@ class QuickV2:
             state = self._order.state
             found = self._order.messages
             if state and state["messages"] > found:
-                message = f"{found} messages are in the archive, which says that it has {state['messages']}"
+                message = f"the message count is {found}, but the snapshot declares {state['messages']}"
                 self.problems.append(Problem("v2_count_low", "state.json", message, WARNING))
             return
         self._search_end()
@@ -364,11 +364,11 @@ class QuickV2:
             if len(data) < len(_END_MARKER):
                 continue
             if not data.endswith(_END_MARKER):
-                raise FormatError("v2_end_missing", "the archive does not end with its end marker", _END)
+                raise FormatError("v2_end_missing", "the snapshot does not end with an end marker", _END)
             self._last = self._entry_before_end(data, max(0, len(data) - _NEAR_END)) or self._entry_before_end(data, 0)
             if self._last is not None:
                 return
-        message = "the end marker is there, but the last message is too large to be checked against it"
+        message = "the end marker is present, but the last message is too large to verify against it"
         self.problems.append(Problem("v2_end_unproven", _END, message, WARNING))
 
     def _entry_before_end(self, data: bytes, begin: int) -> Entry | None:

@@ -119,7 +119,7 @@ def _expanded(content: bytes, engine: Engine, allowed: Allowance) -> bytes:
         parser.finish()
     except FormatError as error:
         word = error.error if error.error == TOO_LARGE else "v1_record_invalid"
-        raise FormatError(word, f"a compressed block: {error.message}", "0") from None
+        raise FormatError(word, f"in a compressed block: {error.message}", "0") from None
     return bytes(block + content[-_HASH:])
 
 

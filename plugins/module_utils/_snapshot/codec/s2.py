@@ -42,7 +42,7 @@ _LONGEST_NEAR = 8
 _REPEAT_BASE = (0, 8, 260, 65540)
 # Bytes of tags between two looks at the decoded size. Without long repeats they become 1.5 MB at most.
 _STRETCH = 16 * 1024
-_OUTSIDE = "a copy of nothing, from before the start or past the end"
+_OUTSIDE = "a back-reference is empty or out of bounds"
 Path = Union[str, os.PathLike[str]]
 Stop = Union[Callable[[], bool], None]
 # The maximum size of an incompressible block of MAX_BLOCK bytes: its length, one tag for every 16 MiB, some reserve.
@@ -83,7 +83,7 @@ class Frame:
 
 
 def _damaged(frame: Frame) -> FormatError:
-    return FormatError("s2_checksum", "the checksum of a block does not match its content", frame.place)
+    return FormatError("s2_checksum", "a block checksum does not match its content", frame.place)
 
 
 def check_stored(frame: Frame) -> None:
@@ -170,33 +170,33 @@ class FrameParser:
     def finish(self) -> None:
         """Raise FormatError s2_truncated if the stream ends inside a chunk, archive_empty if it has no bytes."""
         if not self.offset:
-            raise FormatError("archive_empty", "the archive is empty", "byte 0")
+            raise FormatError("archive_empty", "the snapshot is empty", "byte 0")
         if self._head or self._kind >= 0 or self._skipping:
-            raise self._invalid(f"the archive ends at byte {self.offset}, within a chunk", "s2_truncated")
+            raise self._invalid(f"the snapshot is truncated inside a chunk, at byte {self.offset}", "s2_truncated")
 
     def _begin(self) -> None:
         kind = self._head[0]
         length = int.from_bytes(self._head[1:], "little")
         if kind != IDENTIFIER and not self._identified:
-            raise self._invalid("the file does not begin as an S2 stream", "not_an_archive")
+            raise self._invalid("the file does not start with an S2 stream identifier", "not_an_archive")
         self._head.clear()
         if kind in (COMPRESSED, STORED):
             least = _CHECKSUM + (1 if kind == COMPRESSED else 0)
             most = _MAX_CHUNK if kind == COMPRESSED else _CHECKSUM + MAX_BLOCK
             if not least <= length <= most:
-                raise self._invalid(f"a chunk of {length} bytes, outside {least} to {most}")
+                raise self._invalid(f"chunk length {length} is outside the range {least} to {most}")
         elif kind == IDENTIFIER:
             if length != len(S2_IDENTIFIER) - _HEADER:
-                raise self._invalid("a stream identifier of a wrong length", self._not_identified)
+                raise self._invalid("the S2 stream identifier has the wrong length", self._not_identified)
         elif kind < FIRST_SKIPPABLE:
-            raise self._invalid(f"a chunk of the unknown type 0x{kind:02x}")
+            raise self._invalid(f"unknown chunk type 0x{kind:02x}")
         else:
             self._skipping = length
             return
         if length:
             self._kind, self._wanted, self._pieces = kind, length, []
             return
-        raise self._invalid("an empty chunk")
+        raise self._invalid("a chunk is empty")
 
     def _complete(self) -> Frame | None:
         pieces, kind = self._pieces, self._kind
@@ -204,7 +204,7 @@ class FrameParser:
         if kind == IDENTIFIER:
             name = b"".join(pieces)
             if name not in (S2_IDENTIFIER[_HEADER:], SNAPPY_IDENTIFIER[_HEADER:]):
-                raise self._invalid("an unknown stream identifier", self._not_identified)
+                raise self._invalid("unknown S2 stream identifier", self._not_identified)
             self._identified = self._new_stream = True
             return None
         length = _HEADER + sum(map(len, pieces))
@@ -273,14 +273,14 @@ def raw_length(payload: Buffer) -> tuple[int, int]:
         value |= (byte & 0x7F) << shift
         if byte < 0x80:
             if value > MAX_BLOCK:
-                raise FormatError("s2_frame_invalid", f"a block claims {value} bytes, {MAX_BLOCK} are allowed")
+                raise FormatError("s2_frame_invalid", f"a block declares {value} bytes, but the limit is {MAX_BLOCK}")
             return value, index + 1
         shift += 7
-    raise FormatError("s2_frame_invalid", "a block without a valid length")
+    raise FormatError("s2_frame_invalid", "a block has an invalid length")
 
 
 def _invalid(what: str) -> FormatError:
-    return FormatError("s2_block_invalid", f"a compressed block does not decode: {what}")
+    return FormatError("s2_block_invalid", f"cannot decode a compressed block: {what}")
 
 
 def decode_block(payload: Buffer) -> bytes:
@@ -295,9 +295,9 @@ def decode_block(payload: Buffer) -> bytes:
         while pos < len(src) and len(out) < wanted:
             pos, offset = _decode_tags(src, pos, offset, out, wanted)
     except (IndexError, struct.error):
-        raise _invalid("a tag is cut off") from None
+        raise _invalid("a tag is truncated") from None
     if pos != len(src) or len(out) != wanted:
-        raise _invalid(f"it does not fill the {wanted} bytes announced")
+        raise _invalid(f"its content does not match the declared length {wanted}")
     return bytes(out)
 
 

@@ -93,7 +93,7 @@ class ChainSnapshot(Snapshot):
                 yield message
         wanted = self.state.messages
         if self.exact and found != wanted and not (stop is not None and stop()):
-            raise FormatError("chain_incomplete", f"there are {found} messages, and the stream had {wanted}")
+            raise FormatError("chain_incomplete", f"the message count is {found}, but the stream had {wanted}")
 
     def _all(self, payloads: bool, stop: Stop) -> Iterator[Message]:
         for message in super()._stored(payloads, stop):
@@ -135,7 +135,7 @@ def open_chain(
     """
     base = open_snapshot(data, stop, known)
     if base.format == "V1" and base.index is None and not tails:
-        raise FormatError("state_unreadable", "the archive has no index")
+        raise FormatError("state_unreadable", "the snapshot has no index")
     before = at = None
     number, used = 0, 0
     if until_ns is None and newest is not None and tails:
@@ -148,7 +148,7 @@ def open_chain(
         if until_ns is not None and one.time_ns >= until_ns:
             break
     if at is None:
-        raise FormatError("chain_incomplete", "there is no increment")
+        raise FormatError("chain_incomplete", "the backup chain has no incremental backup")
     exact = until_ns is None or at.time_ns <= until_ns
     before = at if exact else before
     least = 0 if exact else before.last_seq if before else _reached(base, after, until_ns or 0)

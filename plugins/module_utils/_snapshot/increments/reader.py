@@ -56,30 +56,35 @@ def read_tail(
             ended = not entry.sequence
             if entry.sequence:
                 if last is not None and entry.sequence <= last:
-                    raise _invalid(f"message {entry.sequence} comes after {last}", entry.place)
+                    raise _invalid(f"sequence {entry.sequence} is out of order after {last}", entry.place)
                 last = entry.sequence
                 count += 1
                 subject, header = subject_text(entry.name), entry.header or b""
                 yield Message(last, entry.time_ns, subject, header, entry.payload_size, entry.payload)
                 continue
             if entry.name != NAME:
-                raise _invalid("an entry is neither a message nor a moment", entry.place)
+                raise _invalid("an entry is neither a message nor a recovery point", entry.place)
             moment = Moment.load(entry)
             _check(moment, after, last, count, entry.place)
             after = last = moment.last_seq
             count = 0
             yield moment
     if not ended and not (stop is not None and stop()):
-        raise _invalid("the file ends without a moment", "its end")
+        raise _invalid("the file does not end with a recovery point", "end of the file")
 
 
 def _check(moment: Moment, after: int | None, last: int | None, count: int, location: str) -> None:
     if after is not None and moment.after != after:
-        raise _invalid(f"an increment after sequence {moment.after} follows {after}", location)
+        raise _invalid(
+            f"an incremental backup starts after sequence {moment.after}, but the previous backup ends at {after}",
+            location,
+        )
     if count != moment.messages:
-        raise _invalid(f"an increment has {count} messages, and should have {moment.messages}", location)
+        raise _invalid(
+            f"an incremental backup has a message count of {count}, but declares {moment.messages}", location
+        )
     if moment.last_seq < max(moment.after, last or 0):
-        raise _invalid(f"an increment ends at sequence {moment.last_seq}, before its last message", location)
+        raise _invalid(f"an incremental backup ends at sequence {moment.last_seq}, before its last message", location)
 
 
 def _invalid(message: str, location: str) -> FormatError:
@@ -94,19 +99,19 @@ def read_moments(path: Data, after: int | None = None, stop: Stop = None) -> Ite
         sieve.feed(decode_frame(frame))
         for one in others:
             number += 1
-            location = f"increment {number}"
+            location = f"incremental backup {number}"
             (entry,) = EntryParser().feed(MAGIC + one.data)
             if entry.name != NAME:
-                raise _invalid("an entry is neither a message nor a moment", location)
+                raise _invalid("an entry is neither a message nor a recovery point", location)
             if one.messages and one.first <= last:
-                raise _invalid(f"message {one.first} comes after {last}", location)
+                raise _invalid(f"sequence {one.first} is out of order after {last}", location)
             moment = Moment.load(entry)
             _check(moment, after, one.last if one.messages else last, one.messages, location)
             after = last = moment.last_seq
             yield moment
         others.clear()
     if not (number and sieve.complete) and not (stop is not None and stop()):
-        raise _invalid("the file ends without a moment", "its end")
+        raise _invalid("the file does not end with a recovery point", "end of the file")
 
 
 def last_moment(path: Path, position: int) -> Moment:
@@ -120,7 +125,7 @@ def last_moment(path: Path, position: int) -> Moment:
                 for entry in parser.feed(decode_frame(frame)):
                     if entry.name == NAME and not entry.sequence:
                         return Moment.load(entry)
-    raise _invalid("the last moment is missing", f"byte {position}")
+    raise _invalid("the last recovery point is missing", f"byte {position}")
 
 
 # ------------------------------------------------------------
@@ -187,12 +192,12 @@ class Moment:
             gone = Ranges.load(_unpacked(entry.header or b"", _MOST_GONE))
             return cls(time_ns=entry.time_ns, gone=gone, **content)
         except (ValueError, KeyError, TypeError, zlib.error) as error:
-            raise FormatError("tail_invalid", f"a moment cannot be read: {error}", entry.place) from None
+            raise FormatError("tail_invalid", f"cannot read a recovery point: {error}", entry.place) from None
 
 
 def _unpacked(data: bytes, most: int) -> bytes:
     parser = zlib.decompressobj()
     content = parser.decompress(data, most)
     if not parser.eof:
-        raise ValueError(f"it is cut off, or has more than {most} bytes")
+        raise ValueError(f"it is truncated or exceeds {most} bytes")
     return content

@@ -104,4 +104,4 @@ class Combiner:
 
 def _require(found: int, wanted: int) -> None:
     if found != wanted:
-        raise FormatError("chain_incomplete", f"there are {found} messages where the stream had {wanted}")
+        raise FormatError("chain_incomplete", f"the message count is {found}, but the stream had {wanted}")

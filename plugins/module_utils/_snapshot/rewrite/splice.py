@@ -66,7 +66,7 @@ def splice(snapshot: Snapshot, writer: V2Writer, stop: Stop = None) -> dict[str,
 
 def _of_moment(snapshot: Snapshot) -> Ranges:
     if not isinstance(snapshot, ChainSnapshot) or snapshot.before is None:
-        raise ValueError("the moment is not known")
+        raise ValueError("the recovery point is unknown")
     return snapshot.before.held
 
 
@@ -124,7 +124,7 @@ def state_of(snapshot: Snapshot, found: int, stop: Stop) -> dict[str, Any]:
     """Return the state for a new snapshot with `found` messages. Raises FormatError if these are not all."""
     wanted = snapshot.state.messages
     if found != wanted and not (stop is not None and stop()):
-        raise FormatError("chain_incomplete", f"there are {found} messages, and the stream had {wanted}")
+        raise FormatError("chain_incomplete", f"the message count is {found}, but the stream had {wanted}")
     state = StreamState({key: snapshot.state[key] for key in _STATE})
     return state.replace(num_deleted=state.last_seq - state.first_seq + 1 - wanted)
 
@@ -157,7 +157,7 @@ def _copy(frames: Iterator[Frame], begun: bytes, writer: V2Writer, decode: Decod
         return
     data = b"".join((begun, *map(decode, held)))
     if not data.endswith(_END):
-        raise FormatError("v2_end_missing", "the archive ends without its end marker", "its end")
+        raise FormatError("v2_end_missing", "the snapshot has no end marker", "end of the snapshot")
     writer.data(data[: -len(_END)])
 
 
@@ -211,7 +211,7 @@ class _Blocks:
 
     def __init__(self, snapshot: Snapshot, kept: Ranges, writer: V1Writer, decode: Decode) -> None:
         if snapshot.index is None:
-            raise ValueError("the index is not known")
+            raise ValueError("the index is unavailable")
         self._kept = kept
         self._index: StreamIndex = snapshot.index
         self._writer = writer
@@ -296,11 +296,13 @@ class _Blocks:
         kept = []
         while pos < end:
             if end - pos < _HEAD.size + _HASH:
-                raise FormatError("v1_record_invalid", "the block ends within a record", f"member {name}, byte {pos}")
+                raise FormatError(
+                    "v1_record_invalid", "the block is truncated inside a record", f"member {name}, byte {pos}"
+                )
             size, sequence, _time, _subject = _HEAD.unpack_from(data, pos)
             size &= ~_HAS_HEADER
             if not _HEAD.size + _HASH <= size <= end - pos:
-                raise FormatError("v1_record_invalid", f"a record of {size} bytes", f"member {name}, byte {pos}")
+                raise FormatError("v1_record_invalid", f"invalid record length {size}", f"member {name}, byte {pos}")
             if not sequence & _TOMBSTONE:
                 # Like a server, use the first record of a sequence.
                 first, last = sequence > last and not sequence & _ERASED, max(last, sequence & ~_ERASED)

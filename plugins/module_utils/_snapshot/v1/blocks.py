@@ -100,7 +100,7 @@ def without_index(path: Data, stop: Stop, known: int) -> tuple[frozenset[int], d
         deleted.update(parser.tombstones)
         parser.tombstones.clear()
         if len(deleted) > MOST_TOMBSTONES:
-            raise too_large(f"it marks more than {MOST_TOMBSTONES} deleted messages, and has no index", parser.name)
+            raise too_large(f"it has more than {MOST_TOMBSTONES} deletion markers and no index", parser.name)
     end = max(last, erased)
     return frozenset(deleted), {
         "messages": messages,
@@ -187,7 +187,7 @@ class BlockParser:
         try:
             _size, pos = read_uvarint(data, len(_COMPRESSED))
         except (IndexError, ValueError):
-            raise self._invalid("a compressed block without its size") from None
+            raise self._invalid("a compressed block does not declare its size") from None
         self._frames = FrameParser()
         return data[pos:]
 
@@ -203,7 +203,7 @@ class BlockParser:
             smallest = least + subject_size + (4 if with_header else 0)
             if not smallest <= length <= _MOST_RECORD:
                 self.offset += pos
-                raise self._invalid(f"a record of {length} bytes")
+                raise self._invalid(f"invalid record length {length}")
             if length > end - pos:
                 self._need = length
                 break
@@ -226,7 +226,7 @@ class BlockParser:
                     start += 4
                     if size > stop - start:
                         self.offset += pos
-                        raise self._invalid(f"headers of {size} bytes in a record of {length}")
+                        raise self._invalid(f"header length {size} does not fit record length {length}")
                     header = data[start : start + size]
                     start += size
                 subject = data[pos + _HEAD.size : pos + _HEAD.size + subject_size]

@@ -83,9 +83,9 @@ def decode_blocks(data: bytes) -> StreamIndex:
         blocks, pos = _blocks(data, pos, version, end)
         pos = read_uvarint(data, pos)[1] + _LAST_HASH
     except (IndexError, struct.error):
-        raise ValueError("the index is cut off") from None
+        raise ValueError("the index is truncated") from None
     if pos != end:
-        raise ValueError("the index does not end where it should")
+        raise ValueError("the index has an unexpected length")
     return StreamIndex(state["first_seq"], state["last_seq"], subjects, blocks)
 
 
@@ -107,7 +107,7 @@ def decode_early(index: bytes, of_blocks: Mapping[int, bytes]) -> EarlyIndex:
         try:
             blocks[number], count, last_ns = _block_index(data)
         except IndexError:
-            raise ValueError(f"the index of block {number} is cut off") from None
+            raise ValueError(f"the index of block {number} is truncated") from None
         messages, end = messages + count, max(end, (blocks[number].last, last_ns))
     return EarlyIndex(StreamIndex(0, end[0], 0, blocks), {"messages": messages, "last_ts": format_ns(end[1])})
 
@@ -115,7 +115,7 @@ def decode_early(index: bytes, of_blocks: Mapping[int, bytes]) -> EarlyIndex:
 def _block_index(data: bytes) -> tuple[BlockIndex, int, int]:
     """Decode a msgs/<n>.idx. Also return the number of its messages, and the time of the last one."""
     if not data.startswith(_BLOCK_HEAD):
-        raise ValueError("not the index of a block")
+        raise ValueError("not a block index")
     messages, pos = read_uvarint(data, len(_BLOCK_HEAD))
     _size, pos = read_uvarint(data, pos)
     first, pos = read_uvarint(data, pos)
@@ -137,7 +137,7 @@ def _block_index(data: bytes) -> tuple[BlockIndex, int, int]:
 def _counted(data: bytes, pos: int, end: int, most: int = 1 << 32) -> tuple[int, int]:
     count, pos = read_uvarint(data, pos)
     if count > min(end - pos, most):
-        raise ValueError("the index announces more entries than it has bytes, or than are read")
+        raise ValueError("the index declares more entries than its size or the limit allows")
     return count, pos
 
 
@@ -179,11 +179,11 @@ def _sequence_set(data: bytes, pos: int, end: int) -> tuple[dict[int, int], int,
     magic, version, count, _size = _SET_HEAD.unpack_from(data, pos)
     words = _WORDS.get(version)
     if magic != _SET_MAGIC or words is None:
-        raise ValueError("a set of deleted messages of an unknown version")
+        raise ValueError("a list of deleted messages has an unknown version")
     pos += _SET_HEAD.size
     node = 8 + words * 8 + 2
     if count * node > end - pos:
-        raise ValueError("a set of deleted messages is cut off")
+        raise ValueError("a list of deleted messages is truncated")
     nodes: dict[int, int] = {}
     span = words * 64
     for start in range(pos, pos + count * node, node):

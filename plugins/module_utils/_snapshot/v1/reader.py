@@ -110,10 +110,10 @@ class MemberOrder:
         block, consumer = _BLOCK_NAME.fullmatch(name), _CONSUMER_NAME.fullmatch(name)
         self._note_unread(member, int(block[1]) if block else None)
         if _unsafe(name):
-            self._problem("tar_member_unsafe", name, "the member's name leads out of the stream's directory")
+            self._problem("tar_member_unsafe", name, "the tar member's path is outside the stream directory")
         elif name == "errors.txt":
             text = member.head.decode("utf-8", "replace")
-            self._problem("errors_txt", name, f"the server wrote an error into the archive: {text}")
+            self._problem("errors_txt", name, f"the server recorded an error in the snapshot: {text}")
         elif name == "meta.inf":
             self._rises(name, _META)
             self._meta(member)
@@ -131,9 +131,9 @@ class MemberOrder:
         elif consumer:
             self._consumer_file(member, consumer[1], consumer[2])
         elif name.startswith("obs/") and name.endswith(_CONSUMER_FILES):
-            self._problem("consumer_name_unsafe", name, "a consumer's name contains a path separator")
+            self._problem("consumer_name_unsafe", name, "a consumer name contains a path separator")
         else:
-            self._problem("tar_member_unknown", name, "an unknown member", WARNING)
+            self._problem("tar_member_unknown", name, "unknown tar member", WARNING)
 
     def _note_unread(self, member: Member, number: int | None) -> None:
         # A full check does not continue after errors.
@@ -153,7 +153,7 @@ class MemberOrder:
         for consumer, parts in self._consumers.items():
             for file in _CONSUMER_FILES:
                 if file not in parts:
-                    message = f"{file} of the consumer {consumer!r} is missing"
+                    message = f"{file} of consumer {consumer!r} is missing"
                     self._problem("tar_member_missing", f"obs/{consumer}/{file}", message)
 
     @property
@@ -176,9 +176,9 @@ class MemberOrder:
         if name in self._seen:
             self._problem("tar_member_duplicate", name, f"{name} appears twice")
         elif rank < self._rank:
-            self._problem("tar_member_order", name, f"{name} comes too late")
+            self._problem("tar_member_order", name, f"{name} is out of order")
         elif rank > self._rank + 1 and self._rank < _SUM:
-            self._problem("tar_member_order", name, f"{name} comes before the stream's meta.inf and meta.sum")
+            self._problem("tar_member_order", name, f"{name} precedes the stream's meta.inf and meta.sum")
         self._rank = max(rank, self._rank)
         if rank in (_META, _SUM):
             self._seen.add(name)
@@ -186,13 +186,13 @@ class MemberOrder:
     def _meta(self, member: Member) -> None:
         try:
             if member.size > _MOST_META:
-                raise ValueError(f"{member.size} bytes long")
+                raise ValueError(f"too large ({member.size} bytes)")
             config = decode_json(member.head)
             created = config.pop("Created", None)
             if not isinstance(config.get("name"), str):
                 raise ValueError("no stream name")
         except ValueError as error:
-            self._problem("meta_invalid", member.name, f"the stream's configuration cannot be read: {error}")
+            self._problem("meta_invalid", member.name, f"cannot read the stream configuration: {error}")
             return
         self.config = config
         self.created = created if isinstance(created, str) else None
@@ -202,10 +202,10 @@ class MemberOrder:
         if self.state is not None and not self._block:
             self.early_index, self.state = True, None
         if member.size > MOST_BLOCK:
-            self._problem(TOO_LARGE, member.name, f"a message block of {member.size} bytes")
+            self._problem(TOO_LARGE, member.name, f"a message block is too large ({member.size} bytes)")
         if number <= self._block:
             problem = "tar_member_duplicate" if number == self._block else "tar_member_order"
-            self._problem(problem, member.name, f"message block {number} comes after {self._block}")
+            self._problem(problem, member.name, f"message block {number} is out of order after block {self._block}")
         elif not self._block:
             try:
                 self.first_record = decode_first_record(member.head)
@@ -219,7 +219,7 @@ class MemberOrder:
             self.index_version = member.head[1]
             self.index = member.head
         except ValueError as error:
-            self._problem("state_unreadable", member.name, f"the stream's state cannot be read: {error}", WARNING)
+            self._problem("state_unreadable", member.name, f"cannot read the stream state: {error}", WARNING)
 
     def _consumer_file(self, member: Member, consumer: str, file: str) -> None:
         self._rises(member.name, _CONSUMERS)
@@ -233,7 +233,7 @@ class MemberOrder:
         if len([name for name in _CONSUMER_FILES if name in parts]) != location or (
             location and consumer != self._current
         ):
-            self._problem("tar_member_order", member.name, f"{member.name} is not where servers write it")
+            self._problem("tar_member_order", member.name, f"{member.name} is out of order")
         parts[file] = True
         self._current = consumer
         try:
@@ -243,7 +243,7 @@ class MemberOrder:
             elif file == "o.dat":
                 parts["state"] = decode_consumer_state(member.head, whole=len(member.head) == member.size)
         except ValueError as error:
-            self._problem("consumer_invalid", member.name, f"the consumer {consumer!r} cannot be read: {error}")
+            self._problem("consumer_invalid", member.name, f"cannot read consumer {consumer!r}: {error}")
 
 
 def _unsafe(name: str) -> bool:
@@ -307,7 +307,7 @@ class TarWalker:
         while pos < end:
             if self._phase == _PADDING:
                 if data.count(0, pos) != end - pos:
-                    raise FormatError("trailing_data", "there is data after the end of the tar", self._place)
+                    raise FormatError("trailing_data", "unexpected data after the end of the tar archive", self._place)
                 self.offset += end - pos
                 break
             taken = min(self._need - len(self._got), end - pos)
@@ -335,8 +335,10 @@ class TarWalker:
         if self._phase == _PADDING:
             return
         if self._skip or self._phase == _CONTENT:
-            raise FormatError("tar_end_missing", f"the tar ends within {self._member.name[:200]!r}", self._place)
-        raise FormatError("tar_end_missing", "the tar ends without the two blocks that close it", self._place)
+            raise FormatError(
+                "tar_end_missing", f"the tar archive is truncated inside {self._member.name[:200]!r}", self._place
+            )
+        raise FormatError("tar_end_missing", "the tar archive is missing its two end blocks", self._place)
 
     @property
     def _place(self) -> str:
@@ -352,7 +354,7 @@ class TarWalker:
         elif self._phase == _CONTENT:
             self._emit(got, members)
         elif got != _ZERO:
-            raise FormatError("tar_header_invalid", "one zero block where two close a tar", self._place)
+            raise FormatError("tar_header_invalid", "the tar archive has only one of its two end blocks", self._place)
         else:
             self._phase = _PADDING
 
@@ -372,17 +374,17 @@ class TarWalker:
             return
         self._headers += 1
         if self._headers > MOST_MEMBERS:
-            raise too_large(f"its tar has more than {MOST_MEMBERS} members", self._place)
+            raise too_large(f"its tar archive has more than {MOST_MEMBERS} members", self._place)
         name, size, mtime, kind = self._parse_header(block)
         self._first = False
         if kind == ord("x"):
             if size > _MOST_PAX or self._pax:
                 raise FormatError(
-                    "tar_header_invalid", f"an extended header of {size} bytes, or a second one", self._place
+                    "tar_header_invalid", f"an extended header ({size} bytes) is too large or repeated", self._place
                 )
             self._phase, self._need = _PAX, size + -size % _BLOCK
             if not size:
-                raise FormatError("tar_header_invalid", "an empty extended header", self._place)
+                raise FormatError("tar_header_invalid", "an extended header is empty", self._place)
             return
         pax, self._pax = self._pax, {}
         name = pax.get("path", name)
@@ -390,10 +392,10 @@ class TarWalker:
             size = _decimal(pax["size"]) if "size" in pax else size
             mtime_ns = _nanoseconds(pax["mtime"]) if "mtime" in pax else mtime * 1_000_000_000
         except ValueError:
-            message = "an extended header with a number that is none"
+            message = "an extended header contains an invalid number"
             raise FormatError("tar_header_invalid", message, self._place) from None
         if kind not in _REGULAR:
-            raise FormatError("tar_member_unsafe", f"{name[:200]!r} is not a plain file", f"member {name[:200]}")
+            raise FormatError("tar_member_unsafe", f"{name[:200]!r} is not a regular file", f"member {name[:200]}")
         self._member = Member(name, size, mtime_ns, b"", self.offset, _text(block[_OWNER]))
         wanted = min(size, self._wants(name, size))
         if wanted:
@@ -410,7 +412,7 @@ class TarWalker:
             name, prefix = _text(block[:100]), _text(block[345:500])
             return f"{prefix}/{name}" if prefix else name, _octal(block[124:136]), _octal(block[136:148]), block[156]
         except ValueError:
-            what = "the content is neither NATSARC1 nor a tar" if self._first else "a tar header is damaged"
+            what = "the content is neither NATSARC1 nor a tar archive" if self._first else "a tar header is damaged"
             raise FormatError(error, what, self._place) from None
 
 
@@ -459,7 +461,7 @@ def decode_json(data: bytes, most: int = MOST_CONFIG) -> dict[str, Any]:
     """Parse a meta.inf, a JSON object. Raises ValueError if it is invalid or needs most bytes or more."""
     value = parse_json(data, most)
     if not isinstance(value, dict):
-        raise ValueError("not an object")
+        raise ValueError("not a JSON object")
     return value
 
 
@@ -470,7 +472,7 @@ def decode_index(data: bytes) -> dict[str, Any]:
     versions 1 to 4 (servers 2.10 to 2.15).
     """
     if len(data) < 2 or data[0] != _INDEX_MAGIC or data[1] not in _INDEX_VERSIONS:
-        raise ValueError("not an index of a known version")
+        raise ValueError("unknown index format")
     try:
         messages, pos = read_uvarint(data, 2)
         size, pos = read_uvarint(data, pos)
@@ -479,7 +481,7 @@ def decode_index(data: bytes) -> dict[str, Any]:
         last, pos = read_uvarint(data, pos)
         last_ts, pos = read_varint(data, pos)
     except IndexError:
-        raise ValueError("cut off") from None
+        raise ValueError("the data is truncated") from None
     return {
         "messages": messages,
         "bytes": size,
@@ -499,7 +501,7 @@ def decode_consumer_state(data: bytes, whole: bool = True) -> dict[str, Any] | N
     if not data:
         return None
     if len(data) < 2 or data[0] != _CONSUMER_MAGIC or data[1] not in (1, 2):
-        raise ValueError("not a consumer state of a known version")
+        raise ValueError("unknown consumer state format")
     version = data[1]
     try:
         ack_consumer, pos = read_uvarint(data, 2)
@@ -521,7 +523,7 @@ def decode_consumer_state(data: bytes, whole: bool = True) -> dict[str, Any] | N
             redelivered, pos = read_uvarint(data, pos)
             _skip_numbers(data, pos, redelivered * 2)
     except IndexError:
-        raise ValueError("cut off") from None
+        raise ValueError("the data is truncated") from None
     return {
         "delivered": {"consumer_seq": consumer, "stream_seq": stream},
         "ack_floor": {"consumer_seq": ack_consumer, "stream_seq": ack_stream},
@@ -532,7 +534,7 @@ def decode_consumer_state(data: bytes, whole: bool = True) -> dict[str, Any] | N
 
 def _skip_numbers(data: bytes, pos: int, count: int) -> int:
     if count > len(data) - pos:
-        raise ValueError("lists longer than the file")
+        raise ValueError("a list extends past the end of the file")
     for _number in range(count):
         while data[pos] >= 0x80:
             pos += 1
@@ -550,7 +552,7 @@ def decode_first_record(data: bytes) -> dict[str, Any] | None:
     length, sequence, time_ns, subject_size = _RECORD_HEAD.unpack_from(data)
     length &= ~_HAS_HEADER
     if not RECORD_HEAD + subject_size <= length <= _MOST_RECORD:
-        raise ValueError("a message block that does not begin with a message")
+        raise ValueError("a message block does not start with a message")
     if sequence & (_ERASED | _TOMBSTONE):
         return None
     if len(data) < RECORD_HEAD + subject_size or not sequence or not subject_size:

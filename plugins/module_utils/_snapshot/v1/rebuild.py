@@ -47,7 +47,7 @@ def rebuilt(
     try:
         rules = Rules.of(config)
     except (TypeError, ValueError, OverflowError):
-        raise FormatError("meta_invalid", "a limit of the stream is not a number", "meta.inf") from None
+        raise FormatError("meta_invalid", "a stream limit is not a number", "meta.inf") from None
     return _Rebuild(path, early, rules, stop, known).run(time_ns)
 
 
@@ -101,7 +101,7 @@ class _Rebuild:
             any(not event.subject for event in events) or rules.max_age or (arrived and (limited or rules.rollups))
         )
         if found < self._early.state["messages"] and not deleting and not (self._stop is not None and self._stop()):
-            message = f"{found} messages are in the archive, {self._early.state['messages']} in its index"
+            message = f"the message count is {found} in the snapshot, but {self._early.state['messages']} in its index"
             raise FormatError("v1_messages_missing", message, "message blocks")
         return index, state
 

@@ -98,7 +98,7 @@ class EntryOrder:
         """
         if self.state is None:
             if entry.name != STATE_NAME:
-                raise FormatError("v2_order", "the archive does not begin with state.json", entry.place)
+                raise FormatError("v2_order", "the snapshot does not start with state.json", entry.place)
             self.state = _state(entry)
             self.state_time = entry.time_ns
         elif self.consumers_left:
@@ -106,11 +106,11 @@ class EntryOrder:
         elif entry.is_end:
             self.end = entry.offset
         elif not entry.sequence:
-            raise FormatError("v2_order", f"{_named(entry)} is where a message should be", entry.place)
+            raise FormatError("v2_order", f"found {_named(entry)}, expected a message", entry.place)
         else:
             least = self.last.sequence + 1 if self.last else self.state["first_seq"]
             if not least <= entry.sequence <= self.most:
-                message = f"message {entry.sequence} is where one from {least} to {self.most} should be"
+                message = f"found sequence {entry.sequence}, expected {least} to {self.most}"
                 raise FormatError("v2_sequence", message, entry.place)
             self.first = self.first or entry
             self.last = entry
@@ -118,11 +118,11 @@ class EntryOrder:
 
     def _accept_consumer(self, entry: Entry) -> None:
         if not entry.name.startswith(CONSUMER_PREFIX):
-            message = f"{_named(entry)} is where a consumer should be: {self.consumers_left} are missing"
+            message = f"found {_named(entry)}, expected a consumer ({self.consumers_left} missing)"
             raise FormatError("v2_order", message, entry.place)
         consumer, content = _consumer(entry, self._metadata)
         if consumer.name in self._names:
-            raise FormatError("v2_consumer_invalid", f"the consumer {consumer.name!r} appears twice", entry.place)
+            raise FormatError("v2_consumer_invalid", f"consumer {consumer.name!r} appears twice", entry.place)
         self._names.add(consumer.name)
         self.consumers.append(consumer)
         if self._whole:
@@ -130,21 +130,21 @@ class EntryOrder:
 
 
 def _named(entry: Entry) -> str:
-    return "the end marker" if entry.is_end else f"the entry {subject_text(entry.name)[:200]!r}"
+    return "the end marker" if entry.is_end else f"entry {subject_text(entry.name)[:200]!r}"
 
 
 def json_object(data: bytes) -> dict[str, Any]:
     """Parse a small JSON object. Raises ValueError for other content."""
     value = parse_json(data, MOST_STATE * 16)
     if not isinstance(value, dict):
-        raise ValueError("not an object")
+        raise ValueError("not a JSON object")
     return value
 
 
 def _state(entry: Entry) -> dict[str, Any]:
     try:
         if entry.payload_size > MOST_STATE:
-            raise ValueError(f"it has {entry.payload_size} bytes")
+            raise ValueError(f"it is too large ({entry.payload_size} bytes)")
         state = json_object(entry.payload or b"")
         for key in _COUNTS:
             if not is_count(state.setdefault(key, 0)):
@@ -152,12 +152,12 @@ def _state(entry: Entry) -> dict[str, Any]:
         first, last, messages = state["first_seq"], state["last_seq"], state["messages"]
         if first == 0:
             if last or messages:
-                raise ValueError("messages, but no first sequence")
+                raise ValueError("it declares messages, but no first sequence")
         elif messages > last - first + 1 or last + 1 < first:
-            raise ValueError(f"{messages} messages do not fit between {first} and {last}")
+            raise ValueError(f"a message count of {messages} does not fit sequences {first} to {last}")
         return state
     except ValueError as error:
-        raise FormatError("v2_state_invalid", f"state.json cannot be used: {error}", entry.place) from None
+        raise FormatError("v2_state_invalid", f"state.json is invalid: {error}", entry.place) from None
 
 
 def _consumer(entry: Entry, metadata: Metadata) -> tuple[SnapshotConsumer, dict[str, Any]]:
@@ -170,12 +170,12 @@ def _consumer(entry: Entry, metadata: Metadata) -> tuple[SnapshotConsumer, dict[
         value = metadata.object(data, entry.place, _CONSUMER_COST + len(name))
         config, state = value["config"], value["state"]
         if not isinstance(config, dict):
-            raise ValueError("no config")
+            raise ValueError("it has no configuration")
         summary = {pair: _sequences(state[pair]) for pair in ("delivered", "ack_floor")}
         pending, redelivered = (state.get(key) or {} for key in ("pending", "redelivered"))
         counts = (len(pending), len(redelivered)) if whole else (None, None)
     except (ValueError, KeyError, TypeError, AttributeError) as error:
-        message = f"the consumer {name[:200]!r} cannot be used: {error}"
+        message = f"consumer {name[:200]!r} is invalid: {error}"
         raise FormatError("v2_consumer_invalid", message, entry.place) from None
     summary_all = {**summary, "num_ack_pending": counts[0], "num_redelivered": counts[1]}
     return SnapshotConsumer(name, config, summary_all), value
@@ -343,7 +343,7 @@ class EntryParser:
         pos = 0
         if not self._started:
             if joined[: len(MAGIC)] != MAGIC:
-                raise FormatError("not_an_archive", "the archive does not begin with NATSARC1", "decoded byte 0")
+                raise FormatError("not_an_archive", "the snapshot does not start with NATSARC1", "decoded byte 0")
             self._started, pos = True, len(MAGIC)
         pos = self._parse(joined, pos, entries)
         rest = joined[pos:]
@@ -355,7 +355,7 @@ class EntryParser:
         """Raise FormatError v2_end_missing if the end marker is missing."""
         if not self.ended:
             where = self.offset + self._have
-            raise FormatError("v2_end_missing", "the archive ends without its end marker", f"decoded byte {where}")
+            raise FormatError("v2_end_missing", "the snapshot has no end marker", f"decoded byte {where}")
 
     def _parse(self, data: bytes, pos: int, entries: list[Entry]) -> int:
         """Append the entries in data from pos on. Return the position after the last one."""
@@ -363,13 +363,13 @@ class EntryParser:
         self._need = 0
         while pos < end:
             if self.ended:
-                raise self._invalid(pos, "there is data after the end marker", "trailing_data")
+                raise self._invalid(pos, "unexpected data after the end marker", "trailing_data")
             try:
                 name_size, time_ns, sequence, header_size, payload_size, start = read_numbers(data, pos)
             except IndexError:
                 break
             except ValueError as error:
-                raise self._invalid(pos, f"an entry announces {error}") from None
+                raise self._invalid(pos, f"an entry declares {error}") from None
             with_header = self._headers or not sequence
             kept = payload_size if self._payloads and sequence else min(payload_size, 0 if sequence else self._keep)
             name_end = start + name_size
@@ -482,7 +482,7 @@ class Sieve:
                 raise _invalid(last)
             if sequence:
                 if sequence <= last:
-                    raise FormatError("v2_sequence", f"message {sequence} comes after {last}")
+                    raise FormatError("v2_sequence", f"sequence {sequence} is out of order after {last}")
                 last = sequence
                 first = first or sequence
                 count += 1
@@ -512,4 +512,4 @@ class Sieve:
 
 
 def _invalid(last: int) -> FormatError:
-    return FormatError("v2_entry_invalid", f"the entry after message {last} has impossible numbers")
+    return FormatError("v2_entry_invalid", f"the entry after sequence {last} has out-of-range values")

@@ -80,7 +80,7 @@ class V2Writer:
         written = encode_stored(head)
         left = self._room - len(written)
         if left < _LEAST_PADDING:
-            raise ValueError("the consumers are longer than announced")
+            raise ValueError("the consumer data exceeds its declared size")
         self._file.seek(0)
         self._file.write(written)
         while left:
