@@ -4,13 +4,14 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 DOCUMENTATION:
   module: controller_plan
-  short_description: Compare the AWX content of the collection with a controller
+  short_description: Compare the collection's AWX content with a controller
   version_added: 1.2.0
   author:
     - The natsops.jetstream authors (@natsops)
   description:
-    - Internal. Only the roles of this collection use it, and it may change with them.
-    - Reads the controller with the login of awx.awx, and returns the module calls that keep the user's changes.
+    - Internal. Used only by this collection's roles, and may change in any release.
+    - Queries the controller with the C(awx.awx) credentials, and returns the module calls that update the content while
+      preserving user changes.
   options:
     stage:
       description: The part of the content to compare.
@@ -22,7 +23,7 @@ DOCUMENTATION:
       type: str
       required: true
     content:
-      description: The objects of that stage, by their kind.
+      description: The objects in O(stage), keyed by object type.
       type: dict
       required: true
     credentials:
@@ -39,7 +40,7 @@ DOCUMENTATION:
     check_mode:
       support: full
       details:
-        - In check mode it prints the calls, reports them as a change, and returns none.
+        - In check mode, the action prints the calls and reports a change, but returns no calls.
     diff_mode:
       support: N/A
     idempotent:
@@ -57,6 +58,6 @@ EXAMPLES: |
 
 RETURN:
   calls:
-    description: The arguments of each call, by the name of the awx.awx module.
+    description: The arguments for each call, keyed by C(awx.awx) module name.
     returned: success
     type: dict

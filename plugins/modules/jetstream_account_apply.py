@@ -7,71 +7,74 @@
 
 DOCUMENTATION = r"""
 module: jetstream_account_apply
-short_description: Make a live account as declared
+short_description: Apply a desired state to a JetStream account
 version_added: 1.0.0
 author:
   - The natsops.jetstream authors (@natsops)
 description:
-  - Creates and updates streams, buckets and consumers until the account is as declared. It goes by dependency. Origins come
-    before the streams that copy from them, and no message is without a consumer while another one takes its subject over.
-  - First it makes a plan for everything. If one part is impossible, or would lose messages without O(allow_data_loss), it
-    names all such parts and changes nothing.
-  - What nobody declared stays, unless O(prune) is set.
-  - If a run is killed, the next run does the rest.
+  - Creates and updates streams, buckets and consumers so that an account matches its declaration.
+  - Changes are applied in dependency order. Origin streams precede their mirrors and sourcing streams. When a subject
+    moves between consumers, its messages always have a consumer.
+  - The module plans all changes first. If any are impossible, or would lose messages without O(allow_data_loss), it
+    lists them and changes nothing.
+  - Undeclared objects are kept unless O(prune=true).
+  - If a run is interrupted, the next run applies the remaining changes.
 options:
   prune:
     description:
-      - Delete streams that are not declared, with all their messages. It also deletes consumers that are not declared, of
+      - Whether to delete undeclared streams, including their messages. Undeclared consumers are also deleted from
         streams whose declaration lists consumers or is complete.
-      - O(prune_confirm) must confirm it. If messages of a stream that stays lose their last consumer, it also needs
-        O(allow_data_loss).
+      - Requires O(prune_confirm). Also requires O(allow_data_loss) if messages in a remaining stream would lose their
+        last consumer.
     type: bool
     default: false
   prune_confirm:
     description:
-      - Name of the account, and how many streams and consumers are deleted, for example V(APP 3). Without it, the module
-        fails, and returns the plan and the right text (RV(confirm)).
+      - Confirmation for O(prune), consisting of the account name and the number of streams and consumers to delete, for
+        example V(APP 3).
+      - Without it, the module fails and returns the plan, with the expected value in RV(confirm).
     type: str
   plan_ids:
     description:
-      - RV(plan_ids) of an earlier run in check mode. The module changes nothing and fails (V(changed_meanwhile)) if it
-        would now take a step, or lose messages in a way, that this plan did not have.
+      - The RV(plan_ids) from an earlier run in check mode, to restrict this run to that plan.
+      - If the current plan has an additional step or message loss, the module changes nothing and fails with error code
+        V(changed_meanwhile).
     type: list
     elements: str
     version_added: 1.2.0
   allow_data_loss:
     description:
-      - Whether messages may go that do not fit the declaration, for example because of a smaller limit. That includes
-        messages of an interest or work-queue stream that lose their last consumer.
-      - With V(false), the module counts these messages and fails.
+      - Whether to allow changes that delete messages, such as lowering a limit. This includes leaving messages in a
+        work queue or interest stream without a consumer.
+      - If V(false), the module fails and reports the number of affected messages.
     type: bool
     default: false
   recreate:
     description:
-      - What to do if a server cannot change a field of an existing stream.
-      - V(never) names the field and fails.
-      - V(backup) backs the stream up, deletes it, and restores it with the new configuration, its messages and its
-        consumers. Publishers get an error meanwhile, and have to try again.
+      - How to handle a field that the server cannot update on an existing stream.
+      - V(never) fails and reports the field.
+      - V(backup) backs up and deletes the stream, then restores its messages and consumers with the new configuration.
+        Publishers receive errors during this time and must retry.
     type: str
     choices: [never, backup]
     default: never
   backup_path:
     description:
-      - Directory for backups of streams before they are deleted, on the host that runs the module. With O(prune), streams
-        are backed up only if this is set.
-      - It can also be an address, like O(repository).
-      - With O(recreate=backup), the default is that of M(natsops.jetstream.jetstream_stream).
+      - Directory on the managed node for safety backups, which are taken before streams are deleted. O(prune) backs up
+        streams only if this option is set.
+      - Also accepts an object store URL, as O(repository) does.
+      - With O(recreate=backup), the default is the same as in M(natsops.jetstream.jetstream_stream).
     type: path
   force:
     description:
-      - If an earlier run was killed while it created a stream again, this module refuses until O(recreate=backup) brings the
-        stream back. With V(true), it creates the stream empty instead.
+      - Whether to create an empty stream when an earlier run was interrupted while recreating it.
+      - If V(false), the module fails until a run with O(recreate=backup) restores the stream.
     type: bool
     default: false
   wait_timeout:
     description:
-      - The longest time to wait until the servers have carried out a change of replicas or placement, in seconds.
-      - After that time the module fails. The servers go on, and the next run waits again.
+      - Maximum time to wait for a replica or placement change to complete, in seconds.
+      - On timeout, the module fails. The change continues on the servers, and the next run waits for it again.
     type: float
     default: 600.0
     version_added: 1.1.0
@@ -95,12 +98,12 @@ attributes:
 """
 
 EXAMPLES = r"""
-- name: Make the account as declared
+- name: Apply a declaration from a file
   natsops.jetstream.jetstream_account_apply:
     context: app
     path: /etc/natsops/app.yml
 
-- name: Declare an account in the playbook
+- name: Apply an inline declaration
   natsops.jetstream.jetstream_account_apply:
     context: app
     declared:
@@ -115,7 +118,7 @@ EXAMPLES = r"""
         - bucket: settings
           history: 5
 
-- name: Also delete the three streams that nobody declared
+- name: Apply a declaration and delete three undeclared streams
   natsops.jetstream.jetstream_account_apply:
     context: app
     path: /etc/natsops/app.yml
@@ -127,92 +130,92 @@ EXAMPLES = r"""
 RETURN = r"""
 account:
   description: Name of the account.
-  returned: success, failure of single steps, and without the right O(prune_confirm)
+  returned: on success, when individual steps fail, or when O(prune_confirm) is missing or wrong
   type: str
 steps:
-  description: What was done, or would be done in check mode, in order.
-  returned: success, failure of single steps, and without the right O(prune_confirm)
+  description: The steps in execution order. In check mode, the planned steps.
+  returned: on success, when individual steps fail, or when O(prune_confirm) is missing or wrong
   type: list
   elements: dict
   contains:
     object:
-      description: What the step is about, for example C(stream ORDERS) or C(consumer ORDERS > billing).
+      description: The affected object, for example V(stream ORDERS) or V(consumer ORDERS > billing).
       type: str
     stream:
       description: Name of the stream.
       type: str
     consumer:
-      description: Name of the consumer. Empty if the step is about the stream.
+      description: Name of the consumer. Empty for a stream step.
       type: str
     action:
-      description: C(create), C(update), C(recreate) or C(delete).
+      description: The operation, one of V(create), V(update), V(recreate) or V(delete).
       type: str
     there:
-      description: What was there before. Of an update, only the fields that differ.
+      description: The previous configuration. For an update, only the fields that differ.
       type: dict
     declared:
-      description: What is declared. Of an update, only the fields that differ.
+      description: The declared configuration. For an update, only the fields that differ.
       type: dict
     losses:
-      description: Which messages go because of the step.
+      description: Descriptions of the message losses that the step causes.
       type: list
       elements: str
     lost:
-      description: The same as numbers, each with C(field), C(messages) and C(exact).
+      description: RV(steps[].losses) as structured data. Each entry has C(field), C(messages) and C(exact).
       type: list
       elements: dict
       version_added: 1.1.0
     next_sequence:
-      description: The sequence at which the consumer had arrived when the plan was made.
-      returned: for a consumer that is created again
+      description: The consumer position at planning time, as a stream sequence.
+      returned: for a recreated consumer
       type: int
       version_added: 1.1.0
     status:
-      description: C(done), C(failed), C(not_done) because an earlier step failed, or C(planned) in check mode.
+      description: One of V(done), V(failed), V(not_done) (an earlier step failed) or V(planned) (check mode).
       type: str
     backup:
-      description: The backup that was made before the stream was deleted. Empty if there is none.
+      description: Location of the safety backup taken before the stream was deleted. Empty if none was taken.
       type: str
 summary:
-  description: The numbers of objects that are C(created), C(updated), C(recreated), C(deleted) and C(unchanged).
-  returned: success, failure of single steps, and without the right O(prune_confirm)
+  description: Object counts, with the keys C(created), C(updated), C(recreated), C(deleted) and C(unchanged).
+  returned: on success, when individual steps fail, or when O(prune_confirm) is missing or wrong
   type: dict
 not_declared:
-  description: Streams, and consumers as C(stream > name), that nobody declared.
-  returned: success, failure of single steps, and without the right O(prune_confirm)
+  description: Undeclared streams and consumers. Consumers are listed as C(stream > name).
+  returned: on success, when individual steps fail, or when O(prune_confirm) is missing or wrong
   type: list
   elements: str
 confirm:
-  description: The value of O(prune_confirm) that allows all deletions of this plan. Empty if it deletes nothing.
-  returned: success, failure of single steps, and without the right O(prune_confirm)
+  description: The O(prune_confirm) value that authorizes the deletions in this plan. Empty if the plan deletes nothing.
+  returned: on success, when individual steps fail, or when O(prune_confirm) is missing or wrong
   type: str
 plan_ids:
-  description: The value of O(plan_ids) that allows this plan, and no more.
-  returned: success, failure of single steps, and without the right O(prune_confirm)
+  description: The O(plan_ids) value that restricts a later run to this plan.
+  returned: on success, when individual steps fail, or when O(prune_confirm) is missing or wrong
   type: list
   elements: str
   version_added: 1.2.0
 refusals:
-  description: All reasons why the plan is impossible.
-  returned: when the plan is impossible
+  description: All reasons why the plan cannot be applied.
+  returned: when the plan cannot be applied
   type: list
   elements: str
 duration:
-  description: How long the module took, in seconds.
+  description: Module run time, in seconds.
   returned: always
   type: float
 error:
-  description: A stable word for what went wrong.
+  description: Stable error code. See C(docs/errors.md).
   returned: on failure
   type: str
 err_code:
-  description: JetStream's error code.
-  returned: on failure, when JetStream answered with one
+  description: JetStream API error code.
+  returned: on failure, if JetStream returned an error code
   type: int
 warning_details:
   description:
-    - Each warning with C(code), C(cause), C(account), C(stream), C(consumer), C(origin), C(first_seq), C(last_seq),
-      C(messages) and C(msg). The page docs/errors.md explains them.
+    - The warnings as structured data. Each entry has C(code), C(cause), C(account), C(stream), C(consumer), C(origin),
+      C(first_seq), C(last_seq), C(messages) and C(msg). See C(docs/errors.md).
   type: list
   elements: dict
   returned: unless Ansible rejects the options

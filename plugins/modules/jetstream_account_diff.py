@@ -7,26 +7,27 @@
 
 DOCUMENTATION = r"""
 module: jetstream_account_diff
-short_description: Compare a declared account with a live one or a backup
+short_description: Detect configuration drift in a JetStream account or backup
 version_added: 1.0.0
 author:
   - The natsops.jetstream authors (@natsops)
 description:
-  - Says which streams, buckets and consumers are missing, which nobody declared (extra), and which have other values
-    than declared (drifted). It changes nothing.
-  - Values that mean the same are equal, for example V(60) and V(1m), or a field that is left out and its default.
-  - With O(backup), it compares the declaration with a backup of the account. That needs no server.
+  - Compares an account with its declaration. Reports streams, buckets and consumers that are missing, undeclared
+    (extra) or configured differently (drifted).
+  - Equivalent values compare as equal, such as V(60) and V(1m), or an omitted field and its default.
+  - With O(backup), the module compares the declaration with a backup and needs no server connection.
 options:
   backup:
     description:
-      - A backup of the account instead of the live one. It is a directory with sets, one set, or a directory with backups
-        of streams. It can also be an address such as V(s3://bucket/prefix/APP).
+      - An account backup to compare instead of the live account.
+      - Accepts a directory of backup sets, a single set, a directory of stream backups, or a URL such as
+        V(s3://bucket/prefix/APP).
     type: path
   set:
-    description: The set in O(backup), by name. By default it is the newest one.
+    description: Name of the backup set in O(backup). Defaults to the newest set.
     type: str
   fail_on:
-    description: Kinds of differences that make the module fail.
+    description: Types of difference that cause the module to fail.
     type: list
     elements: str
     choices: [missing, extra, drifted]
@@ -43,17 +44,17 @@ attributes:
   check_mode:
     support: full
     details:
-      - This module changes nothing.
+      - This module is read-only.
   diff_mode:
     support: full
     details:
-      - The diff shows what is there, and what is declared.
+      - The diff compares the actual and declared configurations.
   idempotent:
     support: full
 """
 
 EXAMPLES = r"""
-- name: Fail if somebody changed the account by hand
+- name: Fail if the account has drifted from its declaration
   natsops.jetstream.jetstream_account_diff:
     context: app
     path: /etc/natsops/app.yml
@@ -67,53 +68,54 @@ EXAMPLES = r"""
 
 RETURN = r"""
 as_declared:
-  description: Whether everything is as declared.
-  returned: success and failure of O(fail_on)
+  description: Whether the account matches the declaration.
+  returned: on success, or on a failure caused by O(fail_on)
   type: bool
 differences:
   description: All differences, sorted by stream.
-  returned: success and failure of O(fail_on)
+  returned: on success, or on a failure caused by O(fail_on)
   type: list
   elements: dict
   contains:
     kind:
-      description: C(missing), C(extra) or C(drifted).
+      description: The type of difference, one of V(missing), V(extra) or V(drifted).
       type: str
     object:
-      description: What it is about, for example C(stream ORDERS) or C(consumer ORDERS > billing).
+      description: The affected object, for example V(stream ORDERS) or V(consumer ORDERS > billing).
       type: str
     stream:
       description: Name of the stream.
       type: str
     consumer:
-      description: Name of the consumer. Empty if it is about the stream.
+      description: Name of the consumer. Empty for a stream difference.
       type: str
     there:
-      description: What the server or the backup has. Of a drifted object, only the fields that differ.
+      description: >-
+        The actual configuration on the server or in the backup. For a drifted object, only the fields that differ.
       type: dict
     declared:
-      description: What is declared. Of a drifted object, only the fields that differ.
+      description: The declared configuration. For a drifted object, only the fields that differ.
       type: dict
 summary:
-  description: The numbers of differences that are C(missing), C(extra) and C(drifted).
-  returned: success and failure of O(fail_on)
+  description: Difference counts, with the keys C(missing), C(extra) and C(drifted).
+  returned: on success, or on a failure caused by O(fail_on)
   type: dict
 duration:
-  description: How long the module took, in seconds.
+  description: Module run time, in seconds.
   returned: always
   type: float
 error:
-  description: A stable word for what went wrong.
+  description: Stable error code. See C(docs/errors.md).
   returned: on failure
   type: str
 err_code:
-  description: JetStream's error code.
-  returned: on failure, when JetStream answered with one
+  description: JetStream API error code.
+  returned: on failure, if JetStream returned an error code
   type: int
 warning_details:
   description:
-    - Each warning with C(code), C(cause), C(account), C(stream), C(consumer), C(origin), C(first_seq), C(last_seq),
-      C(messages) and C(msg). The page docs/errors.md explains them.
+    - The warnings as structured data. Each entry has C(code), C(cause), C(account), C(stream), C(consumer), C(origin),
+      C(first_seq), C(last_seq), C(messages) and C(msg). See C(docs/errors.md).
   type: list
   elements: dict
   returned: unless Ansible rejects the options

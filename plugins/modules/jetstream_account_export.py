@@ -7,42 +7,43 @@
 
 DOCUMENTATION = r"""
 module: jetstream_account_export
-short_description: Write a live account as YAML
+short_description: Export the configuration of a JetStream account as YAML
 version_added: 1.0.0
 author:
   - The natsops.jetstream authors (@natsops)
 description:
-  - Writes the configuration of all streams, buckets and durable consumers as a declared account.
-    M(natsops.jetstream.jetstream_account_diff) and M(natsops.jetstream.jetstream_account_apply) read it.
-  - The text is sorted and has no defaults. It changes only if the account changes, so it fits into version control. It
-    has no messages and no logins.
-  - A text that looks like a template gets the tag C(!unsafe), so that Ansible does not evaluate it if a playbook loads
-    the file as variables.
-  - A stream that is exactly a key-value or object bucket is written as a bucket.
-  - The file has no ephemeral consumers, and none that servers create for themselves. The result has their number.
-  - The buckets C(natsops-locks) and C(natsops-site) and the trial streams C(natsops_probe_*) belong to this
-    collection. These modules ignore them.
-  - If a stream or consumer does not answer, the module fails and writes nothing.
+  - Exports the configuration of all streams, buckets and durable consumers as a declaration for
+    M(natsops.jetstream.jetstream_account_diff) and M(natsops.jetstream.jetstream_account_apply).
+  - The output is sorted, omits defaults, and changes only when the account does, so it suits version control. It
+    contains no messages or credentials.
+  - Strings that look like templates are tagged C(!unsafe), so Ansible does not evaluate them when it loads the file as
+    variables.
+  - A stream whose configuration exactly matches a key-value or object store bucket is exported as a bucket.
+  - Ephemeral and server-internal consumers are omitted, and counted in RV(summary).
+  - The export, diff and apply modules ignore this collection's own buckets (C(natsops-locks), C(natsops-site)) and
+    probe streams (C(natsops_probe_*)).
+  - If a stream or consumer does not respond, the module fails and writes nothing.
 options:
   path:
     description:
-      - The file to write. With O(layout=streams), the directory.
-      - Without it, the module only returns RV(declared).
+      - The output file, or the output directory if O(layout=streams).
+      - If omitted, the module only returns RV(declared).
     type: path
   layout:
     description:
-      - V(account) writes one file. V(streams) writes a file for each stream into a directory, and removes the files that
-        it wrote earlier for streams that are gone. It touches no other files.
+      - V(account) writes a single file.
+      - V(streams) writes one file per stream, and removes previously exported files for streams that no longer exist.
+        Other files are left unchanged.
     type: str
     choices: [account, streams]
     default: account
   streams:
-    description: Names of the streams, or globs. A name without a glob must exist.
+    description: Names or glob patterns of the streams to export. A stream listed by its exact name must exist.
     type: list
     elements: str
     default: ["*"]
   exclude:
-    description: Names or globs of streams to leave out.
+    description: Names or glob patterns of the streams to exclude.
     type: list
     elements: str
     default: []
@@ -61,12 +62,12 @@ attributes:
 """
 
 EXAMPLES = r"""
-- name: Keep the account's configuration in a file
+- name: Export the account configuration to a file
   natsops.jetstream.jetstream_account_export:
     context: app
     path: /etc/natsops/app.yml
 
-- name: Write one file for each stream
+- name: Export one file per stream
   natsops.jetstream.jetstream_account_export:
     context: app
     path: /etc/natsops/app
@@ -75,39 +76,39 @@ EXAMPLES = r"""
 
 RETURN = r"""
 declared:
-  description: The declared account, as in the files.
+  description: The exported declaration.
   returned: success
   type: dict
 files:
-  description: The files that have it. Empty without O(path).
+  description: The files that contain the declaration. Empty if O(path) is not set.
   returned: success
   type: list
   elements: str
 removed:
-  description: Files of streams that are gone.
+  description: Files removed because their streams no longer exist.
   returned: success
   type: list
   elements: str
 summary:
-  description: The numbers of C(streams), of C(consumers), and of C(consumers_left_out).
+  description: Object counts, with the keys C(streams), C(consumers) and C(consumers_left_out) (omitted consumers).
   returned: success
   type: dict
 duration:
-  description: How long the module took, in seconds.
+  description: Module run time, in seconds.
   returned: always
   type: float
 error:
-  description: A stable word for what went wrong.
+  description: Stable error code. See C(docs/errors.md).
   returned: on failure
   type: str
 err_code:
-  description: JetStream's error code.
-  returned: on failure, when JetStream answered with one
+  description: JetStream API error code.
+  returned: on failure, if JetStream returned an error code
   type: int
 warning_details:
   description:
-    - Each warning with C(code), C(cause), C(account), C(stream), C(consumer), C(origin), C(first_seq), C(last_seq),
-      C(messages) and C(msg). The page docs/errors.md explains them.
+    - The warnings as structured data. Each entry has C(code), C(cause), C(account), C(stream), C(consumer), C(origin),
+      C(first_seq), C(last_seq), C(messages) and C(msg). See C(docs/errors.md).
   type: list
   elements: dict
   returned: unless Ansible rejects the options

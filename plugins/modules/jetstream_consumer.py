@@ -7,19 +7,20 @@
 
 DOCUMENTATION = r"""
 module: jetstream_consumer
-short_description: Create, change or delete a durable JetStream consumer
+short_description: Manage durable JetStream consumers
 version_added: 1.0.0
 author:
   - The natsops.jetstream authors (@natsops)
 description:
-  - Makes a durable consumer as you declare it. Fields that you leave out stay as they are.
-  - Each field of the server's configuration has an option of the same name. Durations such as V(10m) and sizes such as
-    V(1MiB) work, and plain numbers too.
-  - The server cannot change some fields of a consumer, for example O(ack_policy). Then the module deletes the consumer
-    and creates it again at its position. No message is lost, also if messages come meanwhile. The consumer begins with
-    the first message that is not acknowledged. Later ones can come again, although they are acknowledged.
-  - A consumer of a work queue is also created again if a wider filter matches jobs that already wait.
-  - Before the module changes anything, it asks the server whether it accepts the configuration.
+  - Creates, updates or deletes a durable consumer. The module is idempotent, and omitted fields keep their current
+    values by default.
+  - Each consumer configuration field has an option of the same name. Options accept durations such as V(10m), sizes
+    such as V(1MiB), and plain numbers.
+  - To change an immutable field such as O(ack_policy), the module recreates the consumer at its current position. No
+    messages are lost, even during concurrent publishing. Delivery resumes at the first unacknowledged message, so later
+    acknowledged messages may be redelivered.
+  - A work queue consumer is also recreated if a wider filter matches messages that are already queued.
+  - The module validates the configuration with the server before making changes.
 options:
   stream:
     description: Name of the stream that the consumer reads.
@@ -31,150 +32,154 @@ options:
     required: true
     aliases: [consumer]
   description:
-    description: A text about the consumer.
+    description: Description of the consumer.
     type: str
   deliver_policy:
     description:
-      - Where a new consumer begins.
-      - An existing consumer keeps its position if you change this. To begin somewhere else, delete it first with
-        O(state=absent).
+      - Where a new consumer starts in the stream.
+      - Changing this option does not move an existing consumer. To start from another position, delete the consumer
+        first with O(state=absent).
     type: str
     choices: [all, last, new, by_start_sequence, by_start_time, last_per_subject]
   opt_start_seq:
-    description: The first sequence, with O(deliver_policy=by_start_sequence).
+    description: Start sequence for O(deliver_policy=by_start_sequence).
     type: int
   opt_start_time:
-    description: Time of the first message, such as V(2026-11-22T10:15:00Z), with O(deliver_policy=by_start_time).
+    description: Start time for O(deliver_policy=by_start_time), such as V(2026-11-22T10:15:00Z).
     type: str
   ack_policy:
     description:
-      - Whether clients acknowledge each message (V(explicit)), the last of several (V(all)), or none (V(none)). A new
-        consumer has V(explicit).
-      - V(flow_control) is for consumers that other streams copy with. It needs nats-server 2.14.
+      - Whether clients acknowledge messages individually (V(explicit)), cumulatively (V(all)) or not at all (V(none)).
+        New consumers default to V(explicit).
+      - V(flow_control) is for consumers that feed mirrors and sourcing streams. It requires nats-server 2.14 or later.
     type: str
     choices: [explicit, all, none, flow_control]
   ack_wait:
-    description: How long the server waits for an acknowledgement before it delivers a message again, such as V(30s).
+    description: How long the server waits for an acknowledgement before redelivering a message, such as V(30s).
     type: str
   max_deliver:
-    description: How often a message is delivered at most, V(-1) for no limit.
+    description: Maximum number of delivery attempts per message, or V(-1) for no limit.
     type: int
   backoff:
-    description: The waiting times before each further delivery, instead of O(ack_wait). The first one replaces it.
+    description: Delays before successive redeliveries. The first value overrides O(ack_wait).
     type: list
     elements: str
   filter_subjects:
-    description: Deliver only messages of these subjects. An empty list delivers all.
+    description: Subjects to deliver. An empty list delivers all subjects.
     type: list
     elements: str
   filter_subject:
-    description: The same for one subject.
+    description: A single subject to deliver, as an alternative to O(filter_subjects).
     type: str
   replay_policy:
-    description: Deliver messages at once (V(instant)), or at the pace at which they were published (V(original)).
+    description: >-
+      Whether to deliver messages as fast as possible (V(instant)) or at their original publishing rate (V(original)).
     type: str
     choices: [instant, original]
   sample_freq:
-    description: How many acknowledgements in a hundred the server reports, such as V(20%).
+    description: Percentage of acknowledgements that the server samples for monitoring, such as V(20%).
     type: str
   rate_limit_bps:
-    description: The most bits for each second, V(0) for no limit. Only for push consumers.
+    description: Maximum delivery rate in bits per second, or V(0) for no limit. Applies only to push consumers.
     type: int
   max_ack_pending:
-    description: How many messages may wait for their acknowledgement, V(-1) for no limit.
+    description: Maximum number of unacknowledged messages, or V(-1) for no limit.
     type: int
   max_waiting:
-    description: How many requests for messages may wait. Only for pull consumers.
+    description: Maximum number of waiting pull requests. Applies only to pull consumers.
     type: int
   max_batch:
-    description: The most messages for one request, V(0) for no limit.
+    description: Maximum number of messages per pull request, or V(0) for no limit.
     type: int
   max_expires:
-    description: The longest time that a request may wait, V(0) for no limit.
+    description: Maximum expiry time of a pull request, or V(0) for no limit.
     type: str
   max_bytes:
-    description: The most bytes for one request, V(0) for no limit.
+    description: Maximum number of bytes per pull request, or V(0) for no limit.
     type: str
   headers_only:
-    description: Deliver only the headers of messages.
+    description: Whether to deliver only message headers, without payloads.
     type: bool
   inactive_threshold:
-    description: Delete the consumer when no client has used it for so long, V(0) for never.
+    description: Period of inactivity after which the server deletes the consumer. V(0) disables this.
     type: str
   num_replicas:
-    description: Number of servers that keep its state. V(0) takes the number of the stream.
+    description: Number of replicas for the consumer state. V(0) inherits the stream's replica count.
     type: int
   mem_storage:
-    description: Keep its state in memory.
+    description: Whether to store the consumer state in memory.
     type: bool
   deliver_subject:
-    description: The subject to which the server sends the messages. An empty value makes it a pull consumer.
+    description: Delivery subject of a push consumer. An empty value makes it a pull consumer.
     type: str
   deliver_group:
     description: The queue group whose members share the messages of a push consumer.
     type: str
   flow_control:
-    description: Let the client slow the server down. Only for push consumers, with O(idle_heartbeat).
+    description: Whether to enable flow control. Applies only to push consumers, and requires O(idle_heartbeat).
     type: bool
   idle_heartbeat:
-    description: How often the server sends a sign of life to a client of a push consumer without messages.
+    description: Interval at which the server sends heartbeats to the client of an idle push consumer.
     type: str
   pause_until:
     description:
-      - Deliver nothing until this time, such as V(2026-11-22T10:15:00Z). A time that is over ends the pause.
-      - It needs nats-server 2.11.
+      - Pause delivery until this time, such as V(2026-11-22T10:15:00Z). A time in the past resumes delivery.
+      - Requires nats-server 2.11 or later.
     type: str
   priority_groups:
-    description: The groups of clients that O(priority_policy) is about. It needs nats-server 2.11.
+    description: Client groups to which O(priority_policy) applies. Requires nats-server 2.11 or later.
     type: list
     elements: str
   priority_policy:
-    description: Which clients of a group get messages first. It needs nats-server 2.11, and V(prioritized) needs 2.12.
+    description: >-
+      How to prioritize clients within a group. Requires nats-server 2.11 or later, or 2.12 for V(prioritized).
     type: str
     choices: [none, overflow, pinned_client, prioritized]
   priority_timeout:
-    description: After how long without a request another client takes over, with O(priority_policy=pinned_client).
+    description: >-
+      Time without a pull request after which another client is pinned. Applies to O(priority_policy=pinned_client).
     type: str
   metadata:
-    description: Your own names and values. They replace all earlier ones.
+    description: User-defined key-value pairs. They replace all existing user-defined metadata.
     type: dict
   config:
     description:
-      - The output of C(nats consumer info --json), or only its C(config). Other options override its fields.
-        It also stands in for O(name), and the whole output for O(stream).
-      - Or only fields that a newer server knows and this module does not.
-      - Use the names and units of the JetStream API, in which durations are nanoseconds.
+      - A raw configuration, either the output of C(nats consumer info --json) or its C(config) object. Other options
+        override its fields. It can supply O(name), and the full output can also supply O(stream).
+      - Also use this option for fields of newer servers that have no module option.
+      - Use JetStream API field names and units. Durations are in nanoseconds.
     type: dict
   state:
-    description: V(present) makes the consumer as declared. V(absent) deletes it.
+    description: V(present) creates or updates the consumer. V(absent) deletes it.
     type: str
     choices: [present, absent]
     default: present
   purge_unset:
     description:
-      - Whether the declaration is complete. Then each field without an option gets its default.
-      - With V(false), such a field stays as it is.
+      - Whether to treat the declaration as complete, and reset omitted fields to their defaults.
+      - If V(false), omitted fields keep their current values.
     type: bool
     default: false
   force:
     description:
-      - Whether O(state=absent) also deletes a consumer that still needs messages of an interest or work-queue stream.
-        The server deletes messages of an interest stream that no other consumer needs.
-      - Other streams keep their messages. There, the module deletes the consumer without O(force).
+      - Whether O(state=absent) may delete a consumer with outstanding messages in a work queue or interest stream. An
+        interest stream then deletes the messages that no other consumer needs.
+      - Other streams keep their messages, so deleting their consumers does not require O(force).
     type: bool
     default: false
   allow_data_loss:
     description:
-      - Whether a change may take the last consumer from messages of an interest or work-queue stream, for example by a
-        narrower filter. An interest stream deletes such messages.
-      - With V(false), the module counts these messages and fails. With O(state=absent), V(true) works like O(force).
+      - Whether a change, such as a narrower filter, may leave messages in a work queue or interest stream without a
+        consumer. An interest stream deletes those messages.
+      - If V(false), the module fails and reports the number of affected messages. With O(state=absent), V(true) is
+        equivalent to O(force=true).
     type: bool
     default: false
     version_added: 1.1.0
   wait_timeout:
     description:
-      - The longest time to wait until the servers have carried out a change of replicas, in seconds.
-      - After that time the module fails. The servers go on, and the next run waits again.
+      - Maximum time to wait for a replica change to complete, in seconds.
+      - On timeout, the module fails. The change continues on the servers, and the next run waits for it again.
     type: float
     default: 600.0
     version_added: 1.1.0
@@ -187,25 +192,26 @@ attributes:
   check_mode:
     support: full
     details:
-      - The module says what the server would answer. It changes nothing.
+      - The module predicts the server's response without making changes.
   diff_mode:
     support: full
     details:
-      - The fields that change, as you declare them. If the consumer is created again, the diff says where it begins.
+      - The diff shows the changed fields in option format. For a recreated consumer, it also shows the start position.
   idempotent:
     support: full
 notes:
-  - While a consumer is created again, its clients can get an error for some milliseconds, and have to ask again.
-  - If the server cannot move the new consumer to its position, the consumer starts by sequence, and its metadata has the
-    deliver policy that you declared. That is so before nats-server 2.14.
-  - If a run is killed while it creates a consumer again, run it again. The stream's metadata has the position.
-  - The module leaves ephemeral consumers alone, except that it deletes them with O(state=absent).
+  - While a consumer is recreated, its clients may receive errors for a few milliseconds and must retry.
+  - Before nats-server 2.14, the server cannot reposition a consumer. A recreated consumer then starts by sequence, and
+    its metadata records the declared deliver policy.
+  - If a run is interrupted while recreating a consumer, run it again. The consumer position is saved in the stream
+    metadata.
+  - The module does not modify ephemeral consumers, but can delete them with O(state=absent).
 seealso:
   - module: natsops.jetstream.jetstream_stream
 """
 
 EXAMPLES = r"""
-- name: Let the billing application read all orders
+- name: Create a consumer for paid orders
   natsops.jetstream.jetstream_consumer:
     stream: ORDERS
     name: billing
@@ -213,7 +219,7 @@ EXAMPLES = r"""
     ack_wait: 1m
     max_deliver: 5
 
-- name: Stop the deliveries until the maintenance is over
+- name: Pause a consumer during maintenance
   natsops.jetstream.jetstream_consumer:
     stream: ORDERS
     name: billing
@@ -237,66 +243,66 @@ consumer:
   returned: success
 status:
   description:
-    - C(created), C(updated), C(recreated), C(deleted) or C(unchanged).
-    - In check mode C(would_create), C(would_update), C(would_recreate) or C(would_delete).
+    - One of V(created), V(updated), V(recreated), V(deleted) or V(unchanged).
+    - In check mode, changes are reported as V(would_create), V(would_update), V(would_recreate) or V(would_delete).
   type: str
   returned: success
 config:
-  description: The configuration of the consumer as you can declare it, without defaults. Empty if it is deleted.
+  description: The consumer configuration as module options, without defaults. Empty if the consumer was deleted.
   type: dict
   returned: success
 changed_fields:
-  description: The fields that were changed, or would be.
+  description: The fields that changed, or would change in check mode.
   type: list
   elements: str
   returned: success
 lost:
-  description: The messages that lose their last consumer because of the change. There is one entry for each reason.
+  description: Messages that the change leaves without a consumer, with one entry per cause.
   type: list
   elements: dict
   returned: success
   version_added: 1.1.0
   contains:
     field:
-      description: The field that does it. C(state) means that the consumer is deleted.
+      description: The field that causes the loss. V(state) means that the consumer is deleted.
       type: str
     messages:
-      description: The number of messages.
+      description: Number of affected messages.
       type: int
     exact:
-      description: Whether the number is exact. Otherwise it is the most that can go.
+      description: Whether the count is exact. If V(false), it is an upper bound.
       type: bool
 would_lose:
-  description: The same, if the module failed because of it.
+  description: The losses that caused the module to refuse the change, in the format of RV(lost).
   type: list
   elements: dict
-  returned: when O(allow_data_loss) is needed
+  returned: when the change requires O(allow_data_loss)
   version_added: 1.1.0
 next_sequence:
-  description: The sequence to which the consumer has come. A consumer that is created again begins there.
+  description: The consumer position, as a stream sequence. A recreated consumer starts here.
   type: int
-  returned: when the consumer is deleted or created again
+  returned: when the consumer is deleted or recreated
 unacknowledged:
   description:
-    - How many delivered messages wait for their acknowledgement. A consumer that is created again delivers them again.
+    - Number of delivered but unacknowledged messages. A recreated consumer redelivers them.
   type: int
-  returned: when the consumer is deleted or created again
+  returned: when the consumer is deleted or recreated
 duration:
-  description: How long the module took, in seconds.
+  description: Module run time, in seconds.
   returned: always
   type: float
 error:
-  description: A stable word for what went wrong.
+  description: Stable error code. See C(docs/errors.md).
   returned: on failure
   type: str
 err_code:
-  description: JetStream's error code.
-  returned: on failure, when JetStream answered with one
+  description: JetStream API error code.
+  returned: on failure, if JetStream returned an error code
   type: int
 warning_details:
   description:
-    - Each warning with C(code), C(cause), C(account), C(stream), C(consumer), C(origin), C(first_seq), C(last_seq),
-      C(messages) and C(msg). The page docs/errors.md explains them.
+    - The warnings as structured data. Each entry has C(code), C(cause), C(account), C(stream), C(consumer), C(origin),
+      C(first_seq), C(last_seq), C(messages) and C(msg). See C(docs/errors.md).
   type: list
   elements: dict
   returned: unless Ansible rejects the options

@@ -7,25 +7,25 @@
 
 DOCUMENTATION = r"""
 module: jetstream_info
-short_description: Show a JetStream account, its streams and its consumers
+short_description: Gather information about a JetStream account, its streams and consumers
 version_added: 1.0.0
 author:
   - The natsops.jetstream authors (@natsops)
 description:
-  - Returns which server answered, which account the credentials belong to, and what that account uses.
-  - Returns the configuration and state of its streams, and the configuration and position of their consumers.
-  - To test a connection, or to find the name of an account, set O(streams=[]). Then the module asks for nothing else.
+  - Returns the configuration and state of an account's streams, and the configuration and position of their consumers.
+  - Also returns the connected server, the account that the credentials belong to, and its resource usage.
+  - To only test a connection or look up the account name, set O(streams=[]).
 options:
   streams:
     description:
-      - Names of the streams to return, or globs. A name that does not exist is no error.
+      - Names or glob patterns of the streams to return. Names that do not exist are ignored.
       - An empty list returns no streams.
     type: list
     elements: str
     default: ["*"]
   consumers:
     description:
-      - Whether to return the consumers of these streams. This takes one request for each stream that has consumers.
+      - Whether to include consumers. This adds one request per stream that has consumers.
     type: bool
     default: true
 extends_documentation_fragment:
@@ -43,7 +43,7 @@ attributes:
 """
 
 EXAMPLES = r"""
-- name: Find out which account these credentials belong to
+- name: Look up the account for a credentials file
   natsops.jetstream.jetstream_info:
     servers: tls://n1.example.net:4222
     credentials: /etc/nats/backup.creds
@@ -54,55 +54,55 @@ EXAMPLES = r"""
   ansible.builtin.debug:
     msg: "{{ connected.account }} on {{ connected.server.name }}"
 
-- name: Look at some streams
+- name: Gather information about selected streams
   natsops.jetstream.jetstream_info:
     context: app
     streams: [ORDERS, "METRICS_*"]
     result_file: none
   register: found
 
-- name: Show consumers with more than 1000 messages to deliver
+- name: Show consumers with more than 1000 pending messages
   ansible.builtin.debug:
     msg: "{{ found.streams | map(attribute='consumers') | flatten | selectattr('num_pending', '>', 1000) | map(attribute='name') }}"
 
-- name: Create a stream with the same configuration and another name
+- name: Copy a stream's configuration to a new stream
   natsops.jetstream.jetstream_stream: "{{ found.streams[0].declared | combine({'name': 'ORDERS_TEST', 'subjects': ['test.orders.>']}) }}"
 """
 
 RETURN = r"""
 account:
-  description: Name of the account. Before nats-server 2.12 an account in operator mode has only its id.
+  description: Name of the account. In operator mode before nats-server 2.12, this is the account ID.
   returned: success
   type: str
   sample: APP
 account_id:
-  description: Id of the account. It differs from RV(account) in operator mode only.
+  description: Account ID. It differs from RV(account) only in operator mode.
   returned: success
   type: str
   sample: APP
 user:
-  description: The user, as the server names it.
+  description: The connected user, as reported by the server.
   returned: success
   type: str
 server:
-  description: The server that answered.
+  description: The connected server.
   returned: success
   type: dict
   contains:
     name:
-      description: Its name.
+      description: Server name.
       type: str
     version:
-      description: Its version.
+      description: Server version.
       type: str
     cluster:
-      description: Name of its cluster. Empty for a single server.
+      description: Cluster name. Empty for a standalone server.
       type: str
     domain:
-      description: Its JetStream domain. Empty without one.
+      description: JetStream domain. Empty if none is configured.
       type: str
 usage:
-  description: What the account uses now.
+  description: The account's current resource usage.
   returned: success
   type: dict
   contains:
@@ -113,42 +113,43 @@ usage:
       description: Number of consumers.
       type: int
     storage:
-      description: Bytes in files.
+      description: File storage used, in bytes.
       type: int
     memory:
-      description: Bytes in memory.
+      description: Memory storage used, in bytes.
       type: int
 limits:
-  description: The limits of the account, as the server returns them. -1 means no limit.
+  description: Account limits, as reported by the server. V(-1) means no limit.
   returned: success
   type: dict
 streams:
-  description: The streams, sorted by name. Without those in RV(unanswered).
+  description: The selected streams, sorted by name. Streams in RV(unanswered) are excluded.
   returned: success
   type: list
   elements: dict
   contains:
     name:
-      description: Its name.
+      description: Name of the stream.
       type: str
     config:
-      description: Its configuration as the server returns it. Durations are in nanoseconds, sizes in bytes.
+      description: Stream configuration, as reported by the server. Durations are in nanoseconds and sizes in bytes.
       type: dict
     declared:
       description:
-        - The same configuration as options of M(natsops.jetstream.jetstream_stream).
+        - Stream configuration as options for M(natsops.jetstream.jetstream_stream).
       type: dict
     state:
-      description: Its state as the server returns it, with C(messages), C(bytes), C(first_seq), C(last_seq) and more.
+      description: >-
+        Stream state, as reported by the server, including C(messages), C(bytes), C(first_seq) and C(last_seq).
       type: dict
     created:
-      description: When it was created.
+      description: Creation time.
       type: str
     cluster:
-      description: Its C(leader) and C(replicas). Null on a standalone server.
+      description: The stream's C(leader) and C(replicas). V(null) on a standalone server.
       type: dict
     mirror:
-      description: For a mirror, its origin with C(lag) and C(active). Otherwise null.
+      description: For a mirror, the origin stream with C(lag) and C(active). Otherwise V(null).
       type: dict
     sources:
       description: The origins of a sourcing stream, each with C(lag) and C(active).
@@ -156,34 +157,35 @@ streams:
       elements: dict
     consumers:
       description:
-        - Its consumers, sorted by name. Each has C(name), C(config), C(created), C(delivered), C(ack_floor),
+        - The stream's consumers, sorted by name. Each has C(name), C(config), C(created), C(delivered), C(ack_floor),
           C(num_ack_pending), C(num_redelivered), C(num_pending), C(cluster) and C(priority_groups).
-        - Not there with O(consumers=false).
+        - Omitted if O(consumers=false).
       type: list
       elements: dict
 unanswered:
   description:
-    - Chosen streams and consumers that exist, while no server that has them answers. Each has C(stream), C(consumer)
-      and C(reason). C(consumer) is null for a stream. C(reason) is empty if the server reports none.
+    - Selected streams and consumers that exist, but whose servers do not respond.
+    - Each entry has C(stream), C(consumer) and C(reason). C(consumer) is V(null) for a stream. C(reason) is empty if
+      the server reports none.
   returned: success
   type: list
   elements: dict
 duration:
-  description: How long the module took, in seconds.
+  description: Module run time, in seconds.
   returned: always
   type: float
 error:
-  description: A stable word for what went wrong.
+  description: Stable error code. See C(docs/errors.md).
   returned: on failure
   type: str
 err_code:
-  description: JetStream's error code.
-  returned: on failure, when JetStream answered with one
+  description: JetStream API error code.
+  returned: on failure, if JetStream returned an error code
   type: int
 warning_details:
   description:
-    - Each warning with C(code), C(cause), C(account), C(stream), C(consumer), C(origin), C(first_seq), C(last_seq),
-      C(messages) and C(msg). The page docs/errors.md explains them.
+    - The warnings as structured data. Each entry has C(code), C(cause), C(account), C(stream), C(consumer), C(origin),
+      C(first_seq), C(last_seq), C(messages) and C(msg). See C(docs/errors.md).
   type: list
   elements: dict
   returned: unless Ansible rejects the options

@@ -7,140 +7,141 @@
 
 DOCUMENTATION = r"""
 module: jetstream_kv_bucket
-short_description: Create, change or delete a key-value bucket
+short_description: Manage JetStream key-value buckets
 version_added: 1.0.0
 author:
   - The natsops.jetstream authors (@natsops)
 description:
-  - Makes a key-value bucket as you declare it. Options that you leave out stay as they are.
-  - The bucket is the same that C(nats kv add) and the official client libraries create, so all of them can use it.
-  - Durations such as V(10m) and sizes such as V(10GiB) work, and plain numbers too.
-  - Before the module changes anything, it checks whether the server accepts the options, and counts what the server
-    would delete.
+  - Creates, updates or deletes a key-value (KV) bucket. The module is idempotent, and omitted options keep their
+    current values by default.
+  - Buckets are identical to those created by C(nats kv add) and the official client libraries.
+  - Options accept durations such as V(10m), sizes such as V(10GiB), and plain numbers.
+  - Before making changes, the module checks that the server accepts the options, and counts the revisions that would be
+    deleted.
 options:
   bucket:
-    description: Name of the bucket, made of letters of the English alphabet, digits, V(-) and V(_).
+    description: Name of the bucket. It may contain ASCII letters, digits, C(-) and C(_).
     type: str
     required: true
     aliases: [name]
   description:
-    description: A text about the bucket.
+    description: Description of the bucket.
     type: str
   history:
     description:
-      - How many revisions of each key the bucket keeps, from 1 to 64. A new bucket keeps 1.
-      - With a smaller number, older revisions go. The module counts them, and needs O(allow_data_loss).
+      - Number of revisions to keep per key, from 1 to 64. New buckets default to V(1).
+      - Lowering this value deletes older revisions. The module counts them and requires O(allow_data_loss).
     type: int
   ttl:
-    description: How long a value stays, such as V(7d). A plain number is in seconds, and V(0) is for ever.
+    description: Time to live for values, such as V(7d). A plain number is in seconds, and V(0) disables expiry.
     type: str
   limit_marker_ttl:
     description:
-      - How long a marker stays when a value has expired, at least V(1s). Watchers see the marker.
-      - With it, clients can also set how long a single key stays. No server switches that off again, also not with V(0).
-      - Needs nats-server 2.11.
+      - Time to live for the marker that notifies watchers of an expired value. The minimum is V(1s).
+      - Setting this option also enables per-key TTLs, which cannot be disabled again, even with V(0).
+      - Requires nats-server 2.11 or later.
     type: str
   max_value_size:
-    description: The largest size of a value, such as V(64KiB), V(-1) for no limit.
+    description: Maximum value size, such as V(64KiB), or V(-1) for no limit.
     type: str
   max_bucket_size:
     description:
-      - The largest size of the bucket, such as V(10GiB), V(-1) for no limit. A full bucket refuses new values.
+      - Maximum bucket size, such as V(10GiB), or V(-1) for no limit. A full bucket rejects new values.
     type: str
   storage:
-    description: Where the bucket is kept. An existing bucket changes it only with O(recreate=backup).
+    description: Storage type. Changing it on an existing bucket requires O(recreate=backup).
     type: str
     choices: [file, memory]
   replicas:
-    description: Number of servers that keep a copy, from 1 to 5.
+    description: Number of replicas, from 1 to 5.
     type: int
   placement:
-    description: Which servers may keep the bucket. An empty value removes the placement.
+    description: Placement constraints for the bucket's replicas. An empty value removes them.
     type: dict
     suboptions:
       cluster:
-        description: Name of their cluster.
+        description: Name of the cluster.
         type: str
       tags:
-        description: Tags that they all need to have.
+        description: Tags that each server must have.
         type: list
         elements: str
   compression:
-    description: Whether values are compressed on the disk.
+    description: Whether to compress values on disk.
     type: bool
   mirror:
     description:
-      - The bucket that this one copies. Servers then answer reads of the origin from the copy, too.
-      - The keys keep the name of their bucket. In another domain, give the copy the name of its origin. To copy keys
-        into a bucket with another name, use O(sources).
-      - An existing bucket becomes a mirror only with O(recreate=backup).
-      - An empty value makes a mirror an ordinary bucket. Needs nats-server 2.12.
+      - The origin bucket to mirror. The mirror also serves reads for the origin.
+      - Mirrored keys keep the origin's bucket name. In another domain, use the same name for the mirror and its origin.
+        To copy keys into a bucket with a different name, use O(sources).
+      - Converting an existing bucket to a mirror requires O(recreate=backup).
+      - An empty value promotes a mirror to a regular bucket, which requires nats-server 2.12 or later.
     type: dict
     suboptions: &origin
       name:
         description:
-          - Name of the bucket to copy from.
-          - An entry of O(sources) with C(subject_transforms) can copy from any stream. Then this is the name of the
-            stream, such as V(KV_settings).
+          - Name of the origin bucket.
+          - An O(sources) entry with C(subject_transforms) can source from any stream. In that case, specify the stream
+            name, such as V(KV_settings).
         type: str
       domain:
-        description: JetStream domain of the bucket, if it is another one.
+        description: JetStream domain of the origin bucket, if it is in another domain.
         type: str
       external:
-        description: Where the bucket is, if it is in another account. Instead of C(domain).
+        description: Access to an origin bucket in another account. Use this instead of C(domain).
         type: dict
         suboptions:
           api:
-            description: Prefix of the JetStream API there, such as V($JS.hub.API).
+            description: JetStream API prefix of the origin, such as V($JS.hub.API).
             type: str
           deliver:
-            description: Prefix of the subjects on which values arrive.
+            description: Delivery subject prefix.
             type: str
       opt_start_seq:
-        description: The first revision to copy.
+        description: First revision to replicate.
         type: int
       opt_start_time:
-        description: Time of the first revision to copy, such as V(2026-11-22T10:15:00Z).
+        description: Time from which to replicate, such as V(2026-11-22T10:15:00Z).
         type: str
       filter_subject:
-        description: Copy only these keys of a mirror's origin, such as V($KV.settings.eu.>).
+        description: Subject filter that selects the keys to mirror, such as V($KV.settings.eu.>).
         type: str
       subject_transforms:
         description:
-          - Copy only messages of the C(src) subjects, and store them under the C(dest) subjects. The subject of a key is
+          - Replicate only messages that match C(src), and store them under C(dest). A key's subject is
             C($KV.<bucket>.<key>).
         type: list
         elements: dict
         suboptions:
           src:
-            description: Subjects to change, with wildcards.
+            description: Source subject pattern, which may contain wildcards.
             type: str
           dest:
-            description: What becomes of them.
+            description: Destination subject pattern.
             type: str
       consumer:
-        description: The consumer to copy with, as in the JetStream API. Needs nats-server 2.14.
+        description: The consumer to use for replication, in JetStream API format. Requires nats-server 2.14 or later.
         type: dict
   sources:
-    description: Buckets whose keys are copied into this one.
+    description: Origin buckets whose keys are replicated into this bucket.
     type: list
     elements: dict
     suboptions: *origin
   republish:
-    description: Publish each change again under another subject. An empty value removes it.
+    description: Republish each change to another subject. An empty value disables republishing.
     type: dict
     suboptions:
       src:
-        description: Subjects to publish again, such as V($KV.settings.>). Without it, all of them.
+        description: Subjects to republish, such as V($KV.settings.>). Defaults to all subjects.
         type: str
       dest:
-        description: The subjects to publish to.
+        description: Destination subject pattern.
         type: str
       headers_only:
-        description: Publish only the headers.
+        description: Whether to republish only headers, without payloads.
         type: bool
   metadata:
-    description: Your own names and values. They replace all earlier ones.
+    description: User-defined key-value pairs. They replace all existing user-defined metadata.
     type: dict
 extends_documentation_fragment:
   - natsops.jetstream.desired
@@ -152,12 +153,12 @@ attributes:
   check_mode:
     support: full
     details:
-      - The module says what the server would answer. It changes nothing.
-      - Only the servers of a cluster know whether any of them fit O(placement). The module asks them when it really runs.
+      - The module predicts the server's response without making changes.
+      - Check mode cannot determine whether the cluster can satisfy O(placement).
   diff_mode:
     support: full
     details:
-      - The options that change, as you declare them.
+      - The diff shows the changed options.
   idempotent:
     support: full
 seealso:
@@ -172,14 +173,14 @@ EXAMPLES = r"""
     history: 5
     replicas: 3
 
-- name: Read the settings of the hub on this side of the leafnode, too
+- name: Mirror a bucket from the hub to a leaf node
   natsops.jetstream.jetstream_kv_bucket:
     bucket: settings
     mirror:
       name: settings
       domain: hub
 
-- name: Delete a bucket with its keys, and keep a backup
+- name: Back up and delete a non-empty bucket
   natsops.jetstream.jetstream_kv_bucket:
     bucket: old-settings
     state: absent
@@ -193,66 +194,66 @@ bucket:
   type: str
   returned: success
 stream:
-  description: Name of the stream that has its data.
+  description: Name of the bucket's backing stream.
   type: str
   returned: success
 status:
   description:
-    - C(created), C(updated), C(recreated), C(deleted) or C(unchanged).
-    - In check mode C(would_create), C(would_update), C(would_recreate) or C(would_delete).
+    - One of V(created), V(updated), V(recreated), V(deleted) or V(unchanged).
+    - In check mode, changes are reported as V(would_create), V(would_update), V(would_recreate) or V(would_delete).
   type: str
   returned: success
 config:
-  description: The bucket as you can declare it, without defaults. Empty if it is deleted.
+  description: The bucket configuration as module options, without defaults. Empty if the bucket was deleted.
   type: dict
   returned: success
 changed_fields:
   description:
-    - The options that were changed, or would be.
-    - With O(purge_unset), it can have fields of the stream that have no option, such as C(allow_direct).
+    - The options that changed, or would change in check mode.
+    - With O(purge_unset), the list can include stream fields that have no option, such as C(allow_direct).
   type: list
   elements: str
   returned: success
 lost:
-  description: What the server deletes because of the change. There is one entry for each reason.
+  description: Data that the server deletes as a result of the change, with one entry per cause.
   type: list
   elements: dict
   returned: success
   contains:
     field:
-      description: The option that does it. C(state) means that the bucket is deleted.
+      description: The option that causes the loss. V(state) means that the bucket is deleted.
       type: str
     messages:
-      description: The number of revisions.
+      description: Number of affected revisions.
       type: int
     exact:
-      description: Whether the number is exact. Otherwise it is the most that can go.
+      description: Whether the count is exact. If V(false), it is an upper bound.
       type: bool
 would_lose:
-  description: The same, if the module failed because of it.
+  description: The losses that caused the module to refuse the change, in the format of RV(lost).
   type: list
   elements: dict
-  returned: when O(allow_data_loss) is needed
+  returned: when the change requires O(allow_data_loss)
 backup:
-  description: Directory of the backup that was made before the bucket was deleted.
+  description: Directory of the safety backup taken before the bucket was deleted.
   type: str
-  returned: when there is one
+  returned: when a safety backup was taken
 duration:
-  description: How long the module took, in seconds.
+  description: Module run time, in seconds.
   returned: always
   type: float
 error:
-  description: A stable word for what went wrong.
+  description: Stable error code. See C(docs/errors.md).
   returned: on failure
   type: str
 err_code:
-  description: JetStream's error code.
-  returned: on failure, when JetStream answered with one
+  description: JetStream API error code.
+  returned: on failure, if JetStream returned an error code
   type: int
 warning_details:
   description:
-    - Each warning with C(code), C(cause), C(account), C(stream), C(consumer), C(origin), C(first_seq), C(last_seq),
-      C(messages) and C(msg). The page docs/errors.md explains them.
+    - The warnings as structured data. Each entry has C(code), C(cause), C(account), C(stream), C(consumer), C(origin),
+      C(first_seq), C(last_seq), C(messages) and C(msg). See C(docs/errors.md).
   type: list
   elements: dict
   returned: unless Ansible rejects the options

@@ -7,32 +7,33 @@
 
 DOCUMENTATION = r"""
 module: jetstream_leader_stepdown
-short_description: Step down the leader of a JetStream group
+short_description: Step down the Raft leader of a stream, consumer or meta group
 version_added: 0.1.0
 author:
   - The natsops.jetstream authors (@natsops)
 description:
-  - Makes the leader of the meta group step down, and returns the new leader. With O(stream), it does this for a
-    stream. With O(stream) and O(consumer), it does this for a consumer.
-  - The meta group needs the credentials of the system account. Streams and consumers need those of their account.
+  - Triggers a Raft leader election and returns the new leader.
+  - The default target is the meta group (JetStream's metadata Raft group). Set O(stream) to target a stream, or
+    O(stream) and O(consumer) to target a consumer.
+  - The meta group requires system account credentials. Streams and consumers require credentials for their own account.
 options:
   stream:
-    description: The stream whose leader steps down, or the stream of O(consumer).
+    description: The stream whose leader steps down, or the stream that O(consumer) belongs to.
     type: str
   consumer:
-    description: The consumer of O(stream) whose leader steps down.
+    description: The consumer whose leader steps down. Requires O(stream).
     type: str
   preferred:
     description:
-      - Name of the server that becomes the leader. If it already is, the module changes nothing. Needs nats-server
-        2.11 or newer.
+      - Name of the server that should become the leader. If it is already the leader, the module changes nothing.
+      - Requires nats-server 2.11 or later.
     type: str
   wait_timeout:
-    description: The longest time to wait for the new leader, in seconds.
+    description: Maximum time to wait for the new leader, in seconds.
     type: float
     default: 10.0
   wait_interval:
-    description: Seconds between two looks while waiting.
+    description: Polling interval while waiting, in seconds.
     type: float
     default: 0.25
 extends_documentation_fragment:
@@ -44,21 +45,21 @@ attributes:
   check_mode:
     support: full
     details:
-      - Without O(preferred) the module cannot predict the new leader.
+      - Without O(preferred), the module cannot predict the new leader.
   diff_mode:
     support: full
   idempotent:
     support: partial
     details:
-      - With O(preferred), a second run changes nothing. Without it, every run moves the leader to another server.
+      - Idempotent only with O(preferred). Otherwise, every run moves leadership to another server.
 """
 
 EXAMPLES = r"""
-- name: Let another server lead the meta group before this one is removed
+- name: Step down the meta leader before removing its server
   natsops.jetstream.jetstream_leader_stepdown:
     context: system
 
-- name: Let n1 lead a stream
+- name: Make n1 the stream leader
   natsops.jetstream.jetstream_leader_stepdown:
     context: app
     stream: ORDERS
@@ -67,29 +68,29 @@ EXAMPLES = r"""
 
 RETURN = r"""
 previous_leader:
-  description: The leader before.
+  description: The leader before the stepdown.
   returned: success
   type: str
 leader:
-  description: The leader now.
+  description: The current leader.
   returned: success
   type: str
 duration:
-  description: How long the module took, in seconds.
+  description: Module run time, in seconds.
   returned: always
   type: float
 error:
-  description: A stable word for what went wrong, or for the first reason of a refusal.
+  description: Stable error code. For a refusal, the code of the first reason. See C(docs/errors.md).
   returned: on failure
   type: str
 err_code:
-  description: JetStream's error code.
-  returned: on failure, when JetStream answered with one
+  description: JetStream API error code.
+  returned: on failure, if JetStream returned an error code
   type: int
 warning_details:
   description:
-    - Each warning with C(code), C(cause), C(account), C(stream), C(consumer), C(origin), C(first_seq), C(last_seq),
-      C(messages) and C(msg). The page docs/errors.md explains them.
+    - The warnings as structured data. Each entry has C(code), C(cause), C(account), C(stream), C(consumer), C(origin),
+      C(first_seq), C(last_seq), C(messages) and C(msg). See C(docs/errors.md).
   type: list
   elements: dict
   returned: unless Ansible rejects the options

@@ -7,78 +7,77 @@
 
 DOCUMENTATION = r"""
 module: jetstream_meta_rescue
-short_description: Rescue a JetStream meta group that has lost its quorum
+short_description: Recover a JetStream meta group from quorum loss
 version_added: 0.1.0
 author:
   - The natsops.jetstream authors (@natsops)
 description:
-  - Lets the survivors of a cluster elect a leader, for 5 minutes, after most servers are gone for good. In this time
-    you can remove the dead servers with M(natsops.jetstream.jetstream_peer_remove).
-  - It needs nats-server 2.15 or newer. With older ones it fails and says what to do for that version.
-  - It refuses if any server still knows a leader, or if a member does not answer and is not in O(confirmed_dead). It
-    also refuses if a server in O(confirmed_dead) answers or has an open connection. Otherwise two groups could lead
-    at once.
-  - If a survivor had died before the others, a rescue would silently roll the whole cluster back. O(known_states),
-    O(last_picture) and O(backups) reveal this.
+  - Lets the surviving servers elect a meta leader after permanent quorum loss, by lowering the Raft quorum for 5
+    minutes. During that time, remove the dead servers with M(natsops.jetstream.jetstream_peer_remove).
+  - Requires nats-server 2.15 or later. On older versions, the module fails and describes the procedure for that
+    version.
+  - To prevent a split brain, the module refuses if any server still reports a leader, or if an unresponsive member is
+    not in O(confirmed_dead). It also refuses if a server in O(confirmed_dead) responds or has an open connection.
+  - If a survivor went offline before the other servers, a rescue would silently roll back the entire cluster. Set
+    O(known_states), O(last_picture) or O(backups) to detect stale survivors.
 options:
   confirmed_dead:
     description:
-      - Names or peer ids of the members that are surely off. The list must have all members that do not answer.
+      - Names or peer IDs of the members that you have confirmed to be down. The list must include every unresponsive
+        member.
     type: list
     elements: str
     required: true
   fenced:
     description:
-      - Whether you are sure that the servers in O(confirmed_dead) are off and stay off. Their hosts are fenced,
-        powered off or gone.
-      - If a server does not answer, but others have an open connection to it, it may be frozen. Without this option
-        the module refuses (V(server_frozen)). A host that lost its power looks the same for 2 minutes at most.
-      - If a server still answers, this option is ignored for it, and the rescue is refused.
+      - Confirms that the servers in O(confirmed_dead) are down and will stay down, because their hosts are fenced,
+        powered off or destroyed.
+      - An unresponsive server that still has open connections to its peers may only be frozen. Without this option, the
+        module refuses with error code V(server_frozen). A host that lost power can appear frozen for up to 2 minutes.
+      - If one of the servers still responds, the rescue is refused regardless of this option.
     type: bool
     default: false
   frozen_timeout:
     description:
-      - Seconds to wait until such connections close. After that the module refuses. V(130) is enough for a host
-        without power.
-      - This proves less than O(fenced), because connections to a frozen server close in the end as well.
+      - Seconds to wait for an unresponsive server's connections to close before refusing. V(130) is enough for a host
+        that lost power.
+      - This is a weaker guarantee than O(fenced), because connections to a frozen server also close eventually.
     type: float
     default: 0.0
   quorum_needed:
     description:
-      - How many votes are enough to elect a leader. V(auto) is the number of live voters. The module accepts no other
-        number.
+      - Number of votes required to elect a leader. V(auto) uses the number of live voters, which is the only number
+        accepted.
     type: str
     default: auto
   known_states:
     description:
-      - The last known sequences of streams, as account names mapped to stream names mapped to sequences.
-      - The module refuses the rescue if all survivors are behind a sequence, or if none has a copy of the stream. Set
-        V(0) for a stream if you expect nothing of it, because only the dead servers held it, or because it was
-        deleted.
+      - Last known stream sequences, keyed by account name and then by stream name.
+      - The rescue is refused if all survivors are behind a listed sequence, or if none has a replica of the stream. Use
+        V(0) for a stream that was deleted or existed only on the dead servers.
       - These values override O(last_picture) and O(backups).
     type: dict
   last_picture:
     description:
-      - Path of a JSON file, on the host that runs the module, with an earlier result of
+      - Path to a saved cluster state on the managed node. This is a JSON file with an earlier result of
         M(natsops.jetstream.jetstream_cluster_info).
-      - With the address of a repository in an object store, it is the state that the runbook C(assess) saved there.
-      - It adds its streams to O(known_states), except those that only dead servers had.
+      - Also accepts the URL of a remote repository, to use the state that the C(assess) runbook saved there.
+      - Its streams are added to O(known_states), except those that existed only on dead servers.
     type: path
   place:
-    description: Address of a repository in an object store. Its newest sets count like O(backups).
+    description: URL of a remote repository. Its newest backup sets are treated like those in O(backups).
     type: str
     version_added: 1.2.0
   backups:
     description:
-      - Directories of backups on the host that runs the module. Each can be the backup of a stream or an account, or
-        a repository (C(<repository>/<account>/<set>) with C(latest)). In a repository, the newest set of each account
-        counts.
-      - Their manifests add the streams with more than one replica to O(known_states).
+      - Backup directories on the managed node. Each is a stream backup, an account backup, or a repository
+        (C(<repository>/<account>/<set>) with C(latest)). In a repository, each account's newest backup set is used.
+      - Streams whose manifests show more than one replica are added to O(known_states).
     type: list
     elements: path
     default: []
   accept_stale:
-    description: Whether to go on although the survivors are older than the last known state.
+    description: Whether to proceed even if the survivors are behind the last known state.
     type: bool
     default: false
 extends_documentation_fragment:
@@ -96,11 +95,11 @@ attributes:
   idempotent:
     support: full
     details:
-      - If there is a leader, there is nothing to rescue.
+      - If the meta group has a leader, the module changes nothing.
 """
 
 EXAMPLES = r"""
-- name: Elect a leader after two of three servers burned down
+- name: Elect a meta leader after losing two of three servers
   natsops.jetstream.jetstream_meta_rescue:
     context: system
     confirmed_dead: [n2, n3]
@@ -112,58 +111,60 @@ EXAMPLES = r"""
 
 RETURN = r"""
 leader:
-  description: The leader of the meta group now; null if there is none.
-  returned: when it was planned
+  description: The current meta leader, or V(null) if there is none.
+  returned: when planning completed
   type: str
 quorum_needed:
-  description: The quorum that the module asked for.
-  returned: when it was planned
+  description: The requested quorum.
+  returned: when planning completed
   type: int
 previous_quorum:
-  description: The quorum before.
-  returned: when it was planned
+  description: The quorum before the rescue.
+  returned: when planning completed
   type: int
 survivors:
   description: The live voters.
-  returned: when it was planned
+  returned: when planning completed
   type: list
   elements: str
 to_remove:
-  description: Members to remove next, with C(peer) and, if it is known, C(name).
-  returned: when it was planned
+  description: The members to remove next, each with C(peer) and, if known, C(name).
+  returned: when planning completed
   type: list
   elements: dict
 answers:
   description:
-    - The answer of each live server. An empty server reports that its log is empty. This is expected.
-  returned: when it was asked for
+    - Each live server's response to the rescue request. A server with no data reports an empty Raft log, which is
+      expected.
+  returned: when the rescue request was sent
   type: list
   elements: dict
 arithmetic:
-  description: How the votes were counted, in a sentence.
-  returned: when it was planned
+  description: Explanation of the quorum calculation.
+  returned: when planning completed
   type: str
 refusals:
-  description: Every reason against the rescue, each with C(word) and C(why). Empty if there is none.
-  returned: when it was planned
+  description: >-
+    All reasons for refusing the rescue, each with C(word) (error code) and C(why) (message). Empty if there are none.
+  returned: when planning completed
   type: list
   elements: dict
 duration:
-  description: How long the module took, in seconds.
+  description: Module run time, in seconds.
   returned: always
   type: float
 error:
-  description: A stable word for what went wrong, or for the first reason of a refusal.
+  description: Stable error code. For a refusal, the code of the first reason. See C(docs/errors.md).
   returned: on failure
   type: str
 err_code:
-  description: JetStream's error code.
-  returned: on failure, when JetStream answered with one
+  description: JetStream API error code.
+  returned: on failure, if JetStream returned an error code
   type: int
 warning_details:
   description:
-    - Each warning with C(code), C(cause), C(account), C(stream), C(consumer), C(origin), C(first_seq), C(last_seq),
-      C(messages) and C(msg). The page docs/errors.md explains them.
+    - The warnings as structured data. Each entry has C(code), C(cause), C(account), C(stream), C(consumer), C(origin),
+      C(first_seq), C(last_seq), C(messages) and C(msg). See C(docs/errors.md).
   type: list
   elements: dict
   returned: unless Ansible rejects the options

@@ -7,19 +7,19 @@
 
 DOCUMENTATION = r"""
 module: jetstream_notify
-short_description: Send a report or a finding to a webhook or by mail
+short_description: Send a runbook report or finding by webhook or email
 version_added: 1.0.0
 author:
   - The natsops.jetstream authors (@natsops)
 description:
-  - Sends the most important lines of a runbook's report, or an event of the source C(natsops.jetstream.watch).
-  - If a message cannot be sent, the module warns and does not fail. So it never stops a recovery.
-  - Messages contain no secrets.
+  - Sends a notification that summarizes a runbook report or an event from the C(natsops.jetstream.watch) event source.
+  - A delivery failure causes only a warning, so it never interrupts a recovery.
+  - Notifications contain no secrets.
 options:
   about:
     description:
-      - What to send. This is the path of a runbook's report, a JSON file on the host. It can also be a report, or an
-        event of the source C(natsops.jetstream.watch), as a dictionary.
+      - The report or event to send. Specify the path to a JSON runbook report on the managed node, or a dictionary with
+        a report or C(natsops.jetstream.watch) event.
     type: raw
     required: true
   outcomes:
@@ -29,50 +29,51 @@ options:
     choices: [nothing_to_do, planned, done, refused, failed]
     default: [planned, refused, failed]
   webhook:
-    description: Address that gets the message by HTTP POST. The module never shows it, because it can contain a token.
+    description: >-
+      URL that receives the notification by HTTP POST. The module never prints it, because it may contain a token.
     type: str
   webhook_format:
     description:
-      - V(json) sends C(title), C(text), and the C(report) or the C(finding). V(chat) sends C(text), as Slack and
-        Mattermost expect it.
+      - Payload format. V(json) sends C(title), C(text), and either C(report) or C(finding). V(chat) sends only C(text),
+        for Slack and Mattermost.
     type: str
     choices: [json, chat]
     default: json
   webhook_token:
-    description: Token for the header C(Authorization), as C(Bearer).
+    description: Bearer token for the C(Authorization) header.
     type: str
   mail_to:
-    description: Addresses that get the message by mail.
+    description: Recipient email addresses.
     type: list
     elements: str
     default: []
   mail_from:
-    description: Address of the sender. Required with O(mail_to).
+    description: Sender email address. Required with O(mail_to).
     type: str
   mail_server:
-    description: Host name of the mail server.
+    description: SMTP server host name.
     type: str
     default: localhost
   mail_port:
-    description: Port of the mail server.
+    description: SMTP server port.
     type: int
     default: 25
   mail_security:
-    description: How to encrypt the connection to the mail server.
+    description: Encryption mode for the SMTP connection.
     type: str
     choices: [none, starttls, tls]
     default: none
   mail_user:
-    description: User name for the mail server.
+    description: User name for SMTP authentication.
     type: str
   mail_password:
-    description: Password for the mail server.
+    description: Password for SMTP authentication.
     type: str
   ca_cert:
-    description: File with certificates of the authorities to trust, instead of those of the system.
+    description: Path to a CA certificate bundle to use instead of the system trust store.
     type: path
   timeout:
-    description: Seconds to wait for each server.
+    description: Timeout for each webhook or SMTP server, in seconds.
     type: int
     default: 10
 extends_documentation_fragment:
@@ -87,13 +88,13 @@ attributes:
   idempotent:
     support: none
     details:
-      - Each run sends a message.
+      - Each run sends a notification.
 seealso:
   - module: natsops.jetstream.jetstream_cluster_info
 """
 
 EXAMPLES = r"""
-- name: Send a report to a chat
+- name: Send a report to a chat channel
   natsops.jetstream.jetstream_notify:
     about: /var/log/natsops/backup-20261122T020000Z.json
     webhook: "{{ vault_chat_webhook }}"
@@ -102,26 +103,26 @@ EXAMPLES = r"""
 
 RETURN = r"""
 sent:
-  description: Who got the message. In check mode, who would get it.
+  description: The recipients that were notified, or would be notified in check mode.
   type: list
   elements: str
   returned: success
 title:
-  description: First line of the message.
+  description: First line of the notification.
   type: str
   returned: success
 duration:
-  description: Seconds the module took.
+  description: Module run time, in seconds.
   type: float
   returned: always
 error:
-  description: Stable word for what went wrong, see docs/errors.md.
+  description: Stable error code. See C(docs/errors.md).
   type: str
   returned: failure
 warning_details:
   description:
-    - Each warning with C(code), C(cause), C(account), C(stream), C(consumer), C(origin), C(first_seq), C(last_seq),
-      C(messages) and C(msg). The page docs/errors.md explains them.
+    - The warnings as structured data. Each entry has C(code), C(cause), C(account), C(stream), C(consumer), C(origin),
+      C(first_seq), C(last_seq), C(messages) and C(msg). See C(docs/errors.md).
   type: list
   elements: dict
   returned: unless Ansible rejects the options

@@ -7,55 +7,56 @@
 
 DOCUMENTATION = r"""
 module: jetstream_object_bucket
-short_description: Create, change or delete an object bucket
+short_description: Manage JetStream object store buckets
 version_added: 1.0.0
 author:
   - The natsops.jetstream authors (@natsops)
 description:
-  - Makes an object bucket as you declare it. Options that you leave out stay as they are.
-  - The bucket is the same that C(nats object add) and the official client libraries create, so all of them can use it.
-  - Durations such as V(10m) and sizes such as V(10GiB) work, and plain numbers too.
-  - Before the module changes anything, it checks whether the server accepts the options, and counts what the server
-    would delete.
+  - Creates, updates or deletes an object store bucket. The module is idempotent, and omitted options keep their current
+    values by default.
+  - Buckets are identical to those created by C(nats object add) and the official client libraries.
+  - Options accept durations such as V(10m), sizes such as V(10GiB), and plain numbers.
+  - Before making changes, the module checks that the server accepts the options, and counts the messages that would be
+    deleted.
 options:
   bucket:
-    description: Name of the bucket, made of letters of the English alphabet, digits, V(-) and V(_).
+    description: Name of the bucket. It may contain ASCII letters, digits, C(-) and C(_).
     type: str
     required: true
     aliases: [name]
   description:
-    description: A text about the bucket.
+    description: Description of the bucket.
     type: str
   ttl:
-    description: How long an object stays, such as V(7d). A plain number is in seconds, and V(0) is for ever.
+    description: Time to live for objects, such as V(7d). A plain number is in seconds, and V(0) disables expiry.
     type: str
   max_bucket_size:
     description:
-      - The largest size of the bucket, such as V(10GiB), V(-1) for no limit. A full bucket refuses new objects.
+      - Maximum bucket size, such as V(10GiB), or V(-1) for no limit. A full bucket rejects new objects.
     type: str
   storage:
-    description: Where the bucket is kept. An existing bucket changes it only with O(recreate=backup).
+    description: Storage type. Changing it on an existing bucket requires O(recreate=backup).
     type: str
     choices: [file, memory]
   replicas:
-    description: Number of servers that keep a copy, from 1 to 5.
+    description: Number of replicas, from 1 to 5.
     type: int
   placement:
-    description: Which servers may keep the bucket. An empty value removes the placement.
+    description: Placement constraints for the bucket's replicas. An empty value removes them.
     type: dict
     suboptions:
       cluster:
-        description: Name of their cluster.
+        description: Name of the cluster.
         type: str
       tags:
-        description: Tags that they all need to have.
+        description: Tags that each server must have.
         type: list
         elements: str
   compression:
-    description: Whether objects are compressed on the disk.
+    description: Whether to compress objects on disk.
     type: bool
   metadata:
-    description: Your own names and values. They replace all earlier ones.
+    description: User-defined key-value pairs. They replace all existing user-defined metadata.
     type: dict
 extends_documentation_fragment:
   - natsops.jetstream.desired
@@ -67,12 +68,12 @@ attributes:
   check_mode:
     support: full
     details:
-      - The module says what the server would answer. It changes nothing.
-      - Only the servers of a cluster know whether any of them fit O(placement). The module asks them when it really runs.
+      - The module predicts the server's response without making changes.
+      - Check mode cannot determine whether the cluster can satisfy O(placement).
   diff_mode:
     support: full
     details:
-      - The options that change, as you declare them.
+      - The diff shows the changed options.
   idempotent:
     support: full
 seealso:
@@ -101,66 +102,66 @@ bucket:
   type: str
   returned: success
 stream:
-  description: Name of the stream that has its data.
+  description: Name of the bucket's backing stream.
   type: str
   returned: success
 status:
   description:
-    - C(created), C(updated), C(recreated), C(deleted) or C(unchanged).
-    - In check mode C(would_create), C(would_update), C(would_recreate) or C(would_delete).
+    - One of V(created), V(updated), V(recreated), V(deleted) or V(unchanged).
+    - In check mode, changes are reported as V(would_create), V(would_update), V(would_recreate) or V(would_delete).
   type: str
   returned: success
 config:
-  description: The bucket as you can declare it, without defaults. Empty if it is deleted.
+  description: The bucket configuration as module options, without defaults. Empty if the bucket was deleted.
   type: dict
   returned: success
 changed_fields:
   description:
-    - The options that were changed, or would be.
-    - With O(purge_unset), it can have fields of the stream that have no option, such as C(allow_direct).
+    - The options that changed, or would change in check mode.
+    - With O(purge_unset), the list can include stream fields that have no option, such as C(allow_direct).
   type: list
   elements: str
   returned: success
 lost:
-  description: What the server deletes because of the change. There is one entry for each reason.
+  description: Data that the server deletes as a result of the change, with one entry per cause.
   type: list
   elements: dict
   returned: success
   contains:
     field:
-      description: The option that does it. C(state) means that the bucket is deleted.
+      description: The option that causes the loss. V(state) means that the bucket is deleted.
       type: str
     messages:
-      description: The number of messages. Each has a part of an object.
+      description: Number of affected messages. Each message holds part of an object.
       type: int
     exact:
-      description: Whether the number is exact. Otherwise it is the most that can go.
+      description: Whether the count is exact. If V(false), it is an upper bound.
       type: bool
 would_lose:
-  description: The same, if the module failed because of it.
+  description: The losses that caused the module to refuse the change, in the format of RV(lost).
   type: list
   elements: dict
-  returned: when O(allow_data_loss) is needed
+  returned: when the change requires O(allow_data_loss)
 backup:
-  description: Directory of the backup that was made before the bucket was deleted.
+  description: Directory of the safety backup taken before the bucket was deleted.
   type: str
-  returned: when there is one
+  returned: when a safety backup was taken
 duration:
-  description: How long the module took, in seconds.
+  description: Module run time, in seconds.
   returned: always
   type: float
 error:
-  description: A stable word for what went wrong.
+  description: Stable error code. See C(docs/errors.md).
   returned: on failure
   type: str
 err_code:
-  description: JetStream's error code.
-  returned: on failure, when JetStream answered with one
+  description: JetStream API error code.
+  returned: on failure, if JetStream returned an error code
   type: int
 warning_details:
   description:
-    - Each warning with C(code), C(cause), C(account), C(stream), C(consumer), C(origin), C(first_seq), C(last_seq),
-      C(messages) and C(msg). The page docs/errors.md explains them.
+    - The warnings as structured data. Each entry has C(code), C(cause), C(account), C(stream), C(consumer), C(origin),
+      C(first_seq), C(last_seq), C(messages) and C(msg). See C(docs/errors.md).
   type: list
   elements: dict
   returned: unless Ansible rejects the options

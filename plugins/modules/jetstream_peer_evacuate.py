@@ -7,42 +7,44 @@
 
 DOCUMENTATION = r"""
 module: jetstream_peer_evacuate
-short_description: Move all streams and consumers off a server
+short_description: Evacuate all streams and consumers from a JetStream server
 version_added: 0.1.0
 author:
   - The natsops.jetstream authors (@natsops)
 description:
-  - Moves all streams and consumers off a server without any loss, before maintenance or before its removal. Waits
-    until the server is empty and everything is whole on other servers.
-  - Before nats-server 2.15, and with O(only_copies), the module moves one stream after the other. A stream or consumer
-    whose only copy is on the server gets a second copy for a while. This needs O(accounts), and the module always waits
-    until it is done. If a run was killed, run the module again. It then finishes the work.
-  - From 2.15 on it can also evacuate a dead server. Replicated streams are then whole on other servers at once, except those with
-    a consumer whose only copy is on the dead server. When the server comes back, the streams that it alone holds move
-    off with their data. M(natsops.jetstream.jetstream_peer_remove) would destroy them.
-  - The module refuses if streams would lose replicas or would stay on the server. The server itself would not report
-    that. It also refuses if the other servers have no room, or if a server refuses writes.
-  - No server says how full its disk is before a write fails. Look at the disk before you evacuate the server.
+  - Drains a server without data loss, before maintenance or removal. Waits until the server is empty and its streams
+    and consumers are fully replicated elsewhere.
+  - Before nats-server 2.15, or with O(only_copies), streams are moved one at a time. A single-replica stream or
+    consumer temporarily gets a second replica. This method requires O(accounts) and always waits for completion. If it
+    is interrupted, run the module again to resume.
+  - With nats-server 2.15 or later, the module can also evacuate a dead server. Replicated streams recover on other
+    servers immediately, unless they have a consumer whose only replica is on the dead server. Streams stored only on
+    that server move with their data when it returns, whereas M(natsops.jetstream.jetstream_peer_remove) would destroy
+    them.
+  - The module refuses if streams would lose replicas or remain on the server, which nats-server itself does not report.
+    It also refuses if the other servers have too little free space, or if a server rejects writes.
+  - Servers do not report a full disk until a write fails. Check the free disk space before you evacuate.
 options:
   peer:
-    description: Name or peer id of the server. Give either this or O(peers).
+    description: Name or peer ID of the server. Specify either this option or O(peers).
     type: str
     aliases: [server]
   peers:
     description:
-      - Names or peer ids of servers to empty together. The module succeeds only if one look shows all of them empty.
-        With O(only_copies), nothing may have all its copies on them.
-      - The cluster moves a copy to the emptiest server, which is often another one of these. To prevent that, the module
-        moves one stream after the other, and gives it more replicas for a while. This needs O(accounts), also on 2.15.
-      - A stream with several replicas gets one more for each server after the first. The module refuses if that makes
-        more than 5. Servers with the tag C(!jetstream) do not count, because they get no copies.
+      - Names or peer IDs of servers to evacuate together. The module succeeds only if a single status check shows all
+        of them empty. With O(only_copies), every stream and consumer must end up with a replica on another server.
+      - The cluster places replicas on the least-used server, which is often another server being evacuated. To avoid
+        this, the module moves streams one at a time and temporarily adds replicas. This requires O(accounts), even on
+        nats-server 2.15.
+      - A replicated stream gets one extra replica for each listed server after the first. The module refuses if the
+        total would exceed 5. Servers tagged C(!jetstream) are not counted, because they receive no replicas.
     type: list
     elements: str
     version_added: 1.1.0
   only_copies:
     description:
-      - Whether to move only streams and consumers that have no copy on another server. The others keep their copy on the
-        server, and catch up after the maintenance. This is for clusters without a spare server.
+      - Whether to move only streams and consumers that have no replica on another server. Other replicas stay in place
+        and catch up after the maintenance. Use this in clusters without a spare server.
     type: bool
     default: false
   wait:
@@ -50,11 +52,11 @@ options:
     type: bool
     default: true
   wait_timeout:
-    description: The longest time to wait, in seconds.
+    description: Maximum time to wait, in seconds.
     type: float
     default: 600.0
   wait_interval:
-    description: Seconds between two looks while waiting.
+    description: Polling interval while waiting, in seconds.
     type: float
     default: 1.0
 extends_documentation_fragment:
@@ -74,18 +76,18 @@ attributes:
   idempotent:
     support: partial
     details:
-      - The module changes nothing if the server is empty, or if all its streams are already moving off.
-      - There is one exception. A dead server may have only what it alone held left. No server says whether its
-        evacuation was already requested. So the module requests it again and returns changed.
+      - Idempotent if the server is empty or all of its streams are already moving.
+      - The exception is a dead server that holds only unreplicated data. The cluster does not report whether its
+        evacuation was already requested, so the module repeats the request and reports a change.
 """
 
 EXAMPLES = r"""
-- name: Empty a server before its maintenance
+- name: Evacuate a server before maintenance
   natsops.jetstream.jetstream_peer_evacuate:
     context: system
     peer: n2
 
-- name: Empty two servers before the cluster shrinks
+- name: Evacuate two servers before scaling down the cluster
   natsops.jetstream.jetstream_peer_evacuate:
     context: system
     peers: [n4, n5]
@@ -96,93 +98,93 @@ EXAMPLES = r"""
 
 RETURN = r"""
 peer:
-  description: Id of the server in raft groups.
+  description: Raft peer ID of the server.
   returned: with O(peer), when the server is known
   type: str
 server:
-  description: Name of the server; empty if nobody knows it.
+  description: Name of the server. Empty if unknown.
   returned: with O(peer), when the server is known
   type: str
 servers:
-  description: Names of the servers in O(peer) or O(peers); the peer id if nobody knows the name.
-  returned: when it was planned
+  description: Names of the servers in O(peer) or O(peers). A server whose name is unknown is listed by peer ID.
+  returned: when planning completed
   type: list
   elements: str
   version_added: 1.1.0
 needed:
-  description: Whether there was anything to do.
-  returned: when it was planned
+  description: Whether a change was required.
+  returned: when planning completed
   type: bool
 arithmetic:
-  description: How the votes were counted, in a sentence.
-  returned: when it was planned
+  description: Explanation of the quorum calculation.
+  returned: when planning completed
   type: str
-  sample: "Meta group: 4 members (n1, n2, n3, n4), 3 of them answer (n1, n3, n4), 3 are needed (half of 4, rounded down, plus 1)."
+  sample: "Meta group: 4 members (n1, n2, n3, n4), 3 live voters (n1, n3, n4), quorum 3 (a majority of 4)."
 refusals:
-  description: Every reason against the change, each with C(word) and C(why). Empty if there is none.
-  returned: when it was planned
+  description: >-
+    All reasons for refusing the change, each with C(word) (error code) and C(why) (message). Empty if there are none.
+  returned: when planning completed
   type: list
   elements: dict
 streams:
-  description: Streams that had a copy, or a consumer's copy, on the server.
-  returned: when it was planned
+  description: Streams that had a stream or consumer replica on the server.
+  returned: when planning completed
   type: list
   elements: str
 sources_at_risk:
   description:
-    - Those of RV(streams) that have sources and one replica, before nats-server 2.15. Such a stream can skip messages that
-      its sources get while it moves. The module warns of that, but cannot see it.
-  returned: when it was planned
+    - Single-replica sourcing streams in RV(streams), before nats-server 2.15. They can skip messages published to their
+      origins during the move. The module warns about this risk, but cannot detect skipped messages.
+  returned: when planning completed
   type: list
   elements: str
   version_added: 1.1.0
 left:
   description:
-    - Number of streams and consumers that the server still has; with O(peers), the sum.
-    - If the server does not list them, the number that it was last known to hold, without those that other servers
-      are seen to have.
-    - Null if nobody can say.
-  returned: when it was waited for
+    - Number of streams and consumers remaining on the server, or the total for O(peers).
+    - If the server does not list them, this is the last known number, minus those found on other servers.
+    - V(null) if the number cannot be determined.
+  returned: when the module waited
   type: int
 unproven:
   description:
-    - Streams and consumers that had a copy on the server, and that the module does not see whole on another
-      server, with the reason. Empty after a success.
-  returned: when it was waited for
+    - Streams and consumers from the server that are not confirmed as fully replicated elsewhere, with the reason for
+      each. Empty on success.
+  returned: when the module waited
   type: dict
 degraded:
-  description: Streams that cannot move, or that do not move while the module waits.
-  returned: when it was planned
+  description: Streams that cannot move, or did not move during the wait.
+  returned: when planning completed
   type: list
   elements: str
 reasons:
-  description: Why each entry of RV(degraded) stays degraded.
-  returned: when it was waited for
+  description: The reason for each entry in RV(degraded).
+  returned: when the module waited
   type: dict
 pending:
-  description: Streams and consumers that were not whole at the end of the wait, and why.
-  returned: when it was waited for
+  description: Streams and consumers that were not fully replicated when the wait ended, with the reason for each.
+  returned: when the module waited
   type: dict
 whole:
-  description: Number of replicated streams and consumers that are whole.
-  returned: when it was waited for
+  description: Number of multi-replica streams and consumers that are fully replicated.
+  returned: when the module waited
   type: int
 duration:
-  description: How long the module took, in seconds.
+  description: Module run time, in seconds.
   returned: always
   type: float
 error:
-  description: A stable word for what went wrong, or for the first reason of a refusal.
+  description: Stable error code. For a refusal, the code of the first reason. See C(docs/errors.md).
   returned: on failure
   type: str
 err_code:
-  description: JetStream's error code.
-  returned: on failure, when JetStream answered with one
+  description: JetStream API error code.
+  returned: on failure, if JetStream returned an error code
   type: int
 warning_details:
   description:
-    - Each warning with C(code), C(cause), C(account), C(stream), C(consumer), C(origin), C(first_seq), C(last_seq),
-      C(messages) and C(msg). The page docs/errors.md explains them.
+    - The warnings as structured data. Each entry has C(code), C(cause), C(account), C(stream), C(consumer), C(origin),
+      C(first_seq), C(last_seq), C(messages) and C(msg). See C(docs/errors.md).
   type: list
   elements: dict
   returned: unless Ansible rejects the options

@@ -7,23 +7,23 @@
 
 DOCUMENTATION = r"""
 module: jetstream_peer_remove
-short_description: Remove a server from a JetStream cluster or a stream
+short_description: Remove a Raft peer from a JetStream cluster or stream
 version_added: 0.1.0
 author:
   - The natsops.jetstream authors (@natsops)
 description:
-  - Removes a server that is gone for good from the meta group. The cluster then creates its replicas on other
-    servers, and the module waits until they are whole. With O(stream), it removes the server only from the replicas
-    of that stream.
-  - Before that, it counts the live voters by their own answers. If the removal is not safe, it refuses, shows the
-    numbers, and changes nothing. If a removal is sent without a quorum, the cluster carries it out when the dead
-    servers return, and disables them.
-  - The module sends the request only once. If there is no answer, it looks for the effect of the request. It never
-    repeats the request blindly.
-  - The page C(docs/repair.md) of the collection says how the quorum is counted.
+  - Removes a permanently lost server from the meta group (JetStream's metadata Raft group). The cluster rebuilds its
+    replicas on other servers, and the module waits for them to catch up. With O(stream), the server is removed only
+    from that stream's Raft group.
+  - The module first counts the voters that respond directly. If the removal is unsafe, it reports the quorum
+    calculation and changes nothing. A removal sent without a quorum would take effect when the dead servers return, and
+    disable them.
+  - The request is sent only once. If no response arrives, the module checks whether the removal took effect instead of
+    retrying.
+  - See C(docs/repair.md) for how the quorum is calculated.
 options:
   peer:
-    description: Name or peer id of the server.
+    description: Name or peer ID of the server.
     type: str
     required: true
     aliases: [server]
@@ -31,62 +31,62 @@ options:
     description:
       - Remove the server from this stream only. O(accounts) must have exactly one entry, the account that owns the
         stream.
-      - If consumers of the stream have their only copy on that server, they start from the beginning. So the module
-        refuses, unless O(accept_data_loss) is set.
+      - Consumers whose only replica is on that server would restart from the beginning. In that case, the module
+        refuses unless O(accept_data_loss=true).
     type: str
   allow_online:
     description:
-      - Whether to remove a server that is alive or frozen, or that may not be dead. Its JetStream is disabled, and it
-        empties its disk at its next start. If the servers are 2.15 or newer, evacuate it first.
+      - Whether to allow removing a server that is online, frozen or not confirmed dead. Removal disables JetStream on
+        the server, which erases its JetStream data at the next start.
+      - With nats-server 2.15 or later, first evacuate the server with M(natsops.jetstream.jetstream_peer_evacuate).
     type: bool
     default: false
   fenced:
     description:
-      - Whether you are sure that the server is off and stays off. Its host is fenced, powered off or gone.
-      - If a server does not answer, but others have an open connection to it, it may be frozen. Without this option
-        the module refuses to remove it (V(server_frozen)). A host that lost its power looks the same for 2 minutes at
-        most.
-      - If the server still answers, this option is ignored and the removal is refused. Only O(allow_online) removes a
-        live server.
+      - Confirms that the server is down and will stay down, because its host is fenced, powered off or destroyed.
+      - An unresponsive server that still has open connections to its peers may only be frozen. Without this option, the
+        module refuses with error code V(server_frozen). A host that lost power can appear frozen for up to 2 minutes.
+      - If the server still responds, the removal is refused regardless of this option. Removing a live server requires
+        O(allow_online).
     type: bool
     default: false
   frozen_timeout:
     description:
-      - Seconds to wait until such connections close. After that the module refuses. V(130) is enough for a host
-        without power.
-      - This proves less than O(fenced), because connections to a frozen server close in the end as well.
+      - Seconds to wait for an unresponsive server's connections to close before refusing. V(130) is enough for a host
+        that lost power.
+      - This is a weaker guarantee than O(fenced), because connections to a frozen server also close eventually.
     type: float
     default: 0.0
   accept_data_loss:
     description:
-      - Whether to go on although only this server holds some streams or consumers, or although nobody can say what it
-        held. These streams and consumers come back empty under the same names.
+      - Whether to proceed if the server holds the only replica of a stream or consumer, or if its contents cannot be
+        determined. Those streams and consumers are recreated empty under the same names.
     type: bool
     default: false
   accept_loss_of:
     description:
-      - The losses to accept, instead of all that O(accept_data_loss) accepts. The module refuses any other loss.
-      - Each entry is an account, C(ACCOUNT > STREAM) or C(ACCOUNT > STREAM > CONSUMER), and includes what is in it.
-        Take them from C(name) in RV(lost) and from RV(unknown) of a run in check mode.
+      - Specific losses to accept, as a narrower alternative to O(accept_data_loss). The module refuses any other loss.
+      - Each entry is an account, V(ACCOUNT > STREAM) or V(ACCOUNT > STREAM > CONSUMER), and covers everything within
+        it. To find the values, run in check mode and read RV(unknown) and the C(name) fields in RV(lost).
     type: list
     elements: str
     version_added: 1.2.0
   require_spare:
-    description: Whether to refuse if no server is left for the replicas. By default the module only warns.
+    description: Whether to refuse if no spare server can host the replicas. If V(false), the module only warns.
     type: bool
     default: false
   wait:
     description:
-      - Whether to wait until every replicated stream and consumer is whole on live servers, as far as that is
-        possible.
+      - Whether to wait until all replicated streams and consumers that can recover are fully replicated on live
+        servers.
     type: bool
     default: true
   wait_timeout:
-    description: The longest time to wait, in seconds.
+    description: Maximum time to wait, in seconds.
     type: float
     default: 300.0
   wait_interval:
-    description: Seconds between two looks while waiting.
+    description: Polling interval while waiting, in seconds.
     type: float
     default: 1.0
 extends_documentation_fragment:
@@ -106,11 +106,11 @@ attributes:
   idempotent:
     support: full
     details:
-      - If the server is not a member, the module changes nothing. A warning lists the members.
+      - If the server is not a member, the module changes nothing and lists the members in a warning.
 """
 
 EXAMPLES = r"""
-- name: Remove a server whose disk is lost, and wait until all is whole again
+- name: Remove a server that lost its disk and wait for full replication
   natsops.jetstream.jetstream_peer_remove:
     context: system
     peer: n2
@@ -120,7 +120,7 @@ EXAMPLES = r"""
     last_picture: /var/backups/nats/last_picture.json
     backups: [/var/backups/nats]
 
-- name: Remove it from one stream only
+- name: Remove a server from a single stream
   natsops.jetstream.jetstream_peer_remove:
     context: system
     peer: n2
@@ -132,88 +132,89 @@ EXAMPLES = r"""
 
 RETURN = r"""
 peer:
-  description: Id of the server in raft groups.
+  description: Raft peer ID of the server.
   returned: when the server is known
   type: str
 server:
-  description: Name of the server; empty if nobody knows it.
+  description: Name of the server. Empty if unknown.
   returned: when the server is known
   type: str
 needed:
-  description: Whether there was anything to do.
-  returned: when it was planned
+  description: Whether a change was required.
+  returned: when planning completed
   type: bool
 arithmetic:
-  description: How the votes were counted, in a sentence.
-  returned: when it was planned
+  description: Explanation of the quorum calculation.
+  returned: when planning completed
   type: str
-  sample: "Meta group: 4 members (n1, n2, n3, n4), 3 of them answer (n1, n3, n4), 3 are needed (half of 4, rounded down, plus 1)."
+  sample: "Meta group: 4 members (n1, n2, n3, n4), 3 live voters (n1, n3, n4), quorum 3 (a majority of 4)."
 refusals:
-  description: Every reason against the change, each with C(word) and C(why). Empty if there is none.
-  returned: when it was planned
+  description: >-
+    All reasons for refusing the change, each with C(word) (error code) and C(why) (message). Empty if there are none.
+  returned: when planning completed
   type: list
   elements: dict
 lost:
   description:
-    - Streams and consumers that only this server held, and that are gone with it. Each has C(account), C(stream),
-      C(consumer), C(last_seq) and C(certain).
-    - C(source) says where the module knows it from, V(accounts), V(last_picture), V(backup) or V(servers). C(as_of)
-      is the time of that knowledge in seconds since the epoch, null for now.
-    - C(ephemeral) marks a consumer that is not durable. Its client creates it again, so the module does not refuse
-      because of it.
-    - C(backup) is the path of the newest of O(backups) that has it, and C(backup_taken) the time of that backup.
-  returned: when it was planned
+    - Streams and consumers that are lost because their only replica was on this server. Each has C(name), C(account),
+      C(stream), C(consumer), C(last_seq) and C(certain).
+    - C(source) is the source of this information, one of V(accounts), V(last_picture), V(backup) or V(servers).
+      C(as_of) is its timestamp in seconds since the epoch, or V(null) if current.
+    - C(ephemeral) marks an ephemeral consumer. Its client recreates it, so it does not block the removal.
+    - C(backup) is the path to the newest backup in O(backups) that contains the data, and C(backup_taken) is that
+      backup's timestamp.
+  returned: when planning completed
   type: list
   elements: dict
 unknown:
-  description: Accounts for which no source shows what only this server held.
+  description: Accounts for which the module cannot determine what was stored only on this server.
   returned: when the plan was not refused
   type: list
   elements: str
   version_added: 1.2.0
 degraded:
   description:
-    - Streams and consumers that stay degraded, because no server can take their replicas, or because other servers
-      are dead too.
-    - In the middle of an upgrade to 2.15, also those that an older server leads.
-  returned: when it was planned
+    - Streams and consumers that remain degraded, because no server can host their replicas or other servers are also
+      down.
+    - During an upgrade to nats-server 2.15, this includes those whose leader runs an older version.
+  returned: when planning completed
   type: list
   elements: str
 reasons:
-  description: Why each entry of RV(degraded) stays degraded.
-  returned: when it was waited for
+  description: The reason for each entry in RV(degraded).
+  returned: when the module waited
   type: dict
 pending:
-  description: Streams and consumers that were not whole at the end of the wait, and why.
-  returned: when it was waited for
+  description: Streams and consumers that were not fully replicated when the wait ended, with the reason for each.
+  returned: when the module waited
   type: dict
 whole:
-  description: Number of replicated streams and consumers that are whole.
-  returned: when it was waited for
+  description: Number of multi-replica streams and consumers that are fully replicated.
+  returned: when the module waited
   type: int
 members:
   description:
-    - The members of the meta group, or the replicas of the stream, after the change.
-    - Check mode cannot know which server gets the new replica of a stream.
-  returned: when it was planned
+    - The meta group members after the change, or the stream's peers if O(stream) is set.
+    - Check mode cannot predict which server receives the new stream replica.
+  returned: when planning completed
   type: list
   elements: str
 duration:
-  description: How long the module took, in seconds.
+  description: Module run time, in seconds.
   returned: always
   type: float
 error:
-  description: A stable word for what went wrong, or for the first reason of a refusal.
+  description: Stable error code. For a refusal, the code of the first reason. See C(docs/errors.md).
   returned: on failure
   type: str
 err_code:
-  description: JetStream's error code.
-  returned: on failure, when JetStream answered with one
+  description: JetStream API error code.
+  returned: on failure, if JetStream returned an error code
   type: int
 warning_details:
   description:
-    - Each warning with C(code), C(cause), C(account), C(stream), C(consumer), C(origin), C(first_seq), C(last_seq),
-      C(messages) and C(msg). The page docs/errors.md explains them.
+    - The warnings as structured data. Each entry has C(code), C(cause), C(account), C(stream), C(consumer), C(origin),
+      C(first_seq), C(last_seq), C(messages) and C(msg). See C(docs/errors.md).
   type: list
   elements: dict
   returned: unless Ansible rejects the options

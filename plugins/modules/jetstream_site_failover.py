@@ -7,43 +7,47 @@
 
 DOCUMENTATION = r"""
 module: jetstream_site_failover
-short_description: Let a standby site take over from a lost site
+short_description: Fail over JetStream streams to the standby site
 version_added: 1.0.0
 author:
   - The natsops.jetstream authors (@natsops)
 description:
-  - Makes the mirrors of this site streams of their own, which take the subjects of their origins. Creates the consumers
-    of the origins at their last known positions. The connection options are those of the standby site.
-  - Never lets both sites take messages. If the other site answers, the module fences its streams first. They lose their
-    subjects and sources, their schedules stop, and their consumers are paused. If it is silent, the module watches it for
-    O(wait) seconds on all its addresses and through the link. Then O(confirm) must name it.
-  - Deletes what the origins have deleted. Of a silent site, that is known up to the last
-    M(natsops.jetstream.jetstream_site_sync).
-  - If a run is killed, the next run goes on where it stopped.
-  - For a planned change, use M(natsops.jetstream.jetstream_site_switch). It loses nothing.
+  - Promotes the standby site's mirrors to regular streams after the active site is lost. Each stream takes over its
+    origin's subjects, and consumers are created at their last known positions. The connection options refer to the
+    standby site.
+  - To prevent a split brain, the module first fences the other site's streams if that site responds. Fencing removes
+    their subjects and sources, stops their schedules, and pauses their consumers.
+  - If the other site is unreachable, the module polls it for O(wait) seconds, on all its addresses and over the site
+    link. The failover then requires O(confirm).
+  - Messages deleted from the origin streams are also deleted from the mirrors. For an unreachable site, deletions are
+    known only up to the last run of M(natsops.jetstream.jetstream_site_sync).
+  - If a run is interrupted, the next run resumes it.
+  - For a planned switchover without data loss, use M(natsops.jetstream.jetstream_site_switch).
 options:
   confirm:
     description:
-      - Name of the other site. It confirms that all its servers are off and stay off. It is needed only if the other site
-        does not answer. The name is the site's JetStream domain, or without one the name of its cluster.
+      - Name of the other site, to confirm that all its servers are down and will stay down. Required only if that site
+        is unreachable.
+      - The name is the site's JetStream domain, or its cluster name if it has no domain.
     type: str
   wait:
-    description: Seconds for which the other site must be silent.
+    description: How long the other site must remain unreachable, in seconds.
     type: float
     default: 10.0
   catch_up_timeout:
     description:
-      - If the other site answers, the longest time in seconds to wait for messages that are still on their way. The module
-        stops earlier if none arrives for some seconds.
+      - Maximum time to wait for in-flight messages if the other site responds, in seconds. The wait ends early if no
+        message arrives for several seconds.
     type: float
     default: 60.0
   safety_path:
     description:
-      - Directory for backups of the mirrors on the host that runs the module. They are needed where only a restore can
-        promote a mirror. That is so on servers before 2.12, for streams with C(allow_msg_counter), C(persist_mode) or
-        C(allow_msg_schedules), and for some streams with sources. A mirror that loses most of its messages is saved there too.
-      - The default is that of M(natsops.jetstream.jetstream_stream_restore).
-      - If not set, the value of the environment variable E(NATSOPS_SAFETY_PATH) is used.
+      - Directory on the managed node for safety backups of mirrors that can be promoted only by a restore.
+      - This applies before nats-server 2.12, to streams with C(allow_msg_counter), C(persist_mode) or
+        C(allow_msg_schedules), and to some sourcing streams. A mirror is also backed up if most of its messages will be
+        deleted.
+      - If not set, the environment variable E(NATSOPS_SAFETY_PATH) is used. If neither is set, the default is the same
+        as in M(natsops.jetstream.jetstream_stream_restore).
     type: path
 extends_documentation_fragment:
   - natsops.jetstream.site
@@ -59,7 +63,7 @@ attributes:
   check_mode:
     support: full
     details:
-      - Shows the plan also without O(confirm). RV(confirm) is then the name to give.
+      - Check mode shows the plan without requiring O(confirm), and returns the expected value in RV(confirm).
   diff_mode:
     support: full
   idempotent:
@@ -67,14 +71,14 @@ attributes:
 """
 
 EXAMPLES = r"""
-- name: See what a failover would do
+- name: Preview a failover
   natsops.jetstream.jetstream_site_failover:
     servers: nats://b1.example.com:4222
     origin:
       servers: [nats://a1.example.com:4222, nats://a2.example.com:4222]
   check_mode: true
 
-- name: Site a is lost, and all its servers are off
+- name: Fail over after confirming that all servers of site a are down
   natsops.jetstream.jetstream_site_failover:
     servers: nats://b1.example.com:4222
     origin:
@@ -85,144 +89,149 @@ EXAMPLES = r"""
 RETURN = r"""
 streams:
   description: The streams, sorted by name.
-  returned: success, or on failure after the first change
+  returned: on success, or on failure after the first change
   type: list
   elements: dict
   contains:
     stream:
-      description: Name on this site.
+      description: Stream name on this site.
       type: str
     origin:
-      description: Name on the other site.
+      description: Stream name on the other site.
       type: str
     action:
       description:
-        - V(promoted), or V(unchanged) if it was promoted before.
-        - V(kept) if it stays a mirror, because its origin is one too. V(refused) or V(failed) with a reason.
+        - V(promoted), or V(unchanged) if the stream was already promoted.
+        - V(kept) if it remains a mirror because its origin is also a mirror.
+        - V(refused) or V(failed), with details in RV(streams[].reason).
       type: str
     reason:
-      description: Why it was not promoted.
+      description: Why the stream was not promoted.
       type: str
     error:
-      description: A stable word for what went wrong with this stream.
+      description: Stable error code for this stream.
       type: str
     subjects:
-      description: The subjects that it takes now.
+      description: The subjects that the stream now listens on.
       type: list
       elements: str
     last_seq:
-      description: Its last sequence when it was promoted.
+      description: The stream's last sequence at promotion.
       type: int
     fence:
       description:
-        - Why the origin takes no messages. V(subjects) if they were taken away, V(gone) if it does not exist, V(confirmed)
-          if O(confirm) says so.
+        - How the origin stream is fenced. V(subjects) if its subjects were removed, V(gone) if it no longer exists, or
+          V(confirmed) if O(confirm) declared the site down.
       type: str
     consumers:
-      description: The consumers of the origin.
+      description: The origin stream's consumers.
       type: list
       elements: dict
       contains:
         name:
-          description: Its name.
+          description: Name of the consumer.
           type: str
         start:
-          description: The first sequence that it delivers.
+          description: The first sequence that the consumer delivers.
           type: int
         again:
-          description: How many messages it may get a second time.
+          description: Number of messages that may be redelivered.
           type: int
         exact:
-          description: Whether RV(streams[].consumers[].again) is the number. Otherwise it is at most that.
+          description: Whether RV(streams[].consumers[].again) is exact. If V(false), it is an upper bound.
           type: bool
         note:
-          description: How it differs from the origin's consumer.
+          description: Differences from the consumer on the origin stream.
           type: str
         failed:
-          description: Whether it could not be created.
+          description: Whether creating the consumer failed.
           type: bool
     again:
-      description: The sum over its consumers.
+      description: Number of messages that may be redelivered, summed over the stream's consumers.
       type: int
     deleted:
-      description: How many of its messages were deleted because the origin had deleted them. Finished jobs of queues count too.
+      description: >-
+        Number of messages deleted to match the origin, including acknowledged messages in work queue and interest
+        streams.
       type: int
       version_added: 1.1.0
     not_deleted:
       description:
-        - First and last sequences of messages that stay although the origin does not have them, at most 100 ranges. A warning
-          says why.
+        - Messages that were kept although the origin no longer has them, as up to 100 pairs of first and last sequence.
+          A warning explains why.
       type: list
       elements: list
       version_added: 1.1.0
     duplicate_window:
       description:
-        - Seconds of the de-duplication window. It starts empty. If a publisher sends an older message again, the message is
-          stored a second time.
+        - Length of the deduplication window, in seconds. The window starts empty, so a message from before the
+          promotion is stored again if its publisher retries.
       type: float
     lost:
-      description: What the origin acknowledged, and this site does not have.
+      description: Messages that the origin acknowledged to publishers, but that are missing on this site.
       type: dict
       contains:
         exact:
-          description: Whether the origin answered, and its messages could be compared. Otherwise more can be lost.
+          description: >-
+            Whether the origin responded and its messages could be compared. If V(false), the loss may be greater.
           type: bool
         messages:
-          description: The number of messages, or the least number.
+          description: Number of lost messages. A lower bound unless RV(streams[].lost.exact) is V(true).
           type: int
         ranges:
-          description: First and last sequences of what is lost. An end of 0 means that it is unknown.
+          description: >-
+            The lost ranges, as pairs of first and last sequence. A last sequence of V(0) means that the end is unknown.
           type: list
           elements: list
         since:
-          description: When the origin was last heard. Empty if it answered.
+          description: Time of the last contact with the origin. Empty if it responded.
           type: str
 other_site:
-  description: The other site.
+  description: The previously active site.
   returned: success
   type: dict
   contains:
     name:
-      description: Its name, as O(confirm) needs it.
+      description: Site name, as expected by O(confirm).
       type: str
     answers:
-      description: Whether it answered.
+      description: Whether the site responded.
       type: bool
 confirm:
-  description: What O(confirm) must be. Empty if the other site answers.
+  description: The required value of O(confirm). Empty if the other site responds.
   returned: success
   type: str
 again:
-  description: How many messages consumers may get a second time.
+  description: Total number of messages that may be redelivered.
   returned: success
   type: int
 lost:
-  description: The sum over all streams.
+  description: Total message loss across all streams.
   returned: success
   type: dict
   contains:
     exact:
-      description: Whether all numbers are exact.
+      description: Whether the count is exact for every stream.
       type: bool
     messages:
-      description: The number of lost messages, or the least number.
+      description: Number of lost messages. A lower bound unless RV(lost.exact) is V(true).
       type: int
 duration:
-  description: How long the module took, in seconds.
+  description: Module run time, in seconds.
   returned: always
   type: float
 error:
-  description: A stable word for what went wrong.
+  description: Stable error code. See C(docs/errors.md).
   returned: on failure
   type: str
 err_code:
-  description: JetStream's error code.
-  returned: on failure, when JetStream answered with one
+  description: JetStream API error code.
+  returned: on failure, if JetStream returned an error code
   type: int
 warning_details:
   description:
-    - Each warning with C(code), C(cause), C(account), C(stream), C(consumer), C(origin), C(first_seq), C(last_seq),
-      C(messages) and C(msg). The page docs/errors.md explains them.
+    - The warnings as structured data. Each entry has C(code), C(cause), C(account), C(stream), C(consumer), C(origin),
+      C(first_seq), C(last_seq), C(messages) and C(msg). See C(docs/errors.md).
   type: list
   elements: dict
   returned: unless Ansible rejects the options

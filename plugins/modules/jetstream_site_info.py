@@ -7,21 +7,23 @@
 
 DOCUMENTATION = r"""
 module: jetstream_site_info
-short_description: Prove how far the mirrors of a standby site are behind
+short_description: Check the replication lag and mirror health of a standby site
 version_added: 1.0.0
 author:
   - The natsops.jetstream authors (@natsops)
 description:
-  - A mirror never says that its origin is dead. Its C(lag) stays 0. So this module asks the origin itself, and compares
-    sequences and messages with those of the mirror.
-  - It also detects mirrors that stalled, origins that were purged or created again, and streams that take messages on both
-    sites.
-  - It names the streams of the other site that have no mirror, and says what mirrors do to work queues and interest
-    streams. If the user may not list streams or consumers there, a warning says what is not known.
-  - The module succeeds whatever it finds. RV(findings) lists what is wrong.
+  - Measures replication lag by comparing each mirror's sequences and messages directly with its origin stream. A
+    mirror's own C(lag) is unreliable, because it stays at 0 when the origin is down.
+  - Also detects stalled mirrors, purged or recreated origins, and streams that accept messages on both sites (split
+    brain).
+  - Lists the active site's unmirrored streams, and reports how mirrors affect work queue and interest streams. If the
+    user cannot list streams or consumers on that site, a warning describes what was not checked.
+  - Problems are returned in RV(findings) and do not cause the module to fail.
 options:
   heard_within:
-    description: Seconds within which a mirror must have heard its origin. A living origin is heard each second.
+    description: >-
+      Maximum time since a mirror's last contact with its origin, in seconds. A healthy origin makes contact every
+      second.
     type: float
     default: 10.0
 extends_documentation_fragment:
@@ -38,7 +40,7 @@ seealso:
 """
 
 EXAMPLES = r"""
-- name: Look at the mirrors of the site A on the site B
+- name: Check replication from site A to site B
   natsops.jetstream.jetstream_site_info:
     context: app-b
     origin:
@@ -46,7 +48,7 @@ EXAMPLES = r"""
     result_file: none
   register: site
 
-- name: Fail unless it is proven that all messages are on both sites
+- name: Assert that both sites have all messages
   ansible.builtin.assert:
     that:
       - site.proven
@@ -55,104 +57,104 @@ EXAMPLES = r"""
 
 RETURN = r"""
 streams:
-  description: The mirrors, and the streams that were promoted, sorted by name.
+  description: The mirrors and promoted streams, sorted by name.
   returned: success
   type: list
   elements: dict
   contains:
     stream:
-      description: Name of the stream at the origin.
+      description: Name of the origin stream.
       type: str
     mirror:
-      description: Name of its mirror.
+      description: Name of the mirror.
       type: str
     state:
       description:
-        - V(current) has all messages of the origin. V(behind) is still copying.
-        - V(silent) means that the origin does not answer. Then nobody can know the lag.
-        - V(stalled) does not copy, although the origin answers.
-        - V(diverged) has other messages than the origin, or lacks some for good.
-        - V(purged) has messages that the origin deleted.
-        - V(stranded) has jobs that left the origin, and that perhaps no worker got.
-        - V(promoted) takes messages of its own. V(split) does that too, while the origin also takes messages.
-        - V(missing) means that the mirror or its origin does not exist.
+        - V(current) if the mirror has all of the origin's messages, or V(behind) if it is catching up.
+        - V(silent) if the origin does not respond, so the lag is unknown.
+        - V(stalled) if the mirror is not replicating although the origin responds.
+        - V(diverged) if the mirror's messages differ from the origin's, or some are permanently missing.
+        - V(purged) if the mirror has messages that the origin deleted.
+        - V(stranded) if the mirror has messages that left the origin queue, possibly without reaching a worker.
+        - V(promoted) if the stream accepts messages directly, or V(split) if its origin does too.
+        - V(missing) if the mirror or its origin does not exist.
       type: str
     proven:
-      description: Whether the origin itself answered, and the compared messages are the same on both sites.
+      description: Whether the origin responded directly and the compared messages match on both sites.
       type: bool
     reason:
-      description: What was found, and with which figures. Empty for V(current).
+      description: Explanation of the state, with the supporting numbers. Empty for V(current).
       type: str
     lag_messages:
-      description: Number of messages that the origin has, and the mirror does not have yet. Null if it is unknown.
+      description: Number of messages not yet replicated to the mirror. V(null) if unknown.
       type: int
     lag_seconds:
-      description: Age of the oldest of these messages. Null if it is unknown.
+      description: Age of the oldest unreplicated message, in seconds. V(null) if unknown.
       type: float
     last_seq:
       description: Last sequence of the mirror.
       type: int
     origin_last_seq:
-      description: Last sequence of the origin. Null if it is silent.
+      description: Last sequence of the origin. V(null) if the origin does not respond.
       type: int
     heard:
-      description: Seconds since the mirror heard its origin. Null if it never did.
+      description: Seconds since the mirror's last contact with its origin. V(null) if it never had contact.
       type: float
 proven:
-  description: Whether RV(streams[].proven) is true for all.
+  description: Whether RV(streams[].proven) is V(true) for every stream.
   returned: success
   type: bool
 origin_answers:
-  description: Whether the other site answers, directly or over the link.
+  description: Whether the other site responds, directly or over the site link.
   returned: success
   type: bool
 origin_silence:
-  description: Why the other site does not answer. Empty if it does.
+  description: Why the other site is unreachable. Empty if it responds.
   returned: success
   type: str
 findings:
-  description: What is wrong or risky, the worst first.
+  description: Detected faults and risks, most severe first.
   returned: success
   type: list
   elements: dict
   contains:
     id:
       description:
-        - A stable word. Most are C(mirror_) and the state.
+        - Stable finding code. Most codes are C(mirror_) followed by the value of RV(streams[].state).
         - V(mirror_takes_jobs), V(mirror_may_take_jobs), V(mirror_replay_original), V(mirror_limited) and
-          V(mirror_holds_origin) are about work queues and interest streams.
-        - V(stream_not_mirrored) and V(stream_left_out) name streams without a mirror.
+          V(mirror_holds_origin) apply to work queue and interest streams.
+        - V(stream_not_mirrored) and V(stream_left_out) identify unmirrored streams.
       type: str
       sample: mirror_silent
     severity:
-      description: V(critical), V(warning) or V(info).
+      description: One of V(critical), V(warning) or V(info).
       type: str
     objects:
-      description: Names of the mirrors, or of the streams that have none.
+      description: Names of the affected mirrors or unmirrored streams.
       type: list
       elements: str
     detail:
-      description: The facts behind the finding.
+      description: Explanation of the finding.
       type: str
     remedy:
-      description: What to do.
+      description: Recommended action.
       type: str
 duration:
-  description: How long the module took, in seconds.
+  description: Module run time, in seconds.
   returned: always
   type: float
 error:
-  description: A stable word for what went wrong.
+  description: Stable error code. See C(docs/errors.md).
   returned: on failure
   type: str
 err_code:
-  description: JetStream's error code.
-  returned: on failure, when JetStream answered with one
+  description: JetStream API error code.
+  returned: on failure, if JetStream returned an error code
   type: int
 warning_details:
   description:
-    - Each warning with C(code), C(cause), C(account), C(stream), C(consumer), C(origin), C(first_seq), C(last_seq),
-      C(messages) and C(msg). The page docs/errors.md explains them.
+    - The warnings as structured data. Each entry has C(code), C(cause), C(account), C(stream), C(consumer), C(origin),
+      C(first_seq), C(last_seq), C(messages) and C(msg). See C(docs/errors.md).
   type: list
   elements: dict
   returned: unless Ansible rejects the options

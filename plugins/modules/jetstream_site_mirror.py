@@ -7,34 +7,36 @@
 
 DOCUMENTATION = r"""
 module: jetstream_site_mirror
-short_description: Mirror the streams of another site on this one
+short_description: Mirror JetStream streams to a standby site
 version_added: 1.0.0
 author:
   - The natsops.jetstream authors (@natsops)
 description:
-  - Creates a mirror on the standby site for each chosen stream of the other site, its origin. Key-value buckets and
-    object stores are streams, and get mirrors too.
-  - The connection options lead to the standby site. O(origin) leads to the site that takes the messages now.
-  - Run it again after you created or changed streams at the origin. It creates what is missing, and makes the
-    configurations of the mirrors fit again.
-  - Before it changes anything, it checks that the standby site reaches the origin in the way that its mirrors need.
-  - It refuses work queues whose durable consumers do not take all messages, also those from sources and transforms. A
-    mirror would delete the others at the origin. The same holds for interest streams with a size limit, or without a
-    consumer. If such a stream has its mirror already, the module warns, and fails if O(streams) names it.
-  - From nats-server 2.14 on, a work queue or an interest stream keeps its finished jobs while its mirror is away. A
-    warning says so for each one.
-  - It notes O(streams) and O(exclude), so that M(natsops.jetstream.jetstream_site_info) knows what you left out.
+  - Sets up cross-site replication by creating a mirror on the standby site for each selected origin stream. This
+    includes key-value and object store buckets.
+  - The connection options refer to the standby site, and O(origin) refers to the active site.
+  - The module is idempotent. After you add or change origin streams, run it again to create missing mirrors and update
+    existing ones.
+  - Before making changes, the module verifies that the standby site has the connectivity that its mirrors need.
+  - A work queue is refused unless its durable consumers cover all messages, including those from sources and
+    transforms. A mirror would remove the uncovered messages from the origin. Interest streams with a size limit or no
+    consumer are also refused.
+  - If such a stream is already mirrored, the module warns. It fails if O(streams) lists that stream by name.
+  - With nats-server 2.14 or later, a work queue or interest stream retains acknowledged messages while its mirror is
+    offline. The module warns about each such stream.
+  - O(streams) and O(exclude) are recorded, so M(natsops.jetstream.jetstream_site_info) can recognize streams that were
+    excluded on purpose.
 options:
   replicas:
     description:
-      - Replicas of each mirror. By default as many as its origin has, or one on a single server. Existing mirrors keep
-        theirs.
+      - Number of replicas for each mirror. By default, a new mirror has as many as its origin, or one on a standalone
+        server, and existing mirrors are unchanged.
     type: int
   placement:
     description:
-      - Placement of new mirrors. Existing mirrors keep theirs, unless you set this option.
-      - If both sites are clusters of one super-cluster, the default is the cluster that you connect to.
-        Otherwise a mirror without a seed gets the placement of its origin, if this cluster can satisfy it.
+      - Placement constraints for the mirrors. If omitted, existing mirrors keep their placement.
+      - If both sites belong to one supercluster, the default is the connected cluster. Otherwise, an unseeded mirror
+        inherits its origin's placement if this cluster can satisfy it.
     type: dict
     suboptions:
       cluster:
@@ -46,22 +48,22 @@ options:
         elements: str
   config:
     description:
-      - Fields of the mirrors' configuration that override those of the origins. Use the names of the JetStream API.
-        Times are in nanoseconds, as in the API.
+      - Mirror configuration fields that override the origin's values. Use JetStream API field names. Durations are in
+        nanoseconds.
     type: dict
     default: {}
   seed:
     description:
-      - Directory of a backup, on the host that runs the module. It can have sets of an account, one set, or one stream.
-        New mirrors begin with this backup, and copy only newer messages over the link.
-      - It can also be an address such as V(s3://bucket/prefix/APP). Then the newest set counts.
-      - The module uses a backup only if its last message is still the origin's. Otherwise the mirror copies everything,
-        and a warning says why.
+      - A backup from which to seed new mirrors, so that only newer messages cross the site link.
+      - Specify a directory on the managed node with an account's backup sets, a single set, or a stream backup. For a
+        URL such as V(s3://bucket/prefix/APP), the newest set is used.
+      - A backup is used only if its last message still matches the origin. Otherwise, the mirror replicates everything
+        and a warning explains why.
     type: path
   wait_timeout:
     description:
-      - Seconds to wait until each mirror has heard its origin. A server accepts every mirror, also one whose origin it
-        cannot reach.
+      - Maximum time to wait for each mirror to contact its origin, in seconds. The server accepts a mirror even if its
+        origin is unreachable.
     type: float
     default: 30.0
 extends_documentation_fragment:
@@ -87,14 +89,14 @@ seealso:
 """
 
 EXAMPLES = r"""
-- name: Mirror all streams of the site A on the site B
+- name: Mirror all streams from site A to site B
   natsops.jetstream.jetstream_site_mirror:
     context: app-b
     origin:
       context: app-a
     origin_domain: A
 
-- name: Mirror some streams, and begin with last night's backup
+- name: Mirror selected streams, seeded from the latest backup
   natsops.jetstream.jetstream_site_mirror:
     context: app-b
     origin:
@@ -106,66 +108,66 @@ EXAMPLES = r"""
 
 RETURN = r"""
 mirrors:
-  description: The chosen streams, sorted by name, without those that were refused.
-  returned: success, and failure of single streams
+  description: The selected streams, sorted by name. Streams in RV(refused) are excluded.
+  returned: on success, or when individual streams fail
   type: list
   elements: dict
   contains:
     stream:
-      description: Name of the stream at the origin.
+      description: Name of the origin stream.
       type: str
     mirror:
-      description: Name of its mirror.
+      description: Name of the mirror.
       type: str
     action:
-      description: V(created), V(updated), V(unchanged) or V(failed). In check mode, what would happen.
+      description: One of V(created), V(updated), V(unchanged) or V(failed). In check mode, the predicted action.
       type: str
     reason:
-      description: Why it failed, or why the mirror does not copy. Empty if all is well.
+      description: Why the action failed or the mirror is not replicating. Otherwise empty.
       type: str
     seeded:
-      description: Number of messages that came from O(seed).
+      description: Number of messages restored from O(seed).
       type: int
     messages:
-      description: Number of messages in the mirror now. A new mirror may still be copying.
+      description: Current number of messages in the mirror. A new mirror may still be catching up.
       type: int
     set_at_promotion:
-      description: Fields of the origin's configuration that the mirror gets only at a promotion.
+      description: Origin configuration fields that are applied only when the mirror is promoted.
       type: list
       elements: str
 refused:
-  description: Streams that must not or cannot be mirrored.
-  returned: success, and failure of single streams
+  description: Streams that are unsafe or impossible to mirror.
+  returned: on success, or when individual streams fail
   type: list
   elements: dict
   contains:
     stream:
-      description: Name of the stream at the origin.
+      description: Name of the origin stream.
       type: str
     reason:
-      description: Why it is not mirrored, and what to do.
+      description: Why the stream is not mirrored, and the recommended action.
       type: str
 not_copied:
-  description: What no mirror copies from its origin, a sentence for each kind.
-  returned: success, and failure of single streams
+  description: Descriptions of what mirrors do not replicate, one per category.
+  returned: on success, or when individual streams fail
   type: list
   elements: str
 duration:
-  description: How long the module took, in seconds.
+  description: Module run time, in seconds.
   returned: always
   type: float
 error:
-  description: A stable word for what went wrong.
+  description: Stable error code. See C(docs/errors.md).
   returned: on failure
   type: str
 err_code:
-  description: JetStream's error code.
-  returned: on failure, when JetStream answered with one
+  description: JetStream API error code.
+  returned: on failure, if JetStream returned an error code
   type: int
 warning_details:
   description:
-    - Each warning with C(code), C(cause), C(account), C(stream), C(consumer), C(origin), C(first_seq), C(last_seq),
-      C(messages) and C(msg). The page docs/errors.md explains them.
+    - The warnings as structured data. Each entry has C(code), C(cause), C(account), C(stream), C(consumer), C(origin),
+      C(first_seq), C(last_seq), C(messages) and C(msg). See C(docs/errors.md).
   type: list
   elements: dict
   returned: unless Ansible rejects the options

@@ -7,25 +7,25 @@
 
 DOCUMENTATION = r"""
 module: jetstream_site_rejoin
-short_description: Let a returned site rejoin as the standby site
+short_description: Rejoin a recovered site as the standby site after a failover
 version_added: 1.0.0
 author:
   - The natsops.jetstream authors (@natsops)
 description:
-  - After a failover, the lost site comes back with its old streams. This module makes them mirrors of the site that took over.
-    The connection options are those of that site, and O(origin) is the site that has returned.
-  - It first fences the old streams. It then finds the last message that both sites have in common.
-    What the returned site has behind it is listed and saved in a backup. Nothing is deleted before that.
-  - The old stream is restored from its backup up to that message, as a mirror. So it copies only what is newer. It
-    loses what the other site has deleted since. If it lacks a message that the other site has, it copies from there on.
-  - To go back to the old site, wait until its mirrors have everything, then use M(natsops.jetstream.jetstream_site_switch).
+  - Converts a recovered site's old streams into mirrors of the active site, as the first step of a failback. The
+    connection options refer to the active site, and O(origin) refers to the recovered site.
+  - The module fences the old streams and finds the last message that both sites share. Later messages on the recovered
+    site are listed and backed up before anything is deleted.
+  - Each old stream is then restored as a mirror up to that message, so only newer messages are replicated. Messages
+    that the active site has since deleted are dropped. If an earlier message is missing, replication starts there.
+  - To complete the failback, wait for the mirrors to catch up, then use M(natsops.jetstream.jetstream_site_switch).
 options:
   republish_to:
     description:
-      - Publish the messages that only the returned site has once more, to this subject of the site that took over.
-        C({subject}) stands for the old subject of each message. By default nothing is published.
-      - Copies from other streams are left out, because their sources bring them again.
-      - If a run is killed, the next one can publish messages a second time.
+      - Subject on the active site to which messages that exist only on the recovered site are republished. C({subject})
+        expands to each message's original subject. By default, nothing is republished.
+      - Messages sourced from other streams are skipped, because their sources deliver them again.
+      - After an interrupted run, the next run may publish duplicates.
     type: str
 extends_documentation_fragment:
   - natsops.jetstream.site
@@ -48,14 +48,14 @@ attributes:
 """
 
 EXAMPLES = r"""
-- name: See what only site a has
+- name: List the messages that exist only on site a
   natsops.jetstream.jetstream_site_rejoin:
     servers: nats://b1.example.com:4222
     origin:
       servers: nats://a1.example.com:4222
   check_mode: true
 
-- name: Make site a the standby site, and keep its own messages in the stream RECOVERED
+- name: Rejoin site a as the standby site and republish its diverged messages
   natsops.jetstream.jetstream_site_rejoin:
     servers: nats://b1.example.com:4222
     origin:
@@ -65,92 +65,97 @@ EXAMPLES = r"""
 
 RETURN = r"""
 streams:
-  description: The old streams, sorted by name.
-  returned: success, or on failure after the first change
+  description: The recovered site's streams, sorted by name.
+  returned: on success, or on failure after the first change
   type: list
   elements: dict
   contains:
     stream:
-      description: Name on the site that has returned.
+      description: Stream name on the recovered site.
       type: str
     successor:
-      description: Name of the stream that took over, on the other site.
+      description: Name of the promoted stream on the active site.
       type: str
     action:
-      description: V(rejoined), V(unchanged) if it is a mirror already, or V(failed).
+      description: One of V(rejoined), V(unchanged) (already a mirror) or V(failed).
       type: str
     reason:
-      description: Why it failed. Or that the other site has taken it back, and that switch is not finished.
+      description: Why the rejoin failed, or a note that a switchover back to the recovered site is unfinished.
       type: str
     error:
-      description: A stable word for what went wrong with this stream.
+      description: Stable error code for this stream.
       type: str
     took_messages:
-      description: Whether publishers could still reach it when the module began. Then both sites may have taken messages.
+      description: >-
+        Whether publishers could still reach the old stream when the run started. If so, both sites may have accepted
+        messages.
       type: bool
     common_seq:
-      description: Up to this sequence, both sites have the same messages.
+      description: The last sequence up to which both sites have the same messages.
       type: int
     diverged_messages:
-      description: How many messages it has behind RV(streams[].common_seq).
+      description: Number of messages in the old stream after RV(streams[].common_seq).
       type: int
     diverged:
-      description: The first 1000 of them. Empty if a killed run has already saved and deleted the old stream.
+      description: >-
+        The first 1000 diverged messages. Empty if an interrupted run already backed up and deleted the old stream.
       type: list
       elements: dict
       contains:
         sequence:
-          description: Its sequence.
+          description: Message sequence.
           type: int
         subject:
-          description: Its subject.
+          description: Message subject.
           type: str
         time:
-          description: When it was stored (RFC 3339).
+          description: Message timestamp, in RFC 3339 format.
           type: str
         size:
-          description: Bytes of headers and data.
+          description: Size of the headers and payload, in bytes.
           type: int
         here:
-          description: Whether the site that took over has stored the same message too.
+          description: Whether the active site also stored this message.
           type: bool
     not_deleted:
       description:
-        - First and last sequences of messages that it had deleted or replaced, and that the site which took over still has.
-          They stay. At most 100 ranges.
+        - Messages that the old stream deleted or replaced, but that remain on the active site. Listed as up to 100
+          pairs of first and last sequence.
       type: list
       elements: list
       version_added: 1.1.0
     republished:
-      description: How many messages were published again and stored. Dropped duplicates do not count.
+      description: Number of messages republished and stored, excluding discarded duplicates.
       type: int
     saved:
-      description: The backup of the old stream. M(natsops.jetstream.jetstream_stream_restore) restores all of it or a part.
+      description: >-
+        Location of the old stream's safety backup. Use M(natsops.jetstream.jetstream_stream_restore) to restore all or
+        part of it.
       type: str
 diverged_messages:
-  description: The sum over all streams.
+  description: Total number of diverged messages.
   returned: success
   type: int
 republished:
-  description: How many messages were published again.
+  description: Total number of republished messages.
   returned: success
   type: int
 duration:
-  description: How long the module took, in seconds.
+  description: Module run time, in seconds.
   returned: always
   type: float
 error:
-  description: A stable word for what went wrong.
+  description: Stable error code. See C(docs/errors.md).
   returned: on failure
   type: str
 err_code:
-  description: JetStream's error code.
-  returned: on failure, when JetStream answered with one
+  description: JetStream API error code.
+  returned: on failure, if JetStream returned an error code
   type: int
 warning_details:
   description:
-    - Each warning with C(code), C(cause), C(account), C(stream), C(consumer), C(origin), C(first_seq), C(last_seq),
-      C(messages) and C(msg). The page docs/errors.md explains them.
+    - The warnings as structured data. Each entry has C(code), C(cause), C(account), C(stream), C(consumer), C(origin),
+      C(first_seq), C(last_seq), C(messages) and C(msg). See C(docs/errors.md).
   type: list
   elements: dict
   returned: unless Ansible rejects the options

@@ -7,23 +7,23 @@
 
 DOCUMENTATION = r"""
 module: jetstream_site_switch
-short_description: Switch streams to the standby site without loss
+short_description: Perform a planned switchover to the standby site
 version_added: 1.0.0
 author:
   - The natsops.jetstream authors (@natsops)
 description:
-  - Lets the standby site take over from a living site, and makes the old streams its mirrors. The connection options are
-    those of the site that takes over.
-  - The module fences the old streams, so that publishers, consumers, sources and schedules wait. Then it lets the mirrors get
-    the last messages, proves that both sites have the same ones, and promotes the mirrors. This takes a second or two. If
-    anything is wrong before that, the fence is lifted.
-  - What the origins have deleted is deleted from the mirrors.
-  - Consumers go on at their positions. Old consumers are deleted with the old streams.
-  - If a run is killed, run it again at once. Until then, nobody can publish to some streams.
-  - To switch back, exchange the connection options and O(origin).
+  - Swaps the roles of the active and standby sites without data loss. The mirrors are promoted, and the old streams
+    become their mirrors. The connection options refer to the standby site.
+  - The module fences the old streams, which blocks publishers, consumers, sources and schedules. It waits for the
+    mirrors to catch up, verifies that both sites match, and promotes the mirrors. This typically takes one or two
+    seconds. If anything fails before the promotion, the fence is lifted.
+  - Messages deleted from the origin streams are also deleted from the mirrors.
+  - Consumers resume at their positions on the new active site. The old consumers are deleted with the old streams.
+  - If a run is interrupted, run it again immediately. Some streams accept no messages until you do.
+  - To switch back, swap the connection options and O(origin).
 options:
   catch_up_timeout:
-    description: The longest time in seconds to hold publishers while the mirrors get the last messages.
+    description: Maximum time to block publishers while the mirrors catch up, in seconds.
     type: float
     default: 60.0
 extends_documentation_fragment:
@@ -47,13 +47,13 @@ attributes:
 """
 
 EXAMPLES = r"""
-- name: Site b takes over from site a
+- name: Switch over from site a to site b
   natsops.jetstream.jetstream_site_switch:
     servers: nats://b1.example.com:4222
     origin:
       servers: nats://a1.example.com:4222
 
-- name: And back again
+- name: Switch back to site a
   natsops.jetstream.jetstream_site_switch:
     servers: nats://a1.example.com:4222
     origin:
@@ -63,135 +63,140 @@ EXAMPLES = r"""
 RETURN = r"""
 streams:
   description: The streams, sorted by name.
-  returned: success, or on failure after the first change
+  returned: on success, or on failure after the first change
   type: list
   elements: dict
   contains:
     stream:
-      description: Name on this site.
+      description: Stream name on this site.
       type: str
     origin:
-      description: Name on the other site.
+      description: Stream name on the other site.
       type: str
     action:
       description:
-        - V(promoted), or V(unchanged) if it was promoted before.
-        - V(kept) if it stays a mirror, because its origin is one too. V(refused) or V(failed) with a reason.
+        - V(promoted), or V(unchanged) if the stream was already promoted.
+        - V(kept) if it remains a mirror because its origin is also a mirror.
+        - V(refused) or V(failed), with details in RV(streams[].reason).
       type: str
     reason:
-      description: Why it was not promoted.
+      description: Why the stream was not promoted.
       type: str
     error:
-      description: A stable word for what went wrong with this stream.
+      description: Stable error code for this stream.
       type: str
     subjects:
-      description: The subjects that it takes now.
+      description: The subjects that the stream now listens on.
       type: list
       elements: str
     last_seq:
-      description: Its last sequence when it was promoted.
+      description: The stream's last sequence at promotion.
       type: int
     fence:
       description:
-        - Why the origin takes no messages. V(subjects) if they were taken away, V(gone) if it does not exist, V(confirmed)
-          if a person confirmed that the site is off.
+        - How the origin stream is fenced. V(subjects) if its subjects were removed, V(gone) if it no longer exists, or
+          V(confirmed) if an operator declared the site down.
       type: str
     consumers:
-      description: The consumers of the origin.
+      description: The origin stream's consumers.
       type: list
       elements: dict
       contains:
         name:
-          description: Its name.
+          description: Name of the consumer.
           type: str
         start:
-          description: The first sequence that it delivers.
+          description: The first sequence that the consumer delivers.
           type: int
         again:
-          description: How many messages it may get a second time.
+          description: Number of messages that may be redelivered.
           type: int
         exact:
-          description: Whether RV(streams[].consumers[].again) is the number. Otherwise it is at most that.
+          description: Whether RV(streams[].consumers[].again) is exact. If V(false), it is an upper bound.
           type: bool
         note:
-          description: How it differs from the origin's consumer.
+          description: Differences from the consumer on the origin stream.
           type: str
         failed:
-          description: Whether it could not be created.
+          description: Whether creating the consumer failed.
           type: bool
     demoted:
-      description: V(true) if this run made its old stream on the other site a mirror. Otherwise it is missing.
+      description: V(true) if this run converted the old stream on the other site to a mirror. Otherwise omitted.
       type: bool
     saved:
-      description: The backup of the old stream, if there is one.
+      description: Location of the old stream's safety backup, if one was taken.
       type: str
     again:
-      description: The sum over its consumers.
+      description: Number of messages that may be redelivered, summed over the stream's consumers.
       type: int
     deleted:
-      description: How many of its messages were deleted because the origin had deleted them. Finished jobs of queues count too.
+      description: >-
+        Number of messages deleted to match the origin, including acknowledged messages in work queue and interest
+        streams.
       type: int
       version_added: 1.1.0
     not_deleted:
       description:
-        - First and last sequences of messages that stay although the origin does not have them, at most 100 ranges. A warning
-          says why.
+        - Messages that were kept although the origin no longer has them, as up to 100 pairs of first and last sequence.
+          A warning explains why.
       type: list
       elements: list
       version_added: 1.1.0
     duplicate_window:
       description:
-        - Seconds of the de-duplication window. It starts empty. If a publisher sends an older message again, the message is
-          stored a second time.
+        - Length of the deduplication window, in seconds. The window starts empty, so a message from before the
+          promotion is stored again if its publisher retries.
       type: float
     lost:
-      description: What the origin acknowledged, and this site does not have.
+      description: Messages that the origin acknowledged to publishers, but that are missing on this site.
       type: dict
       contains:
         exact:
-          description: Whether the origin answered, and its messages could be compared. Otherwise more can be lost.
+          description: >-
+            Whether the origin responded and its messages could be compared. If V(false), the loss may be greater.
           type: bool
         messages:
-          description: The number of messages, or the least number.
+          description: Number of lost messages. A lower bound unless RV(streams[].lost.exact) is V(true).
           type: int
         ranges:
-          description: First and last sequences of what is lost. An end of 0 means that it is unknown.
+          description: >-
+            The lost ranges, as pairs of first and last sequence. A last sequence of V(0) means that the end is unknown.
           type: list
           elements: list
         since:
-          description: When the origin was last heard. Empty if it answered.
+          description: Time of the last contact with the origin. Empty if it responded.
           type: str
 again:
-  description: How many messages consumers may get a second time.
+  description: Total number of messages that may be redelivered.
   returned: success
   type: int
 lost:
-  description: The sum over all streams.
+  description: Total message loss across all streams.
   returned: success
   type: dict
   contains:
     exact:
-      description: Whether all numbers are exact.
+      description: Whether the count is exact for every stream.
       type: bool
     messages:
-      description: The number of lost messages, or the least number.
+      description: Number of lost messages. A lower bound unless RV(lost.exact) is V(true).
       type: int
 duration:
-  description: How long the module took, in seconds.
+  description: Module run time, in seconds.
   returned: always
   type: float
 error:
-  description: A stable word for what went wrong.
+  description: Stable error code. See C(docs/errors.md).
   returned: on failure
   type: str
 err_code:
-  description: JetStream's error code.
-  returned: on failure, when JetStream answered with one
+  description: JetStream API error code.
+  returned: on failure, if JetStream returned an error code
   type: int
 warning_details:
   description:
-    - Each warning with C(code), C(cause), C(account), C(stream), C(consumer), C(origin), C(first_seq), C(last_seq),
-      C(messages) and C(msg). The page docs/errors.md explains them.
+    - The warnings as structured data. Each entry has C(code), C(cause), C(account), C(stream), C(consumer), C(origin),
+      C(first_seq), C(last_seq), C(messages) and C(msg). See C(docs/errors.md).
   type: list
   elements: dict
   returned: unless Ansible rejects the options

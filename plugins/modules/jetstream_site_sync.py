@@ -7,30 +7,28 @@
 
 DOCUMENTATION = r"""
 module: jetstream_site_sync
-short_description: Carry the positions of consumers to the standby site
+short_description: Synchronize consumer positions to the standby site
 version_added: 1.0.0
 author:
   - The natsops.jetstream authors (@natsops)
 description:
-  - A mirror does not copy the consumers of its origin. This module writes them into a key-value bucket on the standby
-    site, with their configurations and positions. It also writes down the configuration and the last sequence of each
-    origin.
-  - After the loss of the origin, M(natsops.jetstream.jetstream_site_failover) creates the consumers at these positions.
-    It delivers again what they acknowledged since the last run. So run this module at a short interval, for example each
-    minute.
-  - Ephemeral consumers are left out, because their clients create them again.
-  - For work queues and interest streams, it notes which jobs are open. It warns if a mirror takes jobs that no worker
-    gets, has the only copy of a job, or lacks one.
-  - If the origin does not answer, the module fails, and the last positions stay.
+  - Saves consumer configurations and positions to a key-value bucket on the standby site, because mirrors do not
+    replicate consumers. Also saves each origin stream's configuration and last sequence.
+  - M(natsops.jetstream.jetstream_site_failover) creates the consumers at the saved positions. Messages acknowledged
+    since the last synchronization are redelivered, so run this module frequently, for example every minute.
+  - Ephemeral consumers are skipped, because their clients recreate them.
+  - For work queue and interest streams, the module records which messages are unacknowledged. It warns if a mirror
+    consumes messages that no worker receives, holds the only copy of a message, or is missing one.
+  - If the origin does not respond, the module fails and keeps the previously saved positions.
 options:
   purge_consumed:
     description:
-      - Whether to delete from the mirrors what the origin no longer has, because its consumers took it, or because of
-        its C(max_msgs) or C(max_bytes). A mirror keeps everything, so without this it grows for ever.
-      - A mirror keeps as many messages as the limits of its origin allow. So it does not follow if somebody purges the
-        origin by mistake.
-      - From the mirror of a work queue or an interest stream, it deletes the finished jobs. Jobs that no worker got stay,
-        unless a limit of the origin has dropped them.
+      - Whether to delete messages from the mirrors after the origin removed them through consumption, C(max_msgs) or
+        C(max_bytes). If V(false), mirrors can grow without limit.
+      - A mirror keeps as many messages as its origin's limits allow, so an accidental purge of the origin is not
+        propagated.
+      - For a work queue or interest stream, acknowledged messages are deleted. Messages that no worker received are
+        kept, unless an origin limit discarded them.
     type: bool
     default: true
 extends_documentation_fragment:
@@ -48,14 +46,14 @@ attributes:
   idempotent:
     support: partial
     details:
-      - Each run writes down when it saw the origin. C(changed) is true only if something else changed since the last run.
+      - Each run records when the origin was last seen, but reports a change only if something else has changed.
 seealso:
   - module: natsops.jetstream.jetstream_site_mirror
   - module: natsops.jetstream.jetstream_site_info
 """
 
 EXAMPLES = r"""
-- name: Carry the positions of all consumers from the site A to the site B
+- name: Synchronize all consumer positions from site A to site B
   natsops.jetstream.jetstream_site_sync:
     context: app-b
     origin:
@@ -65,66 +63,66 @@ EXAMPLES = r"""
 RETURN = r"""
 streams:
   description: The mirrors, sorted by name.
-  returned: success, and failure of single streams
+  returned: on success, or when individual streams fail
   type: list
   elements: dict
   contains:
     stream:
-      description: Name of the stream at the origin.
+      description: Name of the origin stream.
       type: str
     mirror:
-      description: Name of its mirror.
+      description: Name of the mirror.
       type: str
     action:
-      description: V(written), V(skipped) or V(failed).
+      description: One of V(written), V(skipped) or V(failed).
       type: str
     reason:
-      description: Why it was skipped, or why it failed.
+      description: Why the stream was skipped or failed.
       type: str
     cause:
       description:
-        - A stable word for why it was skipped.
-        - "V(not_a_mirror): the stream on this site is missing or is no mirror, for example after a failover."
-        - "V(origin_gone): its origin no longer exists. V(origin_recreated): its origin was deleted and created again."
-      returned: if it was skipped
+        - Stable code for why the stream was skipped.
+        - V(not_a_mirror) if the stream on this site is missing or is not a mirror, for example after a failover.
+        - V(origin_gone) if the origin no longer exists, or V(origin_recreated) if it was deleted and recreated.
+      returned: when the stream was skipped
       type: str
       version_added: 1.1.0
     consumers:
-      description: Number of its consumers in the bucket.
+      description: Number of consumers saved in the bucket for this stream.
       type: int
     last_seq:
       description: Last sequence of the origin.
       type: int
     behind:
-      description: How many sequences the mirror was behind.
+      description: Mirror lag, in sequences.
       type: int
     purged_up_to:
       description: Last sequence that O(purge_consumed) deleted from the mirror. V(0) if nothing was deleted.
       type: int
 consumers:
-  description: Number of all consumers in the bucket.
-  returned: success, and failure of single streams
+  description: Total number of consumers saved in the bucket.
+  returned: on success, or when individual streams fail
   type: int
 behind:
-  description: How many sequences all mirrors together were behind.
-  returned: success, and failure of single streams
+  description: Total lag of all mirrors, in sequences.
+  returned: on success, or when individual streams fail
   type: int
 duration:
-  description: How long the module took, in seconds.
+  description: Module run time, in seconds.
   returned: always
   type: float
 error:
-  description: A stable word for what went wrong.
+  description: Stable error code. See C(docs/errors.md).
   returned: on failure
   type: str
 err_code:
-  description: JetStream's error code.
-  returned: on failure, when JetStream answered with one
+  description: JetStream API error code.
+  returned: on failure, if JetStream returned an error code
   type: int
 warning_details:
   description:
-    - Each warning with C(code), C(cause), C(account), C(stream), C(consumer), C(origin), C(first_seq), C(last_seq),
-      C(messages) and C(msg). The page docs/errors.md explains them.
+    - The warnings as structured data. Each entry has C(code), C(cause), C(account), C(stream), C(consumer), C(origin),
+      C(first_seq), C(last_seq), C(messages) and C(msg). See C(docs/errors.md).
   type: list
   elements: dict
   returned: unless Ansible rejects the options

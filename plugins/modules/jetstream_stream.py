@@ -7,16 +7,17 @@
 
 DOCUMENTATION = r"""
 module: jetstream_stream
-short_description: Create, change or delete a JetStream stream
+short_description: Manage JetStream streams
 version_added: 1.0.0
 author:
   - The natsops.jetstream authors (@natsops)
 description:
-  - Makes a stream as you declare it. Fields that you leave out stay as they are.
-  - Each field of the server's configuration has an option of the same name. Durations such as V(10m) and sizes such as
-    V(10GiB) work, and plain numbers too.
-  - Before the module changes anything, it checks whether the server accepts the configuration, and counts the messages
-    that the server would delete.
+  - Creates, updates or deletes a stream. The module is idempotent, and omitted fields keep their current values by
+    default.
+  - Each stream configuration field has an option of the same name. Options accept durations such as V(10m), sizes such
+    as V(10GiB), and plain numbers.
+  - Before making changes, the module checks that the server accepts the configuration, and counts the messages that
+    would be deleted.
 options:
   name:
     description: Name of the stream.
@@ -24,203 +25,209 @@ options:
     required: true
     aliases: [stream]
   description:
-    description: A text about the stream.
+    description: Description of the stream.
     type: str
   subjects:
     description:
-      - Subjects whose messages the stream keeps. A new stream without them takes its own name as its subject.
-      - Messages of removed subjects stay in the stream.
+      - Subjects that the stream listens on. A new stream defaults to its own name.
+      - Removing a subject does not delete its stored messages.
     type: list
     elements: str
   retention:
     description:
-      - When the server deletes messages. With V(limits), when a limit is reached. With V(interest), also when all
-        consumers have acknowledged them. With V(workqueue), when one consumer has acknowledged them.
-      - An existing stream changes to V(workqueue), or back, only with O(recreate=backup).
+      - Retention policy. V(limits) deletes messages when a limit is reached. V(interest) also deletes them once all
+        consumers acknowledge them, and V(workqueue) once one consumer does.
+      - Changing an existing stream to or from V(workqueue) requires O(recreate=backup).
     type: str
     choices: [limits, interest, workqueue]
   storage:
-    description: Where the stream is kept. An existing stream changes it only with O(recreate=backup).
+    description: Storage type. Changing it on an existing stream requires O(recreate=backup).
     type: str
     choices: [file, memory]
   num_replicas:
-    description: Number of servers that keep a copy, from 1 to 5.
+    description: Number of replicas, from 1 to 5.
     type: int
   placement:
-    description: Which servers may keep the stream. An empty value removes the placement.
+    description: Placement constraints for the stream's replicas. An empty value removes them.
     type: dict
     suboptions:
       cluster:
-        description: Name of their cluster.
+        description: Name of the cluster.
         type: str
       tags:
-        description: Tags that they all need to have.
+        description: Tags that each server must have.
         type: list
         elements: str
   max_msgs:
-    description: The most messages in the stream, V(-1) for no limit.
+    description: Maximum number of messages, or V(-1) for no limit.
     type: int
   max_msgs_per_subject:
-    description: The most messages of each subject, V(-1) for no limit.
+    description: Maximum number of messages per subject, or V(-1) for no limit.
     type: int
   max_bytes:
-    description: The largest size of the stream, such as V(10GiB), V(-1) for no limit.
+    description: Maximum stream size, such as V(10GiB), or V(-1) for no limit.
     type: str
   max_age:
-    description: The longest time that a message stays, such as V(7d). A plain number is in seconds, and V(0) is no limit.
+    description: Maximum message age, such as V(7d), or V(0) for no limit. A plain number is in seconds.
     type: str
   max_msg_size:
-    description: The largest size of a message, such as V(1MiB), V(-1) for no limit.
+    description: Maximum message size, such as V(1MiB), or V(-1) for no limit.
     type: str
   max_consumers:
-    description: The most consumers of the stream, V(-1) for no limit.
+    description: Maximum number of consumers, or V(-1) for no limit.
     type: int
   discard:
-    description: What happens when the stream is full. V(old) deletes the oldest messages, V(new) refuses new ones.
+    description: Discard policy for a full stream. V(old) deletes the oldest messages, and V(new) rejects new ones.
     type: str
     choices: [old, new]
   discard_new_per_subject:
-    description: Refuse new messages of a subject that has O(max_msgs_per_subject) messages. Needs O(discard=new).
+    description: >-
+      Whether to reject new messages on a subject that has reached O(max_msgs_per_subject). Requires O(discard=new).
     type: bool
   duplicate_window:
-    description: For how long the server recognizes a message that was published twice, such as V(2m).
+    description: Length of the message deduplication window, such as V(2m).
     type: str
   compression:
-    description: How the messages are compressed on the disk.
+    description: Compression algorithm for messages on disk.
     type: str
     choices: [none, s2]
   allow_direct:
-    description: Let every replica answer requests for messages.
+    description: Whether every replica may serve direct get requests.
     type: bool
   allow_rollup_hdrs:
-    description: Let a message replace all earlier ones of its subject, or of the stream.
+    description: Whether a rollup message may replace all earlier messages on its subject or in the stream.
     type: bool
   allow_msg_ttl:
-    description: Let publishers set how long a message stays. It cannot be switched off. Needs nats-server 2.11.
+    description: Whether to allow per-message TTLs. Cannot be disabled once enabled. Requires nats-server 2.11 or later.
     type: bool
   subject_delete_marker_ttl:
-    description: How long a marker stays when the last message of a subject has expired. Needs nats-server 2.11.
+    description: >-
+      Time to live for the delete marker added when a subject's last message expires. Requires nats-server 2.11 or
+      later.
     type: str
   allow_msg_counter:
-    description: Each subject is a counter. An existing stream cannot change it. Needs nats-server 2.12.
+    description: >-
+      Whether each subject is a counter. Cannot be changed on an existing stream. Requires nats-server 2.12 or later.
     type: bool
   allow_atomic:
-    description: Let publishers send several messages as one. Needs nats-server 2.12.
+    description: Whether to allow atomic batch publishing. Requires nats-server 2.12 or later.
     type: bool
   allow_msg_schedules:
-    description: Let publishers schedule messages. It cannot be switched off. Needs nats-server 2.12.
+    description: >-
+      Whether to allow scheduled messages. Cannot be disabled once enabled. Requires nats-server 2.12 or later.
     type: bool
   allow_batched:
-    description: Let publishers send messages in fast batches. Needs nats-server 2.14.
+    description: Whether to allow fast batch publishing. Requires nats-server 2.14 or later.
     type: bool
   persist_mode:
     description:
-      - Whether messages are written before they are acknowledged (V(default)), or after that (V(async)). An existing
-        stream cannot change it. Needs nats-server 2.12.
+      - Whether messages are written before (V(default)) or after (V(async)) they are acknowledged. Cannot be changed on
+        an existing stream. Requires nats-server 2.12 or later.
     type: str
     choices: [default, async]
   deny_delete:
-    description: Refuse to delete single messages. It cannot be switched off.
+    description: Whether to reject requests to delete individual messages. Cannot be disabled once enabled.
     type: bool
   deny_purge:
-    description: Refuse to purge the stream. It cannot be switched off.
+    description: Whether to reject requests to purge the stream. Cannot be disabled once enabled.
     type: bool
   sealed:
-    description: Refuse every change of the stream and its messages. It cannot be switched off, and it ends O(max_age) and
-      O(allow_rollup_hdrs).
+    description: >-
+      Whether to seal the stream, which makes it and its messages read-only. Sealing is permanent, and disables
+      O(max_age) and O(allow_rollup_hdrs).
     type: bool
   no_ack:
-    description: Do not acknowledge messages to publishers.
+    description: Whether to disable publish acknowledgements.
     type: bool
   first_seq:
-    description: Sequence of the first message. It counts only for a stream that never had a message.
+    description: Sequence of the first message. Applies only to a stream that has never stored a message.
     type: int
   mirror:
     description:
-      - The stream that this one copies. An existing stream becomes a mirror only with O(recreate=backup).
-      - An empty value makes a mirror an ordinary stream. Then set O(subjects) too.
+      - The origin stream to mirror. Converting an existing stream to a mirror requires O(recreate=backup).
+      - An empty value promotes a mirror to a regular stream. In that case, also set O(subjects).
     type: dict
     suboptions: &origin
       name:
-        description: Name of the stream to copy from.
+        description: Name of the origin stream.
         type: str
       opt_start_seq:
-        description: The first sequence to copy.
+        description: First sequence to replicate.
         type: int
       opt_start_time:
-        description: Time of the first message to copy, such as V(2026-11-22T10:15:00Z).
+        description: Time from which to replicate, such as V(2026-11-22T10:15:00Z).
         type: str
       filter_subject:
-        description: Copy only messages of these subjects.
+        description: Subject filter that selects the messages to replicate.
         type: str
       subject_transforms:
-        description: Copy only messages of the C(src) subjects, and store them under the C(dest) subjects.
+        description: Replicate only messages that match C(src), and store them under C(dest).
         type: list
         elements: dict
         suboptions: &transform
           src:
-            description: Subjects to change, with wildcards.
+            description: Source subject pattern, which may contain wildcards.
             type: str
           dest:
-            description: What becomes of them.
+            description: Destination subject pattern.
             type: str
       external:
-        description: Where the stream is, if it is in another account or domain.
+        description: Access to an origin stream in another account or domain.
         type: dict
         suboptions:
           api:
-            description: Prefix of the JetStream API there, such as V($JS.hub.API).
+            description: JetStream API prefix of the origin, such as V($JS.hub.API).
             type: str
           deliver:
-            description: Prefix of the subjects on which messages arrive.
+            description: Delivery subject prefix.
             type: str
       consumer:
-        description: The consumer to copy with, as in the JetStream API. Needs nats-server 2.14.
+        description: The consumer to use for replication, in JetStream API format. Requires nats-server 2.14 or later.
         type: dict
   mirror_direct:
-    description: Let a mirror answer requests for messages of its origin.
+    description: Whether the mirror may serve direct get requests for its origin stream.
     type: bool
   sources:
-    description: Streams whose messages are copied into this one.
+    description: Origin streams whose messages are replicated into this stream.
     type: list
     elements: dict
     suboptions: *origin
   subject_transform:
-    description: Change the subjects of messages before they are stored. An empty value removes it.
+    description: Subject transform applied to messages before they are stored. An empty value removes it.
     type: dict
     suboptions: *transform
   republish:
-    description: Publish each message again under another subject after it is stored. An empty value removes it.
+    description: Republish each stored message to another subject. An empty value disables republishing.
     type: dict
     suboptions:
       src:
-        description: Subjects to publish again. Without it, all of them.
+        description: Subjects to republish. Defaults to all subjects.
         type: str
       dest:
-        description: The subjects to publish to.
+        description: Destination subject pattern.
         type: str
       headers_only:
-        description: Publish only the headers.
+        description: Whether to republish only headers, without payloads.
         type: bool
   consumer_limits:
-    description: Limits and defaults for the consumers of the stream.
+    description: Limits and defaults for the stream's consumers.
     type: dict
     suboptions:
       inactive_threshold:
-        description: The longest time that an unused consumer stays.
+        description: Maximum period of inactivity before a consumer is deleted.
         type: str
       max_ack_pending:
-        description: The most messages that may wait for their acknowledgement.
+        description: Maximum number of unacknowledged messages per consumer.
         type: int
   metadata:
-    description: Your own names and values. They replace all earlier ones.
+    description: User-defined key-value pairs. They replace all existing user-defined metadata.
     type: dict
   config:
     description:
-      - The output of C(nats stream info --json), or only its C(config). Other options override its fields.
-        It also stands in for O(name).
-      - Or only fields that a newer server knows and this module does not.
-      - Use the names and units of the JetStream API, in which durations are nanoseconds.
+      - A raw configuration, either the output of C(nats stream info --json) or its C(config) object. Other options
+        override its fields. It can supply O(name).
+      - Also use this option for fields of newer servers that have no module option.
+      - Use JetStream API field names and units. Durations are in nanoseconds.
     type: dict
 extends_documentation_fragment:
   - natsops.jetstream.desired
@@ -232,12 +239,12 @@ attributes:
   check_mode:
     support: full
     details:
-      - The module says what the server would answer. It changes nothing.
-      - Only the servers of a cluster know whether any of them fit O(placement). The module asks them when it really runs.
+      - The module predicts the server's response without making changes.
+      - Check mode cannot determine whether the cluster can satisfy O(placement).
   diff_mode:
     support: full
     details:
-      - The fields that change, as you declare them.
+      - The diff shows the changed fields in option format.
   idempotent:
     support: full
 seealso:
@@ -245,7 +252,7 @@ seealso:
 """
 
 EXAMPLES = r"""
-- name: Keep the orders of the last 30 days
+- name: Create a replicated stream that keeps orders for 30 days
   natsops.jetstream.jetstream_stream:
     name: ORDERS
     subjects: [orders.>]
@@ -253,20 +260,20 @@ EXAMPLES = r"""
     max_age: 30d
     max_bytes: 10GiB
 
-- name: Create a stream as `nats stream info ORDERS --json` has printed it, but with one replica
+- name: Create a single-replica stream from the output of `nats stream info ORDERS --json`
   natsops.jetstream.jetstream_stream:
     config: "{{ lookup('ansible.builtin.file', 'ORDERS.json') }}"
     name: ORDERS
     num_replicas: 1
 
-- name: Move the orders into memory, with their messages and consumers
+- name: Move a stream to memory storage, keeping its messages and consumers
   natsops.jetstream.jetstream_stream:
     name: ORDERS
     storage: memory
     recreate: backup
     backup_path: /var/backups/natsops/replaced
 
-- name: Delete a stream, and keep a backup
+- name: Back up and delete a stream
   natsops.jetstream.jetstream_stream:
     name: OLD_ORDERS
     state: absent
@@ -281,67 +288,67 @@ stream:
   returned: success
 status:
   description:
-    - C(created), C(updated), C(recreated), C(deleted) or C(unchanged).
-    - In check mode C(would_create), C(would_update), C(would_recreate) or C(would_delete).
+    - One of V(created), V(updated), V(recreated), V(deleted) or V(unchanged).
+    - In check mode, changes are reported as V(would_create), V(would_update), V(would_recreate) or V(would_delete).
   type: str
   returned: success
 config:
-  description: The configuration of the stream as you can declare it, without defaults. Empty if the stream is deleted.
+  description: The stream configuration as module options, without defaults. Empty if the stream was deleted.
   type: dict
   returned: success
 changed_fields:
-  description: The fields that were changed, or would be.
+  description: The fields that changed, or would change in check mode.
   type: list
   elements: str
   returned: success
 lost:
-  description: The messages that the server deletes because of the change. There is one entry for each reason.
+  description: Messages that the server deletes as a result of the change, with one entry per cause.
   type: list
   elements: dict
   returned: success
   contains:
     field:
-      description: The field that does it. C(state) means that the stream is deleted.
+      description: The field that causes the loss. V(state) means that the stream is deleted.
       type: str
     messages:
-      description: The number of messages.
+      description: Number of affected messages.
       type: int
     exact:
-      description: Whether the number is exact. Otherwise it is the most that can go, or an estimate for C(max_bytes).
+      description: Whether the count is exact. If V(false), it is an upper bound, or an estimate for O(max_bytes).
       type: bool
 would_lose:
-  description: The same, if the module failed because of it.
+  description: The losses that caused the module to refuse the change, in the format of RV(lost).
   type: list
   elements: dict
-  returned: when O(allow_data_loss) is needed
+  returned: when the change requires O(allow_data_loss)
 messages:
-  description: Messages in the stream.
+  description: Number of messages in the stream.
   type: int
   returned: success
 consumers:
-  description: Number of consumers of the stream.
+  description: Number of consumers on the stream.
   type: int
   returned: success
 backup:
-  description: Directory of the backup that was made before the stream was deleted.
+  description: Directory of the safety backup taken before the stream was deleted.
   type: str
-  returned: when there is one
+  returned: when a safety backup was taken
 duration:
-  description: How long the module took, in seconds.
+  description: Module run time, in seconds.
   returned: always
   type: float
 error:
-  description: A stable word for what went wrong.
+  description: Stable error code. See C(docs/errors.md).
   returned: on failure
   type: str
 err_code:
-  description: JetStream's error code.
-  returned: on failure, when JetStream answered with one
+  description: JetStream API error code.
+  returned: on failure, if JetStream returned an error code
   type: int
 warning_details:
   description:
-    - Each warning with C(code), C(cause), C(account), C(stream), C(consumer), C(origin), C(first_seq), C(last_seq),
-      C(messages) and C(msg). The page docs/errors.md explains them.
+    - The warnings as structured data. Each entry has C(code), C(cause), C(account), C(stream), C(consumer), C(origin),
+      C(first_seq), C(last_seq), C(messages) and C(msg). See C(docs/errors.md).
   type: list
   elements: dict
   returned: unless Ansible rejects the options

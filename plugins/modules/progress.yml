@@ -4,13 +4,14 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 DOCUMENTATION:
   module: progress
-  short_description: Run a module, and show its progress
+  short_description: Run a module and display live progress
   version_added: 1.1.0
   author:
     - The natsops.jetstream authors (@natsops)
   description:
-    - Internal. Do not name it in a task.
-    - Ansible runs it for each module of this collection that has the option C(progress). It shows how far the module is, and prints its message at the end.
+    - Internal. Do not call this action directly.
+    - Ansible uses it for every module in this collection that has a C(progress) option. It displays live progress, then
+      prints the module's result message.
   extends_documentation_fragment:
     - natsops.jetstream.attributes
   attributes:
@@ -22,7 +23,7 @@ DOCUMENTATION:
       support: N/A
 
 EXAMPLES: |
-  - name: A task names the module, and Ansible finds this action
+  - name: Run a module that uses this action implicitly
     natsops.jetstream.jetstream_stream_backup:
       stream: ORDERS
       path: /srv/backups/ORDERS

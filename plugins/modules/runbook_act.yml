@@ -4,31 +4,31 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 DOCUMENTATION:
   module: runbook_act
-  short_description: Carry out the steps of a runbook that stops and starts servers
+  short_description: Execute the runbook steps that stop and start servers
   version_added: 1.1.0
   author:
     - The natsops.jetstream authors (@natsops)
   description:
-    - Internal. Only the roles of this collection use it, and it may change with them.
-    - Stops, wipes and starts servers as the plan says, and proves each step before it takes the next one.
+    - Internal. Used only by this collection's roles, and may change in any release.
+    - Stops, wipes and starts servers according to the plan, and verifies each step before starting the next.
   options:
     verb:
-      description: Name of the role.
+      description: Name of the runbook role.
       type: str
       required: true
     given:
-      description: The role's variables by name.
+      description: The role variables, keyed by name.
       type: dict
       required: true
     options:
-      description: The role's options, as in C(meta/argument_specs.yml).
+      description: The role's option definitions from C(meta/argument_specs.yml).
       type: dict
       required: true
     kubernetes:
       description: The variable C(jetstream_kubernetes).
       type: raw
     decision:
-      description: The plan, as M(natsops.jetstream.runbook_plan) returns it.
+      description: The plan returned by M(natsops.jetstream.runbook_plan).
       type: dict
       required: true
     paths:
@@ -47,7 +47,7 @@ DOCUMENTATION:
       support: N/A
 
 EXAMPLES: |
-  - name: Carry out the plan
+  - name: Execute the plan
     natsops.jetstream.runbook_act:
       verb: replace_disks
       given: "{{ given }}"
@@ -56,7 +56,7 @@ EXAMPLES: |
 
 RETURN:
   steps:
-    description: What was done, as entries of a report's results.
+    description: The executed steps, as result entries for the report.
     returned: always
     type: list
     elements: dict

@@ -4,16 +4,16 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 DOCUMENTATION:
   module: runbook_hooks
-  short_description: Run the hooks of a runbook
+  short_description: Run runbook hooks
   version_added: 1.0.0
   author:
     - The natsops.jetstream authors (@natsops)
   description:
-    - Internal. Only the roles of this collection use it, and it may change with them.
-    - Runs the commands that the user wants before or after a part of a runbook. docs/automation.md#hooks describes them.
+    - Internal. Used only by this collection's roles, and may change in any release.
+    - Runs user-defined commands before or after a runbook phase. See C(docs/automation.md#hooks).
   options:
     at:
-      description: The place, such as V(before_backup).
+      description: The hook point, such as V(before_backup).
       type: str
       required: true
     hooks:
@@ -21,11 +21,13 @@ DOCUMENTATION:
       type: raw
       required: true
     known:
-      description: What the commands learn of the run, as environment variables.
+      description: Run context passed to the commands as environment variables.
       type: dict
       required: true
     trouble:
-      description: The sentence about a task file that has failed at this place. The action fails with it, and runs no command.
+      description: >-
+        Error message from a task file that failed at this hook point. If set, the action fails with this message and
+        runs no commands.
       type: str
   extends_documentation_fragment:
     - natsops.jetstream.attributes
@@ -33,7 +35,7 @@ DOCUMENTATION:
     check_mode:
       support: full
       details:
-        - In check mode it runs no command.
+        - No commands run in check mode.
     diff_mode:
       support: N/A
     idempotent:
@@ -52,6 +54,6 @@ RETURN:
     returned: failure
     type: str
   vetoed:
-    description: Whether the runbook has done nothing yet.
+    description: Whether a hook failed at the start of the runbook, which prevents all changes.
     returned: always
     type: bool

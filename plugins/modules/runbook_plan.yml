@@ -4,24 +4,24 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 DOCUMENTATION:
   module: runbook_plan
-  short_description: Make the plan of a runbook
+  short_description: Plan a runbook run
   version_added: 1.0.0
   author:
     - The natsops.jetstream authors (@natsops)
   description:
-    - Internal. Only the roles of this collection use it, and it may change with them.
-    - Checks the variables, looks at the cluster and the backups, and decides what to do. It changes nothing.
+    - Internal. Used only by this collection's roles, and may change in any release.
+    - Validates the variables, inspects the cluster and backups, and determines the required steps. It changes nothing.
   options:
     verb:
-      description: Name of the role.
+      description: Name of the runbook role.
       type: str
       required: true
     given:
-      description: The role's variables by name. Those without a value are null.
+      description: The role variables, keyed by name. Unset variables are V(null).
       type: dict
       required: true
     options:
-      description: The role's options, as in C(meta/argument_specs.yml).
+      description: The role's option definitions from C(meta/argument_specs.yml).
       type: dict
       required: true
     hooks:
@@ -37,14 +37,14 @@ DOCUMENTATION:
     check_mode:
       support: full
       details:
-        - It also makes a plan in check mode.
+        - The plan is also created in check mode.
     diff_mode:
       support: N/A
     idempotent:
       support: N/A
 
 EXAMPLES: |
-  - name: Make the plan
+  - name: Create the plan
     natsops.jetstream.runbook_plan:
       verb: verify
       given:
@@ -55,44 +55,44 @@ EXAMPLES: |
 
 RETURN:
   decision:
-    description: The plan. If the runbook must not go on, C(refusal) says why.
+    description: The plan. If the runbook must not proceed, C(refusal) contains the reason.
     returned: always
     type: dict
   facts:
-    description: What was seen, without credentials.
+    description: The gathered facts, without credentials.
     returned: always
     type: dict
   act:
-    description: Whether the tasks of the role run now.
+    description: Whether the role's tasks should run.
     returned: always
     type: bool
   steps:
-    description: Files with the tasks that carry out the plan, and between them the places where hooks run.
+    description: The task files that execute the plan, interleaved with hook points.
     returned: always
     type: list
     elements: str
   hooks:
-    description: The hooks with task files, by the names of their steps. Empty in check mode.
+    description: Hooks that use task files, keyed by step name. Empty in check mode.
     returned: always
     type: dict
   paths:
-    description: The directories and files of the run, by the names of their variables without the role's prefix.
+    description: The run's directories and files, keyed by variable name without the role prefix.
     returned: always
     type: dict
   problems:
-    description: Why modules could not do their work. Each makes the run fail at its end.
+    description: Errors reported by modules. Any entry causes the run to fail at the end.
     returned: always
     type: list
     elements: str
   known:
-    description: What hooks learn of the run, as environment variables.
+    description: Run context passed to hooks as environment variables.
     returned: always
     type: dict
   started_at:
-    description: When the run began, RFC 3339.
+    description: Start time of the run, in RFC 3339 format.
     returned: always
     type: str
   run:
-    description: An id of this run.
+    description: Run ID.
     returned: always
     type: str

@@ -4,20 +4,20 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 DOCUMENTATION:
   module: runbook_report
-  short_description: Write the report of a runbook
+  short_description: Write a runbook report
   version_added: 1.0.0
   author:
     - The natsops.jetstream authors (@natsops)
   description:
-    - Internal. Only the roles of this collection use it, and it may change with them.
-    - Looks at the cluster or the backups once more. Writes the report on the host, as JSON and as a page.
+    - Internal. Used only by this collection's roles, and may change in any release.
+    - Inspects the cluster or backups again, then writes the report on the backup host, as JSON and Markdown.
   options:
     verb:
-      description: Name of the role.
+      description: Name of the runbook role.
       type: str
       required: true
     given:
-      description: The role's variables by name.
+      description: The role variables, keyed by name.
       type: dict
       default: {}
     options:
@@ -29,25 +29,24 @@ DOCUMENTATION:
       type: dict
       required: true
     done:
-      description: What the tasks of the role have registered.
+      description: The results registered by the role's tasks.
       type: dict
       default: {}
     failure:
-      description: Message of a task that failed.
+      description: Error message from a failed task.
       type: str
       default: ""
     directory:
-      description: Directory of the reports. It is created if it does not exist.
+      description: Report directory. It is created if it does not exist.
       type: path
       required: true
     notify:
-      description: Where to send the report, as options of M(natsops.jetstream.jetstream_notify). Empty sends nothing.
+      description: Options for M(natsops.jetstream.jetstream_notify). If empty, no notification is sent.
       type: dict
       default: {}
     metrics:
       description:
-        - Where to write figures about the repository, as options of M(natsops.jetstream.jetstream_backup_metrics). Empty
-          writes none.
+        - Options for M(natsops.jetstream.jetstream_backup_metrics). If empty, no repository metrics are written.
       type: dict
       default: {}
     kubernetes:
@@ -60,7 +59,7 @@ DOCUMENTATION:
     check_mode:
       support: full
       details:
-        - In check mode it writes no report.
+        - No report is written in check mode.
     diff_mode:
       support: N/A
     idempotent:
@@ -75,7 +74,7 @@ EXAMPLES: |
 
 RETURN:
   msg:
-    description: The sentence that says what happened.
+    description: Summary of the run.
     returned: always
     type: str
   outcome:
@@ -83,23 +82,23 @@ RETURN:
     returned: always
     type: str
   report:
-    description: The file of the report. Empty in check mode.
+    description: Path to the report file. Empty in check mode.
     returned: always
     type: str
   known:
-    description: What hooks learn of the run, as environment variables.
+    description: Run context passed to hooks as environment variables.
     returned: always
     type: dict
   host_unreachable:
-    description: Whether the host did not answer.
+    description: Whether the backup host was unreachable.
     returned: always
     type: bool
   lines:
-    description: The lines for the terminal.
+    description: The lines to print in the terminal.
     returned: always
     type: list
     elements: str
   content:
-    description: The report itself. docs/automation.md#reports describes it.
+    description: The report content. See C(docs/automation.md#reports).
     returned: always
     type: dict

@@ -4,23 +4,23 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 DOCUMENTATION:
   module: runbook_result
-  short_description: Show the result of a runbook
+  short_description: Display a runbook result
   version_added: 1.0.0
   author:
     - The natsops.jetstream authors (@natsops)
   description:
-    - Internal. Only the roles of this collection use it, and it may change with them.
-    - Prints the important lines of the report. Each stands alone, so that a command can be pasted. Fails if the run failed.
+    - Internal. Used only by this collection's roles, and may change in any release.
+    - Prints the key lines of the report individually, so that commands can be copied. Fails if the run failed.
   options:
     report:
       description: Result of M(natsops.jetstream.runbook_report).
       type: dict
       required: true
     hooks:
-      description: The variable C(jetstream_hooks). The hooks after the runbook run before the result is printed.
+      description: The variable C(jetstream_hooks). Post-run hooks execute before the result is printed.
       type: raw
     troubles:
-      description: A sentence for each task file that has failed in this run.
+      description: An error message for each task file that failed in this run.
       type: list
       elements: str
   extends_documentation_fragment:
@@ -29,19 +29,19 @@ DOCUMENTATION:
     check_mode:
       support: full
       details:
-        - It prints the same in check mode.
+        - The result is also printed in check mode.
     diff_mode:
       support: N/A
     idempotent:
       support: N/A
 
 EXAMPLES: |
-  - name: Report
+  - name: Display the result
     natsops.jetstream.runbook_result:
       report: "{{ report }}"
 
 RETURN:
   msg:
-    description: The sentence that says what happened.
+    description: Summary of the run.
     returned: always
     type: str

@@ -9,17 +9,17 @@ DOCUMENTATION:
   author:
     - The natsops.jetstream authors (@natsops)
   description:
-    - Internal. Only the roles of this collection use it, and it may change with them.
-    - Checks the variables of the role C(backup_host) and of its jobs. Writes their configuration and an archive of this
-      collection to temporary files on the controller. Its result has no secrets.
+    - Internal. Used only by this collection's roles, and may change in any release.
+    - Validates the variables of the C(backup_host) role and its jobs. Writes the job configuration and an archive of
+      this collection to temporary files on the controller. The result contains no secrets.
   options:
     unreadable:
-      description: Files on the host of which the service user needs a copy.
+      description: Files on the backup host that must be copied so that the service user can read them.
       type: list
       elements: str
       default: []
     has_server:
-      description: Whether the service user can run the nats-server of the drill.
+      description: Whether the service user can run the nats-server binary for restore drills.
       type: bool
       default: true
   extends_documentation_fragment:
@@ -28,28 +28,28 @@ DOCUMENTATION:
     check_mode:
       support: full
       details:
-        - It never touches the host.
+        - The action never modifies the backup host.
     diff_mode:
       support: N/A
     idempotent:
       support: N/A
 
 EXAMPLES: |
-  - name: Check the variables
+  - name: Validate the variables
     natsops.jetstream.runbook_schedule:
     register: plan
 
 RETURN:
   paths:
-    description: The paths on the host that belong to the role.
+    description: The paths that the role manages on the backup host.
     returned: success
     type: dict
   units:
-    description: The services and timers of systemd.
+    description: The systemd services and timers.
     returned: unless the state is absent
     type: list
     elements: dict
   configuration:
-    description: The temporary file for each configuration file of the host.
+    description: The temporary source file for each configuration file on the backup host.
     returned: unless the state is absent
     type: dict

@@ -7,27 +7,28 @@
 
 DOCUMENTATION = r"""
 module: runbook_server_store
-short_description: Wipe, copy or read the store directory of a server
+short_description: Wipe, copy or read a server's JetStream store directory
 version_added: 1.2.0
 author:
   - The natsops.jetstream authors (@natsops)
 description:
-  - Internal. Only the roles of this collection use it, and it may change with them.
-  - Runs on the host of a nats-server, and needs no library there. It deletes no data.
+  - Internal. Used only by this collection's roles, and may change in any release.
+  - Runs on a nats-server host and requires no additional libraries. It never deletes data.
 options:
   operation:
-    description: V(wipe) moves the data aside, V(copy) copies it beside the store, and V(read) returns a part of it.
+    description: >-
+      V(wipe) moves the data aside, V(copy) copies it next to the store, and V(read) returns a batch of files.
     type: str
     required: true
     choices: [wipe, copy, read]
   store_dir:
-    description: The store directory according to the inventory. It must agree with O(reported).
+    description: The store directory from the inventory. It must match O(reported).
     type: str
   reported:
-    description: The store directory according to the server. Only V(read) works without it.
+    description: The store directory reported by the server. Required unless O(operation=read).
     type: str
   first:
-    description: Index of the first file to read. Without it, V(read) returns only the fingerprint.
+    description: Index of the first file to read. If omitted, O(operation=read) returns only RV(fingerprint).
     type: int
 extends_documentation_fragment:
   - natsops.jetstream.attributes
@@ -35,7 +36,7 @@ attributes:
   check_mode:
     support: full
     details:
-      - It checks the directory and the free space.
+      - Check mode validates the directory and the free space.
   diff_mode:
     support: N/A
   idempotent:
@@ -43,7 +44,7 @@ attributes:
 """
 
 EXAMPLES = r"""
-- name: Copy the store of a server
+- name: Copy a server's store directory
   natsops.jetstream.runbook_server_store:
     operation: copy
     reported: /var/lib/nats/jetstream
@@ -51,31 +52,31 @@ EXAMPLES = r"""
 
 RETURN = r"""
 store:
-  description: The real path of the store.
+  description: The resolved path to the store directory.
   type: str
   returned: success
 target:
-  description: The directory that has received the data. Empty if there was nothing to wipe.
+  description: The directory that the data was moved or copied to. Empty if there was nothing to wipe.
   type: str
-  returned: after V(wipe) or V(copy)
+  returned: when O(operation=wipe) or O(operation=copy)
 fingerprint:
-  description: A text that changes with every write to the store.
+  description: A string that changes with every write to the store.
   type: str
-  returned: with V(read)
+  returned: when O(operation=read)
 content:
-  description: Some files of the store, as a tar.gz in Base64.
+  description: A batch of store files, as a Base64-encoded tar.gz archive.
   type: str
   returned: with O(first)
 next:
-  description: O(first) for the next part. Null after the last one.
+  description: The O(first) value for the next batch. V(null) after the last batch.
   type: int
   returned: with O(first)
 duration:
-  description: Seconds the module took.
+  description: Module run time, in seconds.
   type: float
   returned: always
 error:
-  description: Stable error code, see docs/errors.md.
+  description: Stable error code. See C(docs/errors.md).
   type: str
   returned: failure
 """

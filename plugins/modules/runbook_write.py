@@ -7,33 +7,35 @@
 
 DOCUMENTATION = r"""
 module: runbook_write
-short_description: Write the files of a runbook
+short_description: Write runbook output files
 version_added: 1.0.0
 author:
   - The natsops.jetstream authors (@natsops)
 description:
-  - Internal. Only the roles of this collection use it, and it may change with them.
-  - Writes several files in one step, because starting a module takes longer than writing them.
-  - For the plan, it finds out where the run can write.
+  - Internal. Used only by this collection's roles, and may change in any release.
+  - Writes several files in one call, to avoid the module startup cost for each file.
+  - During planning, it checks which locations are writable.
 options:
   files:
-    description: The content of each file by its path. Missing directories are created. Only the user can read them.
+    description: File contents, keyed by path. Missing directories are created. Only the owner has read access.
     type: dict
   directories:
-    description: Directories or object store addresses that the run will write to. They are checked, and not created.
+    description: Directories or object store URLs that the run will write to. They are checked, but not created.
     type: list
     elements: str
     version_added: 1.2.0
   defaults:
-    description: Default directories by their names. One that this user cannot use is replaced by one in their home.
+    description: >-
+      Default directories, keyed by name. An unusable directory is replaced with one in the user's home directory.
     type: dict
     version_added: 1.2.0
   repository:
-    description: Address of a repository in an object store. Without O(records), its records are read.
+    description: URL of a remote repository. If O(records) is omitted, the module reads the repository's records.
     type: str
     version_added: 1.2.0
   records:
-    description: What to save in O(repository), as a JSON object with C(state), C(given_up), C(replaces) or C(repair).
+    description: >-
+      The records to save in O(repository), as a JSON object with C(state), C(given_up), C(replaces) or C(repair).
     type: str
     version_added: 1.2.0
 extends_documentation_fragment:
@@ -44,7 +46,7 @@ attributes:
   check_mode:
     support: full
     details:
-      - It writes nothing.
+      - Nothing is written in check mode.
   diff_mode:
     support: N/A
   idempotent:
@@ -60,26 +62,27 @@ EXAMPLES = r"""
 
 RETURN = r"""
 unwritable:
-  description: Those of O(directories) that cannot be written to, with C(directory), C(exists), C(cause) and C(reason).
+  description: >-
+    The entries in O(directories) that are not writable, each with C(directory), C(exists), C(cause) and C(reason).
   type: list
   elements: dict
   returned: success
 defaults:
-  description: The directory to use for each of O(defaults).
+  description: The directory to use for each entry in O(defaults).
   type: dict
   returned: success
 records:
   description:
-    - When the saved cluster state was C(taken), with its C(streams) and C(account_ids).
-    - The losses that were C(given_up), and earlier C(repairs).
+    - The saved cluster state's timestamp (C(taken)), C(streams) and C(account_ids).
+    - Also contains the accepted losses (C(given_up)) and earlier C(repairs).
   type: dict
   returned: with O(repository), without O(records)
 duration:
-  description: Seconds the module took.
+  description: Module run time, in seconds.
   type: float
   returned: always
 error:
-  description: Stable word for what went wrong, see docs/errors.md.
+  description: Stable error code. See C(docs/errors.md).
   type: str
   returned: failure
 """

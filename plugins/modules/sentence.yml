@@ -4,13 +4,14 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 DOCUMENTATION:
   module: sentence
-  short_description: Run a module, and print its message
+  short_description: Run a module and print its result message
   version_added: 1.1.0
   author:
     - The natsops.jetstream authors (@natsops)
   description:
-    - Internal. Do not name it in a task.
-    - Ansible runs it for each module of this collection that has no live progress. It prints the message of the module, also without C(-v).
+    - Internal. Do not call this action directly.
+    - Ansible uses it for this collection's modules that have no live progress. It prints the module's result message,
+      even without C(-v).
   extends_documentation_fragment:
     - natsops.jetstream.attributes
   attributes:
@@ -22,7 +23,7 @@ DOCUMENTATION:
       support: N/A
 
 EXAMPLES: |
-  - name: A task names the module, and Ansible finds this action
+  - name: Run a module that uses this action implicitly
     natsops.jetstream.jetstream_info:
 
 RETURN: {}
