@@ -130,14 +130,14 @@ def _need_planned(shown: t.Sequence[Json], allowed: t.Sequence[str] | None) -> N
         return
     known = set(allowed)
     others = [
-        f"{step['action']} {step['object']}{', with a loss of messages' if step['lost'] else ''}"
+        f"{step['action']} {step['object']}{' (loses messages)' if step['lost'] else ''}"
         for step in shown
         if not known.issuperset(_ids(step))
     ]
     if others:
         raise ApplyError(
-            f"Nothing was changed. The account or its declaration has changed since the plan, which did not have:"
-            f" {listing(others, 5)}. Review a new plan first.",
+            "Nothing was changed. The account or its declaration changed after the plan was made. The plan did not "
+            f"include: {listing(others, 5)}. Review a new plan first.",
             error="changed_meanwhile",
         )
 
@@ -169,13 +169,13 @@ def _need_confirmation(
     if not gone or " ".join((given or "").split()) in {f"{name} {len(gone)}" for name in accounts if name}:
         return
     if not any(accounts):
-        text = "Nothing was changed. The server does not say which account this is, so prune cannot be confirmed. Allow"
-        raise ApplyError(f"{text} the user to publish on $SYS.REQ.USER.INFO.", error="permission_denied")
+        text = "Nothing was changed. Cannot confirm prune: the server did not report the account name."
+        raise ApplyError(f"{text} Allow the user to publish to $SYS.REQ.USER.INFO.", error="permission_denied")
     names = [step.name if isinstance(step, StreamPlan) else f"{step.stream.name} > {step.name}" for step in gone]
     hint = "".join(f" {text}" for text in unread)
     raise ApplyError(
-        f"Nothing was changed. prune would delete {count(len(names), 'object')} that nobody declared:"
-        f" {listing(names, 5)}.{hint} To allow that, set prune_confirm to {values['confirm']!r}.",
+        f"Nothing was changed. prune would delete {count(len(names), 'undeclared object')}: "
+        f"{listing(names, 5)}.{hint} To confirm, set prune_confirm to {values['confirm']!r}.",
         error="prune_not_confirmed",
         values=values,
         warnings=(*unread, *(note for unit in plan.units for note in unit.warnings)),
@@ -230,20 +230,20 @@ def _summary(plan: AccountPlan) -> Json:
 
 
 def _sentence(plan: AccountPlan, account: str, shown: t.Sequence[Json], *, check: bool) -> str:
-    left = "" if plan.pruned or not plan.extra else f" Not declared, and left as they are: {listing(plan.extra, 5)}."
+    left = "" if plan.pruned or not plan.extra else f" Undeclared objects left unchanged: {listing(plan.extra, 5)}."
     if not shown:
-        return f"Account {account} is as declared.{left}"
-    parts = [f"{number} {word}" for word, number in _summary(plan).items() if number]
-    verb = "would be changed" if check else "changed"
-    return f"Account {account} {verb}: {', '.join(parts)}.{left}"
+        return f"Account {account} matches its declaration.{left}"
+    parts = [f"{count(number, 'object')} {word}" for word, number in _summary(plan).items() if number]
+    verb = "Would change" if check else "Changed"
+    return f"{verb} account {account}: {', '.join(parts)}.{left}"
 
 
 def _failure(failures: t.Sequence[Done], done: t.Sequence[Done]) -> ApplyError:
     first = failures[0].failure
     finished = sum(one.status == "done" for one in done)
+    progress = f"Completed {finished} of {count(len(done), 'step')}." if finished else "No step was completed."
     return ApplyError(
-        f"{first} {finished} of {count(len(done), 'step')} done. Run this again after you corrected the reason. It does"
-        " the rest.",
+        f"{first} {progress} Fix the cause, then run again to apply the remaining changes.",
         error=getattr(first, "error", "unexpected"),
         err_code=getattr(first, "err_code", None),
     )

@@ -21,7 +21,7 @@ from .._backup.options import BackupOptions
 from .._backup.plan import MOST_MOMENTS
 from .._backup.sets import SetBackup
 from .._base.paths import is_address
-from .._base.text import count, duration
+from .._base.text import count, count_of, duration
 from .._base.threads import entered, in_thread
 from .._nats.errors import MissingLibraryError, NatsError, OptionsError
 from .._nats.model import Json
@@ -71,9 +71,9 @@ async def account_archive(context: Context) -> Outcome:
     share_heap()
     positive(params, "parallel")
     if not _LEAST <= params["interval"] <= _MOST:
-        raise OptionsError(f"interval must be from {_LEAST:g} to {_MOST:g} seconds, not {params['interval']:g}.")
+        raise OptionsError(f"interval must be between {_LEAST:g} and {_MOST:g} seconds, not {params['interval']:g}.")
     if not 0 <= params["duration"] < float("inf"):
-        raise OptionsError(f"duration must be 0 (until a signal) or more, not {params['duration']}.")
+        raise OptionsError(f"duration must be 0 (run until stopped) or greater, not {params['duration']}.")
     most, size = chain_limits(params)
     if params["metrics"]:
         check_dest(params["metrics"])
@@ -115,7 +115,7 @@ async def _predict(context: Context, repository: Repository, options: AccountOpt
             "account_name": session.account_name or session.account,
         }
         values["streams"] = [{"stream": result.stream} for result in results]
-    sentence = f"Would follow {count(len(results), 'stream')}."
+    sentence = f"Would back up {count(len(results), 'stream')} continuously."
     return Outcome(run.changed, values, warnings=tuple(notes), sentence=sentence)
 
 
@@ -207,10 +207,10 @@ def _outcome(follow: Follow, path: str, took: float) -> Outcome:
         "behind_p99": round(lags[(len(lags) * 99 - 1) // 100], 3) if lags else None,
         "streams": streams,
     }
-    what = f"{count(len(streams), 'stream')} for {duration(took)}: {count(done.increments, 'increment')}"
-    sentence = f"Followed {what}, {count(messages, 'message')}. The archive is {follow.lag}."
+    what = f"{count(len(streams), 'stream')} for {duration(took)}: {count(done.increments, 'incremental backup')}"
+    sentence = f"Continuously backed up {what}, {count(messages, 'message')}. The backup is {follow.lag}."
     if done.failed:
-        sentence += f" {count(done.failed, 'interval')} failed in between."
+        sentence += f" {count(done.failed, 'backup interval')} failed during the run."
     changed = bool(done.increments)
     warnings = (*done.notes.values(), *done.doubts)
     return Outcome(changed, values, warnings=warnings, failure=_failure(done), sentence=sentence)
@@ -219,12 +219,12 @@ def _outcome(follow: Follow, path: str, took: float) -> Outcome:
 def _failure(done: Followed) -> BackupError | None:
     """Why the archive is not up to date at the end."""
     if done.failure is not None:
-        text = f"The last interval failed: {done.failure} What was archived before is whole. Run again."
+        text = f"The last backup interval failed: {done.failure} Earlier backups are intact. Run again."
         return BackupError(text, error=getattr(done.failure, "error", "unexpected"))
     bad = [result for result in done.results if result.status == "failed"]
     if not bad:
         return None
     words = {getattr(result.failure, "error", "unexpected") for result in bad}
-    text = f"{len(bad)} of {count(len(done.results), 'stream')} could not be archived at the end: "
+    text = f"Could not back up {count_of(len(bad), len(done.results), 'stream')} in the last interval: "
     text += " ".join(result.reason for result in bad[:5])
     return BackupError(text, error=words.pop() if len(words) == 1 else "backup_incomplete")

@@ -68,15 +68,18 @@ async def account_backup(context: Context) -> Outcome:
     )
     if options.consistent and options.shard and len(options.shard.hosts) > 1:
         raise OptionsError(
-            "consistent needs one run for all streams, and shard_hosts gives each host a part. Leave one of them out."
+            "consistent requires one run for all streams, but shard_hosts splits them across hosts. Remove one of "
+            "the two options."
         )
     if params["sets"] and params["prune"]:
         raise OptionsError(
-            "prune works only without sets: a new set has no deleted streams. To remove old sets, use"
-            " jetstream_backup_prune."
+            "prune cannot be combined with sets, because a new backup set never contains deleted streams. To remove "
+            "old backup sets, use jetstream_backup_prune."
         )
     if params["mode"] == AS_BEFORE and not params["sets"]:
-        raise OptionsError("mode as_before follows the newest set. Set sets to true, or choose another mode.")
+        raise OptionsError(
+            "mode as_before takes the mode from the newest backup set. Set sets to true, or choose another mode."
+        )
     check, allow_empty, given_up = context.check_mode, params["allow_empty"], tuple(params["given_up"])
 
     async def work(repository: Repository) -> Outcome:
@@ -95,10 +98,10 @@ def _checked_path(path: str, options: AccountOptions, *, sets: bool) -> str:
         path = account_path(normal_path(path)) if sets else normal_path(path)
         check_backup_path(path, sets=sets)
     elif not sets:
-        raise OptionsError("path is the address of a place, and a place has only sets. Set sets to true.")
+        raise OptionsError("path is a remote repository, which supports only backup sets. Set sets to true.")
     elif options.shard:
         raise OptionsError(
-            "shard_hosts needs a directory that lasts, and path is the address of a place. Leave it out."
+            "shard_hosts requires a persistent directory, but path is a remote repository. Remove shard_hosts."
         )
     return path
 

@@ -71,7 +71,7 @@ async def account_diff(context: Context) -> Outcome:
         warnings += tuple(
             Note(
                 "not_compared",
-                f"stream {name} was not compared: the backup does not have it ({why}).",
+                f"stream {name} was not compared: it is not in the backup ({why}).",
                 cause="not_in_backup",
                 stream=name,
             )
@@ -119,10 +119,14 @@ def shown(one: Difference) -> Json:
 def diff_sentence(found: t.Sequence[Difference], where: str) -> str:
     """One sentence about all differences."""
     if not found:
-        return f"The {where} is as declared." if where.startswith("account") else f"{where} is as declared."
+        return (
+            f"A{where[1:]} matches the declaration."
+            if where.startswith("account ")
+            else f"{where} matches the declaration."
+        )
     parts = []
     for kind in KINDS:
         labels = [one.label for one in found if one.kind == kind]
         if labels:
-            parts.append(f"{len(labels)} {kind} ({listing(labels, 3)})")
-    return f"{count(len(found), 'difference')} between the declaration and {where}: {'; '.join(parts)}."
+            parts.append(f"{count(len(labels), kind + ' object')} ({listing(labels, 3)})")
+    return f"Found {count(len(found), 'difference')} between the declaration and {where}: {'; '.join(parts)}."

@@ -100,11 +100,11 @@ async def account_export(context: Context) -> Outcome:
         for name in changed
     ]
     what = f"{count(summary['streams'], 'stream')} and {count(summary['consumers'], 'durable consumer')}"
-    rest = f" {count(left_out, 'consumer')} left out: clients or servers create them again." if left_out else ""
+    rest = f" Omitted {count(left_out, 'consumer')} that clients or servers recreate." if left_out else ""
     if not path:
         sentence = f"Read {what}."
     elif not changed:
-        sentence = f"{path} is current: {what}."
+        sentence = f"{path} is up to date: {what}."
     else:
         sentence = f"{'Would write' if context.check_mode else 'Wrote'} {what} to {path}."
     values = {"declared": account, "files": sorted(files), "removed": stale, "summary": summary}
@@ -118,9 +118,9 @@ def _place(given: str | None, layout: str) -> str:
     path = os.path.realpath(normal_path(given))
     if layout == "streams":
         if exists(path, follow=True) and not is_dir(path):
-            raise OptionsError(f"path {path} is a file. With layout=streams, give a directory.")
+            raise OptionsError(f"path {path} is a file, but layout=streams requires a directory.")
     elif is_dir(path):
-        raise OptionsError(f"path {path} is a directory. Give the name of a file in it, or set layout=streams.")
+        raise OptionsError(f"path {path} is a directory. Specify a file, or set layout=streams.")
     return path
 
 

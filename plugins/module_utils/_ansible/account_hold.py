@@ -43,7 +43,7 @@ async def _hold(context: Context, session: Session, backup: Newest, record: Reco
 
 def _warning(one: Held) -> Note:
     if one.status == "failed":
-        text = f"stream {one.stream} could not be held: {one.reason}"
+        text = f"stream {one.stream} could not be put on hold: {one.reason}"
         return Note("stream_skipped", text, cause="not_held", stream=one.stream)
     return Note("data_lost", f"stream {one.stream}: {one.reason}.", cause="recreated_empty", stream=one.stream)
 

@@ -66,8 +66,8 @@ def _failure(streams: t.Sequence[Recovered]) -> RestoreError | None:
     if not bad:
         return None
     names = "; ".join(f"{one.stream}: {one.reason.rstrip('.')}" for one in bad[:5])
-    remedy = "" if names.lower().endswith("run again") else " Put that right and run again."
+    remedy = "" if names.lower().endswith("run again") else " Fix the cause, then run again."
     return RestoreError(
-        f"{count(len(bad), 'stream')} could not be brought back; the others are done. {names}.{remedy}",
+        f"Could not recover {count(len(bad), 'stream')}. {names}.{remedy}",
         error="restore_incomplete",
     )

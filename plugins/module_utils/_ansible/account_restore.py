@@ -53,11 +53,14 @@ async def account_restore(context: Context) -> Outcome:
     params = context.params
     parallel = params["parallel"]
     if parallel != "auto" and not (parallel.isdecimal() and int(parallel) > 0):
-        raise OptionsError(f"parallel must be auto or a number more than 0, not {parallel!r}.")
+        raise OptionsError(f"parallel must be auto or a positive integer, not {parallel!r}.")
     streams = named(params)
     for name in ("until", "since"):
         if (params[name] or "").strip().isdigit() and not is_one_name(streams):
-            raise OptionsError(f"{name} is a sequence of one stream. Name only that stream, or give a time.")
+            raise OptionsError(
+                f"{name} is a sequence number, which applies to a single stream. Select only that stream, or specify "
+                "a time."
+            )
     options = AccountRestoreOptions(
         streams=streams,
         exclude=tuple(params["exclude"]),
@@ -68,7 +71,7 @@ async def account_restore(context: Context) -> Outcome:
         stream=restore_options(params),
     )
     if params["set"] and params["before"]:
-        raise OptionsError("set and before exclude each other: name a set, or a moment.")
+        raise OptionsError("set and before are mutually exclusive. Specify a backup set or a point in time.")
     source = account_source(params)
     return await restoring(context, source.address, functools.partial(_restore_account, context, options, source))
 

@@ -143,13 +143,13 @@ def positive(params: t.Mapping[str, t.Any], *names: str) -> None:
     """Raise OptionsError unless these parameters are more than 0, and finite."""
     for name in names:
         if not 0 < params[name] < math.inf:
-            raise OptionsError(f"{name} must be more than 0 and finite, not {params[name]}.")
+            raise OptionsError(f"{name} must be a finite number greater than 0, not {params[name]}.")
 
 
 def named(params: t.Mapping[str, t.Any]) -> tuple[str, ...]:
     """The globs of the option streams. Raises OptionsError if the list is empty, because nothing would be done."""
     if not any(glob.strip() for glob in params["streams"]):
-        raise OptionsError("streams is empty. Name streams, or leave the option out for all.")
+        raise OptionsError("streams is empty. List at least one stream, or omit the option to select all streams.")
     return tuple(params["streams"])
 
 

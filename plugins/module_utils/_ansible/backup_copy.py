@@ -75,7 +75,8 @@ def _require_elsewhere(place: Place, paths: t.Sequence[str]) -> None:
         copies = os.path.join(os.path.realpath(place.prefix), os.path.basename(path), "")
         if place.scheme == "file" and copies.startswith(os.path.join(path, "")):
             raise StoreError(
-                f"dest {place} would put the copies into {path}, beside the backups. Give a directory on another disk.",
+                f"dest {place} would put the copies inside the source directory {path}. Use a directory on another "
+                "disk.",
                 error="invalid_options",
             )
 
@@ -84,11 +85,11 @@ def _shard(params: t.Mapping[str, t.Any]) -> Shard | None:
     shard = shard_of(params["shard_host"], params["shard_hosts"])
     if shard and not params["shard_run"]:
         raise OptionsError(
-            "shard_hosts needs shard_run, or a set could have old streams of a host that is dead. Give a text that is"
-            " the same on all hosts in one run, and different in the next one."
+            "shard_hosts requires shard_run, which keeps a failed host's stale streams out of the backup set. Set "
+            "shard_run to a string that is the same on all hosts and unique to each run."
         )
     if shard and params["sets"] != "new":
-        raise OptionsError("With shard_hosts, only the newest set can be copied. Leave sets out.")
+        raise OptionsError("With shard_hosts, only the newest backup set can be copied. Remove the sets option.")
     return shard
 
 

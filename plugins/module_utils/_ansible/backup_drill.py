@@ -65,7 +65,7 @@ async def drill(context: Context) -> Outcome:
     params = context.params
     positive(params, "stall_timeout", "timeout")
     if params["moments"] < 0:
-        raise OptionsError(f"moments must be 0 or more, not {params['moments']}.")
+        raise OptionsError(f"moments must be at least 0, not {params['moments']}.")
     selection, found, idle = await in_thread(lambda _stop: _find(params, write=not context.check_mode))
     chosen, reader, known = sample(found, params["sample"]), selection.reader, selection.known
     upload = Upload(stall_timeout=params["stall_timeout"], timeout=params["timeout"])
@@ -107,7 +107,7 @@ def _in_directory(params: t.Mapping[str, t.Any], *, write: bool) -> Selection:
     if accounts or params["set"] or params["before"]:
         directories = chosen_backups(accounts, params["set"], params["before"])
     elif not (directories := all_backups(path)):
-        raise wrong_path_error(path, (STREAM, STREAMS, SETS, REPOSITORY), "the backup of a stream or of an account")
+        raise wrong_path_error(path, (STREAM, STREAMS, SETS, REPOSITORY), "a stream or account backup")
     return Selection(path, BackupReader(write=write), [one for one in directories if not is_empty(one)])
 
 
@@ -122,15 +122,20 @@ def _find(params: t.Mapping[str, t.Any], *, write: bool) -> tuple[Selection, lis
     backups = [one.backup for one in check_backups(found.reader, chosen)]
     for name in selector.named:
         if name not in {os.path.basename(one.path) for one in backups}:
-            raise OptionsError(f"There is no backup of a stream {name} in {path}.", error="stream_not_found")
+            raise OptionsError(
+                f"No backup of stream {name} found in {path}. Check the stream name.", error="stream_not_found"
+            )
     if not backups:
         if not found.backups:
             raise PathError(
-                f"The chosen set in {path} has no backup of a stream: its run skipped all, or found none. Choose"
-                " another one with set or before, or back up again.",
+                f"The selected backup set in {path} is empty: its run skipped all streams or found none. Select "
+                "another with the set or before option, or take a new backup.",
                 error="path_not_backup",
             )
-        raise PathError(f"There is no backup of a selected stream in {path}.", error="path_not_backup")
+        raise PathError(
+            f"No backup of the selected streams found in {path}. Check the streams and exclude options.",
+            error="path_not_backup",
+        )
     return found, backups, selector.warnings("backup")
 
 
@@ -143,7 +148,7 @@ def sample(backups: t.Sequence[Backup], wanted: str | None) -> list[Backup]:
     share = value / 100 if match and match[2] else value if match and "." in match[1] else None
     if value <= 0 or (share is not None and share > 1):
         raise OptionsError(
-            f"sample must be a number of streams (as 3), or a share of them (as 25% or 0.25), not {wanted!r}."
+            f"sample must be a number of streams (such as 3) or a fraction (such as 25% or 0.25), not {wanted!r}."
         )
     count = int(value) if share is None else math.ceil(len(backups) * share)
 

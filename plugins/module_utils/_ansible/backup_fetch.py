@@ -46,11 +46,12 @@ def _fetch(context: Context) -> Outcome:
     params = context.params
     if not is_address(params["source"]):
         raise StoreError(
-            f"source is {params['source']!r}. Give the address of an account's sets, such as s3://bucket/prefix/APP.",
+            "source must be the URL of an account's backup sets, such as s3://bucket/prefix/APP, not "
+            f"{params['source']!r}.",
             error="invalid_options",
         )
     if params["set"] != LATEST and params["before"]:
-        raise OptionsError("set and before exclude each other: name a set, or a moment.")
+        raise OptionsError("set and before are mutually exclusive. Specify a backup set or a point in time.")
     store, account = account_at(params["source"], params)
     path = normal_path(params["path"])
     check_repository(path)

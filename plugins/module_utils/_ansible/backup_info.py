@@ -89,23 +89,23 @@ def _info(context: Context, stop: t.Callable[[], bool]) -> Outcome:
     if level == "full":
         values["checked"] = sum(one["level"] == level for one in listed)
     warnings = [*found.reader.warnings, *found.warnings, *found.lost]
-    warnings += [Note("no_backup", f"There is no backup in {path}.", cause="empty")] if empty else []
+    warnings += [Note("no_backup", f"No backups found in {path}.", cause="empty")] if empty else []
     sentence = backups_sentence(path, listed, level) if found.opened else sets_sentence(path, sets)
     if closed := [one for one in found.lost if one.cause == "set_unusable"]:
-        sentence = f"{count(len(closed), 'set')} in {path} cannot be opened. {closed[0]}"
+        sentence = f"Cannot open {count(len(closed), 'backup set')} in {path}. {closed[0]}"
     return Outcome(False, values, warnings=tuple(warnings), sentence=sentence)
 
 
 def select(params: t.Mapping[str, t.Any], in_directory: t.Callable[..., Selection], *, write: bool) -> Selection:
     """What info or a drill is to read. `write`: results are recorded. Raises OptionsError, PathError, StoreError."""
     if params["set"] and params["before"]:
-        raise OptionsError("set and before exclude each other: name a set, or a moment.")
+        raise OptionsError("set and before are mutually exclusive. Specify a backup set or a point in time.")
     if is_address(params["path"]):
         from .shared.place_info import in_store  # noqa: PLC0415  only stores need its libraries, which load slowly
 
         return in_store(params, write=write and not params["as_of"])
     if params["as_of"]:
-        raise OptionsError("as_of needs the address of an S3 bucket that keeps versions. For a directory, use before.")
+        raise OptionsError("as_of requires the URL of a versioned S3 bucket. For a directory, use the before option.")
     return in_directory(params, write=write)
 
 
@@ -165,11 +165,13 @@ def check_share(params: t.Mapping[str, t.Any]) -> Share:
     """How much to check. Raises OptionsError for a share of a check that is none, or of more than all."""
     share = Share(params["max_duration"], params["fraction"])
     if not share.everything and params["verify"] != "full":
-        raise OptionsError("max_duration and fraction need verify set to full: only full checks are spread over runs.")
+        raise OptionsError(
+            "max_duration and fraction require verify: full. Only full verification can be spread over several runs."
+        )
     if share.max_duration is not None and not 0 < share.max_duration < math.inf:
-        raise OptionsError(f"max_duration must be more than 0, not {share.max_duration}.")
+        raise OptionsError(f"max_duration must be greater than 0, not {share.max_duration}.")
     if share.fraction is not None and not 0 < share.fraction <= 1:
-        raise OptionsError(f"fraction must be more than 0 and at most 1, not {share.fraction}.")
+        raise OptionsError(f"fraction must be greater than 0 and at most 1, not {share.fraction}.")
     return share
 
 
@@ -177,7 +179,7 @@ def real_directory(given: str) -> str:
     """The directory without symbolic links. Raises PathError."""
     path = os.path.realpath(account_path(normal_path(given)))
     if not is_dir(path):
-        raise wrong_path_error(path, (STREAM, STREAMS, SETS, REPOSITORY), "the backup of a stream or of an account")
+        raise wrong_path_error(path, (STREAM, STREAMS, SETS, REPOSITORY), "a stream or account backup")
     return path
 
 

@@ -67,7 +67,8 @@ def _merge_all(context: Context, stop: t.Callable[[], bool]) -> Outcome:
             not alone and set(os.listdir(dest)) != set(directory)
         ):
             raise PathError(
-                f"dest {dest} has other data. Remove it, or give another directory.", error="path_not_backup"
+                f"dest {dest} already contains other data. Remove it, or choose another directory.",
+                error="path_not_backup",
             )
         values["streams"] = [_json(name, directory[name], "unchanged", one, None) for name, one, _backup in wanted]
         return Outcome(
@@ -78,7 +79,7 @@ def _merge_all(context: Context, stop: t.Callable[[], bool]) -> Outcome:
     with os_errors(dest):
         lacking = lacking_room(os.path.dirname(dest), need)
     if lacking:
-        raise PathError(f"{lacking} Free space, or choose another dest.", error="no_space")
+        raise PathError(f"{lacking} Free up space, or choose another dest.", error="no_space")
     meter.plan([bytes_in(one.source) for _name, one, _backup in wanted])
     if context.check_mode:
         values["streams"] = [_make(name, one, backup, directory[name], "", stop) for name, one, backup in wanted]
@@ -120,7 +121,7 @@ def _wanted(path: str, params: t.Mapping[str, t.Any]) -> tuple[bool, list[Work],
     elif is_dir(path) and kind(path) == STREAMS:
         directories = {os.path.basename(one): one for one in below(path)}
     else:
-        raise wrong_path_error(path, (STREAM, STREAMS, SETS), "the backup of a stream or of an account")
+        raise wrong_path_error(path, (STREAM, STREAMS, SETS), "a stream or account backup")
     wanted, selector = [], Selector(directories, named(params), params["exclude"])
     for name, directory in sorted(directories.items()):
         if not alone and name not in selector:
@@ -128,14 +129,17 @@ def _wanted(path: str, params: t.Mapping[str, t.Any]) -> tuple[bool, list[Work],
         backup = inspect(directory, "none")
         if moment and backup.manifest and begins_at(backup.manifest) > moment:
             raise PathError(
-                f"The backup {directory} begins at {begins_at(backup.manifest).isoformat()}, after {before}. Use an"
-                " older set, or exclude the stream.",
+                f"The earliest recovery point of backup {directory} is {begins_at(backup.manifest).isoformat()}, "
+                f"which is after {before}. Use an older backup set, or exclude the stream.",
                 error="set_not_found",
             )
         with_increments = chained(backup)
         wanted.append((name, Wanted(directory, time_ns if with_increments else None, form), backup))
     if not wanted:
-        raise OptionsError(f"There is no backup of a selected stream in {path}.", error="stream_not_found")
+        raise OptionsError(
+            f"No backup of the selected streams found in {path}. Check the streams and exclude options.",
+            error="stream_not_found",
+        )
     return alone, wanted, () if alone else selector.warnings("backup")
 
 

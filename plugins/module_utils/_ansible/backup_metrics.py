@@ -60,11 +60,11 @@ def check_dest(given: str) -> str:
     """The file to write. Raises OptionsError, PathError."""
     dest = normal_path(given)
     if not dest.endswith(_SUFFIX):
-        raise OptionsError(f"dest must end in {_SUFFIX}, or the node exporter does not read it; it is {dest}.")
+        raise OptionsError(f"dest {dest} must end in {_SUFFIX}. The node exporter ignores other files.")
     if not is_dir(os.path.dirname(dest)):
         raise PathError(
-            f"dest: there is no directory {os.path.dirname(dest)}. Give the one that the node exporter has as"
-            " --collector.textfile.directory.",
+            f"dest: directory {os.path.dirname(dest)} does not exist. Use the node exporter's "
+            "--collector.textfile.directory.",
             error="path_not_found",
         )
     return dest
@@ -82,14 +82,16 @@ def write_samples(
     with os_errors(dest), locked_directory(os.path.dirname(dest), _PATIENCE) as locked:
         if not locked:
             raise LockedError(
-                f"{dest} is not written: another process has kept its directory locked for {_PATIENCE:g} s. Find it"
-                " with lslocks, and let it go on or end it. Then run again."
+                f"Cannot write {dest}: another process has held the directory lock for {_PATIENCE:g} s. Find the "
+                "process with lslocks, resume or stop it, then run again."
             )
         before = earlier(dest)
         try:
             after = metrics.merged(before, samples, some=some, retired=retired)
         except ValueError as exc:
-            raise OptionsError(f"dest: {dest} is not a file of this module: {exc}. Give another name.") from exc
+            raise OptionsError(
+                f"dest: {dest} was not written by this module: {exc}. Choose another file name."
+            ) from exc
         if not check and after != before:
             replace_file(dest, after.encode(), mode=_MODE)
     return before, after

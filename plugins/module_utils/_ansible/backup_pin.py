@@ -49,17 +49,17 @@ def _pin(context: Context) -> Outcome:
     was, now = (one.text if one else "not pinned" for one in (before, pin))
     diff = {"before": f"{was}\n", "after": f"{now}\n", "before_header": name}
     values: Json = {"path": path, "set": name, "pinned": pin is not None}
-    return Outcome(before != pin, values, diff=diff, sentence=f"Set {name}: {now}.")
+    return Outcome(before != pin, values, diff=diff, sentence=f"Backup set {name}: {now}.")
 
 
 def _wanted(params: t.Mapping[str, t.Any]) -> Pin:
     """Raises OptionsError."""
     reason, until = params["reason"].strip(), (params["until"] or "").strip()
     if not reason:
-        raise OptionsError("reason is empty. Say why the set must stay: whoever cleans up later reads it.")
+        raise OptionsError("reason is empty. State why the backup set must be kept, for whoever reviews the pin later.")
     until = _as_stored(until) if until else ""
     if until and parse_moment(until) <= datetime.datetime.now(datetime.timezone.utc):
-        raise OptionsError(f"until is {until}, which has passed. Give a moment in the future, or leave it out.")
+        raise OptionsError(f"until is in the past ({until}). Specify a future time, or omit the option.")
     return Pin(reason, until)
 
 

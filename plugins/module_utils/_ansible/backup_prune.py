@@ -54,10 +54,10 @@ def _keep(params: t.Mapping[str, t.Any]) -> Keep:
     for name in _COUNTS:
         value = params[f"keep_{name}"]
         if value is not None and value < 1:
-            raise OptionsError(f"keep_{name} must be 1 or more, not {value}. Leave it out if it should keep nothing.")
+            raise OptionsError(f"keep_{name} must be at least 1, not {value}. Omit the option to disable this rule.")
     days = params["keep_days"]
     if days is not None and not 0 <= days < math.inf:
-        raise OptionsError(f"keep_days must be 0 or more and finite, not {days}.")
+        raise OptionsError(f"keep_days must be a finite number of at least 0, not {days}.")
     return Keep(**{name.removeprefix("keep_"): params[name] for name in _RULES})
 
 
@@ -65,7 +65,7 @@ def sets_directory(given: str) -> str:
     """The directory of an account's sets. Raises PathError that names the right one."""
     path = account_path(normal_path(given))
     if not has_sets(path):
-        raise wrong_path_error(path, (SETS,), "the directory of an account's sets")
+        raise wrong_path_error(path, (SETS,), "an account directory with backup sets")
     check_repository(path)
     return path
 
@@ -79,7 +79,9 @@ def _prune(context: Context) -> Outcome:
     params, keep = context.params, _keep(context.params)
     path = sets_address(params["path"])
     if params["copies"] and is_address(path):
-        raise OptionsError("copies is only for a directory. Nothing is copied from a place, so leave it out.")
+        raise OptionsError(
+            "copies applies only to a local repository, but path is a remote repository. Remove the copies option."
+        )
     copies = {place: newest_copy(path, place) for place in map(str, map(parse_place, params["copies"]))}
     with open_repository(path, params, brief=True) as repository:
         plan = repository.retention.prune(keep, check=context.check_mode, copies=copies)
@@ -98,14 +100,16 @@ def _prune(context: Context) -> Outcome:
         values["bytes"] = done.size
     sentence = prune_sentence(values["removed"], len(plan.kept), check=context.check_mode)
     for one in values["not_copied"]:
-        sentence += f" Kept {count(len(one['sets']), 'old set')} for {one['dest']}, which is behind."
+        sentence += f" Kept {count(len(one['sets']), 'old backup set')} not yet copied to {one['dest']}."
     if done.size:
-        sentence += f" Removed {size(done.size)} of data that no set needs."
+        sentence += f" {'Would remove' if context.check_mode else 'Removed'} {size(done.size)} of unreferenced data."
     if done.postponed:
-        sentence += " A copy or a fetch is at work there, or was killed just now, so a later run removes the data."
+        sentence += (
+            " A copy or fetch is running or was recently killed, so a later run will remove the unreferenced data."
+        )
     lost = (
-        f"{path} has lost data of {listing(plan.damaged, 5)}. Whole sets are kept instead. Back up again, or repair an"
-        " off-site copy with sets: all."
+        f"Backup data of {listing(plan.damaged, 5)} is missing from {path}. Retention keeps intact backup sets "
+        "instead. Take a new backup, or repair an off-site copy with sets: all."
     )
     warnings = (Note("repository_damaged", lost, cause="data_missing"),) if plan.damaged else ()
     changed = bool(plan.removed or done.size)

@@ -39,7 +39,7 @@ async def backup_rekey(context: Context) -> Outcome:
 def _rekey(context: Context) -> Outcome:
     params = context.params
     if not params["recipients"]:
-        raise StoreError("recipients is empty. Give at least one public key, better two.", error="invalid_options")
+        raise StoreError("recipients is empty. List at least one public key, preferably two.", error="invalid_options")
     path = params["path"].rstrip("/")
     store, account = account_at(path, params)
     recipients, identities, check = public_keys(params), keys(params), context.check_mode
@@ -57,7 +57,7 @@ def _rekey(context: Context) -> Outcome:
         try:
             done.append(rekey_sets(prefix, recipients=recipients["recipients"]))
         except StoreError as exc:
-            text = f"The backups in {store.place}/{prefix} keep their old keys. {exc.message}"
+            text = f"The backups in {store.place}/{prefix} are still encrypted with the old keys. {exc.message}"
             done.append(Rekeyed((), 0, 0, StoreError(text, error=exc.error)))
     removed, postponed = any(one[0] for one in removals), any(one[1] for one in removals)
     values: Json = {"path": path, "sets": list(done[0].sets)}

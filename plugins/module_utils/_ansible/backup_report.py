@@ -50,7 +50,7 @@ async def backup_report(context: Context) -> Outcome:
             positive(params, name)
     dest = normal_path(params["dest"])
     if not dest.endswith(_SUFFIX) or dest == _SUFFIX:
-        raise OptionsError(f"dest must be the name of a page, which ends in {_SUFFIX}, not {params['dest']}.")
+        raise OptionsError(f"dest must be a file name that ends in {_SUFFIX}, not {params['dest']}.")
     return await asyncio.get_running_loop().run_in_executor(None, _report, params, dest, context.check_mode)
 
 
@@ -99,17 +99,17 @@ def read_overview(given: str, *, title: str = "", limits: Limits) -> Json:
     """The content of a report about a directory. Raises PathError."""
     path = os.path.realpath(normal_path(given))
     if not is_dir(path):
-        raise wrong_path_error(path, (REPOSITORY, SETS, STREAMS), "a repository of backups")
+        raise wrong_path_error(path, (REPOSITORY, SETS, STREAMS), "a backup repository")
     if looks_like_backup(path):
         raise PathError(
-            f"path {path} is the backup of one stream. Give the directory of an account, or of accounts.",
+            f"path {path} is the backup of a single stream. Specify an account directory or a repository.",
             error="path_not_backup",
         )
     places = _accounts(path)
     overview = Overview(len(places))
     accounts = [overview.with_sets(one) if holds_sets(one) else overview.plain(one) for one in places]
     if not accounts:
-        raise wrong_path_error(path, (REPOSITORY, SETS, STREAMS), "a repository of backups")
+        raise wrong_path_error(path, (REPOSITORY, SETS, STREAMS), "a backup repository")
     return make_overview(path, accounts, overview.disk, title=title, limits=limits)
 
 

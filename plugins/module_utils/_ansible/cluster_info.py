@@ -73,7 +73,7 @@ async def info(context: Context) -> Outcome:
     """`jetstream_cluster_info`."""
     params = context.params
     if params["sample_interval"] < 0:
-        raise OptionsError("sample_interval must be 0 seconds (one look) or more.")
+        raise OptionsError("sample_interval must be 0 (a single sample) or greater.")
     lists = _lists_streams(params["streams"])
     place = await open_place(context)
     async with watching(context) as watch:
@@ -198,18 +198,22 @@ def _lost(
 
 def _missing(picture: Picture) -> list[str]:
     """What this picture cannot show."""
-    missing = ["Whether the stores are encrypted: servers do not report it."]
+    missing = ["Encryption at rest: servers do not report it."]
     silent = picture.absent - picture.alive
     if silent:
         names = picture.names(silent)
-        missing.append(f"Counts and states of streams that only {names} had: live servers list only live copies.")
+        missing.append(
+            f"Count and state of streams stored only on {names}: live servers report only their own replicas."
+        )
     unknown = [one.peer for one in picture.servers if one.alive and not one.health]
     if unknown:
-        missing.append(f"The health of {picture.names(unknown)}: no answer in time.")
+        missing.append(f"Health of {picture.names(unknown)}: the health check timed out.")
     if picture.duplicates:
-        missing.append(f"Certainty: several servers are named {', '.join(picture.duplicates)}, so they count as one.")
+        missing.append(
+            f"A reliable server count: servers that share a name ({', '.join(picture.duplicates)}) are counted as one."
+        )
     elif not picture.trusted:
-        missing.append("Certainty: the look was too short. Raise sample_interval.")
+        missing.append("A confirmed cluster state: the sampling period was too short. Raise sample_interval.")
     return missing
 
 
@@ -248,8 +252,8 @@ async def _of_account(
     )
     findings.append(_only_account(account))
     missing = [
-        f"Servers, the meta group, live replicas, other accounts and the effect of losses. {exc.message}",
-        "The last 25 seconds: leaders report losses that late.",
+        f"Servers, the meta group, live replicas, other accounts and the impact of server failures. {exc.message}",
+        "Failures in the last 25 seconds: leaders take that long to report them.",
     ]
     values = {
         "schema": SCHEMA,
@@ -271,16 +275,19 @@ def _signs(kind: str, label: str, view: t.Any) -> t.Iterator[Finding]:
     """Findings about a stream or consumer, from the report of its leader alone."""
     copies = len(view.group.others) + bool(view.group.leader)
     if not view.group.leader:
-        remedy = "Look again in half a minute. If it lasts, most of its servers are down."
-        yield Finding(f"{kind}_no_leader", CRITICAL, (label,), "It has no leader.", remedy)
+        remedy = "Check again in 30 seconds. If there is still no leader, a majority of its servers is down."
+        yield Finding(f"{kind}_no_leader", CRITICAL, (label,), f"The {kind} has no leader.", remedy)
     elif copies < view.replicas:
-        detail = f"It has {copies} of {view.replicas} replicas."
-        remedy = "Look again with the credentials of the system account. The finding then says what to do."
+        detail = f"The {kind} has {copies} of {view.replicas} replicas."
+        remedy = "Run again with system account credentials to get a specific remedy."
         yield Finding(f"{kind}_missing_replicas", WARNING, (label,), detail, remedy)
     late = sorted(one.name or one.peer for one in view.group.behind)
     if late and view.group.leader:
-        detail = f"Its leader reports that these copies are not current: {', '.join(late)}."
-        remedy = "See whether these servers are up, run JetStream, and have room on their disks. If so, wait."
+        detail = f"The {kind} leader reports that replication is behind on {', '.join(late)}."
+        remedy = (
+            "Check that each listed server is up, runs JetStream and has free disk space. If so, wait for it to "
+            "catch up."
+        )
         yield Finding(f"{kind}_replica_behind", WARNING, (label,), detail, remedy)
 
 
@@ -291,15 +298,15 @@ def _shown(view: t.Any, head: Json) -> Json:
 
 
 def _finding(kind: str, label: str) -> Finding:
-    detail = "It exists, but no server that has it answers."
-    remedy = "Look again with the credentials of the system account, to see which server is down."
+    detail = f"The {kind} exists, but no server that hosts it responds."
+    remedy = "Run again with system account credentials to see which server is down."
     return Finding(f"{kind}_missing", CRITICAL, (label,), detail, remedy)
 
 
 def _only_account(account: str) -> Finding:
     """A warning that the rest of the cluster was not checked."""
-    detail = "These credentials show only one account. The servers, the quorum and the other accounts were not checked."
-    remedy = "Use the credentials of the system account to check the whole cluster."
+    detail = "These credentials cover only one account. Servers, quorum and other accounts were not checked."
+    remedy = "Use system account credentials to check the entire cluster."
     return Finding("only_one_account_seen", WARNING, (account,), detail, remedy)
 
 
@@ -325,9 +332,9 @@ def _given_up(label: str) -> Accepted:
     limited = len(limits) <= 2 and bool(limits) == sequence.isdecimal() and bool(until) == bool(moment)
     if not (named and limited):
         raise OptionsError(
-            f"given_up: {label!r} does not name a stream. Write it as the findings do: ACCOUNT > STREAM. If only"
-            " the messages after a sequence are given up: ACCOUNT > STREAM @ SEQUENCE; if only those that were"
-            " stored before a time: ACCOUNT > STREAM @ SEQUENCE @ 2026-11-22T10:15:00Z."
+            f"given_up: {label!r} is not a valid entry. Use ACCOUNT > STREAM, as shown in the findings. To accept "
+            "only the loss of messages after a sequence, use ACCOUNT > STREAM @ SEQUENCE. To limit that to messages "
+            "stored before a time, use ACCOUNT > STREAM @ SEQUENCE @ 2026-11-22T10:15:00Z."
         )
     return Accepted(account.strip(), stream, int(sequence) if limits else None, moment / 1e9 if moment else None)
 
@@ -390,13 +397,14 @@ def info_sentence(outcome: Outcome, _check: bool) -> str:
     """Of jetstream_cluster_info."""
     values = outcome.values
     meta = values["meta"] or {}
-    parts = [count(len(values["servers"]), "server")] if values["scope"] == "cluster" else ["One account"]
+    parts = [count(len(values["servers"]), "server")] if values["scope"] == "cluster" else ["1 account"]
     streams = len(values["streams"]) or sum(one["streams"] for one in values.get("summary", ()))
     parts += [count(streams, "stream")] if streams else []
     parts += [f"meta leader {meta['leader']}"] if meta.get("leader") else []
     grave = [one for one in values["findings"] if one["severity"] in ("critical", "warning")]
     if not grave:
-        return f"{', '.join(parts)}. No problem found."
+        return f"{', '.join(parts)}. No problems found."
     return (
-        f"{', '.join(parts)}. {count(len(grave), 'problem')}: {listing(dict.fromkeys(one['id'] for one in grave), 3)}."
+        f"{', '.join(parts)}. Found {count(len(grave), 'problem')}: "
+        f"{listing(dict.fromkeys(one['id'] for one in grave), 3)}."
     )

@@ -73,7 +73,7 @@ async def _plan(
     if stream is None:
         if declared is None:
             return None
-        text = f"consumer {params['stream']} > {params['name']}: there is no such stream. Create it first"
+        text = f"consumer {params['stream']} > {params['name']}: the stream does not exist. Create it first"
         raise ApiError(f"{text}, for example with jetstream_stream.", err_code=10059, code=404, description=text)
     return await plan_consumer(js, stream, params["name"], declared, rules)
 
@@ -98,7 +98,7 @@ def _nothing(params: t.Mapping[str, t.Any]) -> Json:
 
 
 def _no_stream(params: t.Mapping[str, t.Any]) -> str:
-    return f"There is no stream {cut(params['stream'])}, and so no consumer {cut(params['name'])}."
+    return f"Consumer {cut(params['name'])} is already absent: stream {cut(params['stream'])} does not exist."
 
 
 def _outcome(plan: ConsumerPlan, found: ConsumerInfo | None, start: int, *, check: bool) -> Outcome:
@@ -136,7 +136,7 @@ def _diff(plan: ConsumerPlan | None, name: str, defaults: Json | None = None) ->
     if plan.action in ("update", "recreate"):
         sides = difference(plan.changes)
         if plan.action == "recreate":
-            again = f", delivers {count(plan.again, 'unacknowledged message')} again" if plan.again else ""
+            again = f", redelivers {count(plan.again, 'unacknowledged message')}" if plan.again else ""
             sides["after"]["created again"] = f"from sequence {plan.start}{again}"
         return {**header, **sides}
     limits = plan.stream.config.get("consumer_limits")
@@ -150,7 +150,7 @@ def _lost(plan: ConsumerPlan, *, check: bool) -> str:
         return ""
     exact = len(plan.losses) == 1 and plan.losses[0].exact
     many = count(sum(loss.messages for loss in plan.losses), "message")
-    return f" {'' if exact else 'Up to '}{many} {'would lose' if check else 'lost'} the last consumer."
+    return f" This {'would leave' if check else 'left'} {'' if exact else 'up to '}{many} without a consumer."
 
 
 def _sentence(plan: ConsumerPlan, start: int, *, check: bool) -> str:
@@ -158,14 +158,16 @@ def _sentence(plan: ConsumerPlan, start: int, *, check: bool) -> str:
     fields = f" ({listing((one.name for one in plan.changes), 5)})" if plan.changes else ""
     waiting = count(plan.again, "unacknowledged message")
     if plan.action == "none":
-        return f"There is no {what}." if plan.wanted is None else f"C{what[1:]} is as declared."
+        return f"C{what[1:]} is already absent." if plan.wanted is None else f"C{what[1:]} matches its declaration."
     if plan.action == "recreate":
-        again = f" and deliver{'' if check else 's'} {waiting} again" if plan.again else ""
-        goes_on = f"It {'would continue' if check else 'continues'} from sequence {start}{again}."
-        return f"{'Would create' if check else 'Created'} {what} again{fields}. {goes_on}"
+        again = f" and redeliver{'' if check else 's'} {waiting}" if plan.again else ""
+        goes_on = f"It {'would resume' if check else 'resumes'} at sequence {start}{again}."
+        return f"{'Would recreate' if check else 'Recreated'} {what}{fields}. {goes_on}"
     if plan.action == "delete":
-        open_ones = f", and {waiting}" if plan.again else ""
-        forgotten = f" The server forgets its position, sequence {start}{open_ones}." if start else ""
+        open_ones = f", {waiting}" if plan.again else ""
+        forgotten = (
+            f" Its position (sequence {start}{open_ones}) {'would be' if check else 'was'} discarded." if start else ""
+        )
         return f"{'Would delete' if check else 'Deleted'} {what}.{forgotten}"
     verb = {"create": ("Created", "Would create"), "update": ("Updated", "Would update")}[plan.action][check]
     return f"{verb} {what}{fields}."

@@ -97,5 +97,5 @@ def _stream(stream: StreamInfo, consumers: Listing[ConsumerInfo], api: JetStream
 def _warning(silent: Json) -> Note:
     stream, consumer = silent["stream"], silent["consumer"] or ""
     name = f"{stream} > {consumer}" if consumer else stream
-    text = f"No server that has it answers for {name}. The result lacks what only these servers know."
+    text = f"No server that hosts {name} responds, so its details are missing from the result."
     return Note("not_compared", text, cause="no_answer", stream=stream, consumer=consumer)

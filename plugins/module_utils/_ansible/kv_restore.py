@@ -105,15 +105,15 @@ async def _restore(
 def _options(params: t.Mapping[str, t.Any]) -> KeyOptions:
     check_bucket_name(params["bucket"])
     if params["set"] and params["before"]:
-        raise OptionsError("set and before exclude each other: name a set, or a moment.")
+        raise OptionsError("set and before are mutually exclusive. Specify a backup set or a point in time.")
     if not params["keys"]:
-        raise OptionsError("keys is empty. Name keys, or leave the option out for all.")
+        raise OptionsError("keys is empty. List at least one key, or omit the option to select all keys.")
     for key in params["keys"]:
         tokens = key.split(".")
         if not all(tokens) or ">" in tokens[:-1] or any(character.isspace() for character in key):
-            raise OptionsError(f"keys: {key!r} is not a key; wildcards are * for a token and > at the end.")
+            raise OptionsError(f"keys: {key!r} is not a valid key. The wildcards are * for one token and > at the end.")
         if key.startswith(f"{prefix_of(params['bucket'])}."):
-            raise OptionsError(f"keys: {key!r} is a subject. Give the key alone: {key.split('.', 2)[2]!r}.")
+            raise OptionsError(f"keys: {key!r} is a subject. Specify only the key: {key.split('.', 2)[2]!r}.")
     return KeyOptions(
         bucket=params["bucket"],
         keys=tuple(dict.fromkeys(params["keys"])),
@@ -134,7 +134,10 @@ async def _read_later(repository: Repository, name: str, options: KeyOptions, re
         await read_backup(repository, later, dataclasses.replace(options, moment_ns=None), restore.moment.read_later)
     except NatsError as exc:
         if exc.error not in ("stream_not_found", "nothing_restored"):
-            text = f"bucket {options.bucket}: the set {name} may have writes from before the moment, but: {exc}"
+            text = (
+                f"bucket {options.bucket}: backup set {name} may contain writes from before the recovery point, "
+                f"but it cannot be read: {exc}"
+            )
             restore.notes.append(
                 Note("older_backup", text, cause="later_set_unusable", stream=stream_of(options.bucket))
             )
@@ -146,10 +149,10 @@ def _failure(bucket: str, report: Report, *, check: bool) -> RestoreError | None
         return None
     first = next(one for one in report.listed if one["status"] == Status.FAILED.value)
     written = sum(report.counts[one] for one in WRITES)
+    others = f" {'Would write' if check else 'Wrote'} {count(written, 'other key')}." if written else ""
     return RestoreError(
-        f"bucket {bucket}: {count(failed, 'key')} cannot be restored. {first['key']}{and_more(failed - 1)}:"
-        f" {first['reason']}. {'Would write' if check else 'Wrote'} {count(written, 'other key')}. Correct the cause,"
-        " then run again.",
+        f"bucket {bucket}: cannot restore {count(failed, 'key')}. {first['key']}{and_more(failed - 1)}: "
+        f"{first['reason']}.{others} Fix the cause, then run again.",
         error="restore_incomplete",
     )
 
@@ -170,13 +173,13 @@ def _sentence(bucket: str, restore: KeyRestore, context: Context) -> str:
     else:
         parts = [f"{done[0].upper()}{done[1:]} in bucket {bucket} in {duration(context.took)}."]
     if report.counts[Status.UNCHANGED]:
-        parts.append(f"Already as at that moment: {count(report.counts[Status.UNCHANGED], 'key')}.")
+        parts.append(f"{count(report.counts[Status.UNCHANGED], 'key')} already matched the recovery point.")
     if report.counts[Status.KEPT]:
-        parts.append(f"Not there at that moment, and only deleted with prune: {some(Status.KEPT)}.")
+        parts.append(f"Kept {some(Status.KEPT)} that did not exist at the recovery point; prune deletes such keys.")
     if report.counts[Status.CONFLICT]:
-        parts.append(f"Changed meanwhile, and left alone: {some(Status.CONFLICT)}.")
+        parts.append(f"Skipped {some(Status.CONFLICT)} that changed during the restore.")
     if restore.safety_backup and not check:
-        parts.append(f"The earlier values are in {restore.safety_backup['path']}.")
+        parts.append(f"The previous values are saved in {restore.safety_backup['path']}.")
     return " ".join(parts)
 
 
@@ -189,7 +192,7 @@ def _diff(bucket: str, change: Json) -> Json:
 def _shown(side: Json | None) -> str:
     if side is None:
         return ""
-    lines = [f"revision {side['revision']} of {side['time']}, {count(side['bytes'], 'byte')}", *side.get("headers", ())]
+    lines = [f"revision {side['revision']} at {side['time']}, {count(side['bytes'], 'byte')}", *side.get("headers", ())]
     if "value" in side:
         lines.append(side["value"])
     elif "value_base64" in side:

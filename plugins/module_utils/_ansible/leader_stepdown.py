@@ -44,7 +44,7 @@ _SHORT = 1.0
 def _placement(preferred: str | None, line: Line) -> dict[str, t.Any] | None:
     if preferred and not release_lines.stepdown_takes_placement(line):
         raise ClusterError(
-            f"The server is {line}. Before 2.11, a step-down cannot name the next leader. Leave preferred out.",
+            f"preferred requires nats-server 2.11 or later, but the server runs {line}. Remove the preferred option.",
             error="unsupported_by_server",
         )
     return {"placement": {"preferred": preferred}} if preferred else None
@@ -62,7 +62,11 @@ def _outcome(context: Context, what: str, before: str, after: str) -> Outcome:
     warnings = []
     if preferred and after not in (preferred, ""):
         warnings.append(
-            _warning(context, "not_preferred", f"{after} leads {what} now, not {preferred}. Run this again.")
+            _warning(
+                context,
+                "not_preferred",
+                f"The leader of {what} is {after}, not the preferred server {preferred}. Run again to retry.",
+            )
         )
     return Outcome(before != after, values, diff, tuple(warnings))
 
@@ -89,11 +93,11 @@ def _led_or_alone(picture: Picture) -> bool:
 
 async def _of_meta(context: Context) -> Outcome:
     async with changing(context) as watch:
-        text = "Waiting until the meta group has a leader"
+        text = "Waiting for a meta leader"
         picture, led = await watch_until(watch, _led_or_alone, timeout=10.0, interval=1.0, light=True, waiting=text)
         need_cluster(picture)
         if not led:
-            text = "The meta group has no leader that could step down. Run jetstream_cluster_info to see why."
+            text = "Cannot step down: the meta group has no leader. Run jetstream_cluster_info to find the cause."
             raise ClusterError(text, error="no_quorum")
         return await _meta_with_leader(context, watch, picture, _meta_leader(picture))
 
@@ -104,7 +108,7 @@ async def _meta_with_leader(context: Context, watch: Watch, picture: Picture, be
     meta = picture.meta
     if picture.duplicates:
         refusal = shared_name(picture)
-        raise RefusedError(f"Refused: {refusal.why} Nothing was touched.", error=refusal.word)
+        raise RefusedError(f"Refused: {refusal.why} Nothing was changed.", error=refusal.word)
     if preferred:
         live = sorted(picture.server(peer).label for peer in (meta.voters if meta else ()))
         if preferred == before:
@@ -114,12 +118,15 @@ async def _meta_with_leader(context: Context, watch: Watch, picture: Picture, be
             raise ClusterError(text, error="unknown_server")
     elif meta and len(meta.voters) < 2:
         return _unchanged(
-            before, _warning(context, "no_candidate", f"{before} is the only live member, so no other server can lead.")
+            before,
+            _warning(
+                context, "no_candidate", f"{before} is the only live member, so no other server can become leader."
+            ),
         )
     if context.check_mode:
         return _outcome(context, "the meta group", before, preferred or "another server")
     try:
-        await watch.system.call("META.LEADER.STEPDOWN", request, what="step-down of the meta leader")
+        await watch.system.call("META.LEADER.STEPDOWN", request, what="meta leader step-down")
     except RequestTimeoutError:
         pass  # the new leader is read back below; the request is not sent twice
     params = context.params
@@ -139,7 +146,8 @@ def _finish(context: Context, what: str, before: str, after: str, moved: bool) -
         return _outcome(context, what, before, after)
     seconds = context.params["wait_timeout"]
     text = (
-        f"{before} stepped down, but {what} has no leader after {seconds:g} s. Run jetstream_cluster_info to see why."
+        f"{before} stepped down, but {what} has no leader after {seconds:g} s. Run jetstream_cluster_info to find "
+        "the cause."
     )
     raise ClusterError(text, error="no_leader", changed=True, values={"previous_leader": before, "leader": None})
 
@@ -165,7 +173,9 @@ async def _cluster(context: Context, api: JetStream, timeout: float | None = Non
         subject, what = f"STREAM.INFO.{stream}", f"stream {stream}"
     found = (await api.call(subject, what=what, timeout=timeout)).get("cluster")
     if not found:
-        raise ClusterError("This is a standalone server. Its streams have no leaders.", error="not_clustered")
+        raise ClusterError(
+            f"Cannot step down: {what} is on a standalone server, which has no leader elections.", error="not_clustered"
+        )
     return t.cast("dict[str, t.Any]", found)
 
 
@@ -180,22 +190,26 @@ async def _with_api(context: Context, api: JetStream) -> Outcome:
     others = [peer["name"] for peer in cluster.get("replicas") or ()]
     if not others:
         return _unchanged(
-            before, _warning(context, "no_candidate", f"{what} has one replica, so no other server can lead.")
+            before,
+            _warning(context, "no_candidate", f"{what} has only one replica, so no other server can become leader."),
         )
     if preferred and preferred == before:
         return _unchanged(before)
     if preferred and preferred not in others:
-        text = f"preferred {preferred!r} has no copy of {what}. Copies: {', '.join(sorted([*others, before]))}."
+        text = (
+            f"preferred {preferred!r} has no replica of {what}. Servers with a replica: "
+            f"{', '.join(sorted([*others, before]))}."
+        )
         raise ClusterError(text, error="unknown_server")
     if not before:
         raise ClusterError(
-            f"{what} has no leader that could step down. Run jetstream_cluster_info to see why.", error="no_leader"
+            f"Cannot step down: {what} has no leader. Run jetstream_cluster_info to find the cause.", error="no_leader"
         )
     if context.check_mode:
         return _outcome(context, what, before, preferred or "another server")
     target = f"{stream}.{consumer}" if consumer else stream
     try:
-        await api.call(f"{kind}.LEADER.STEPDOWN.{target}", request, what=f"step-down of the leader of {what}")
+        await api.call(f"{kind}.LEADER.STEPDOWN.{target}", request, what=f"leader step-down for {what}")
     except RequestTimeoutError:
         pass  # the new leader is read back below; the request is not sent twice
     with meter.waiting(f"Waiting for a new leader of {what}"):
@@ -221,4 +235,8 @@ def stepdown_sentence(outcome: Outcome, check: bool) -> str:
     before, after = outcome.values["previous_leader"], outcome.values["leader"]
     if not outcome.changed:
         return f"{after} is still the leader."
-    return f"{before} would give the lead to {after}." if check else f"{after} is the leader now. It was {before}."
+    return (
+        f"Would transfer leadership from {before} to {after}."
+        if check
+        else f"Transferred leadership from {before} to {after}."
+    )

@@ -47,7 +47,7 @@ def _quorum(text: str) -> int | None:
     if text == "auto":
         return None
     if not text.isdigit() or int(text) < 1:
-        raise OptionsError(f"quorum_needed {text!r} must be auto or a number of at least 1.")
+        raise OptionsError(f"quorum_needed must be auto or a positive integer, not {text!r}.")
     return int(text)
 
 
@@ -68,7 +68,7 @@ async def _look(watch: Watch) -> Picture:
         meta = picture.meta
         if meta is None or meta.has_quorum or not meta.claims:
             break
-        meter.wait("Waiting until the survivors give up their old meta leader")
+        meter.wait("Waiting for the survivors to detect the loss of the meta leader")
         await watch.sleep(_BELIEF_INTERVAL)
         again = await watch.look()
         absent = picture.absent & again.absent
@@ -127,7 +127,7 @@ async def _still_dead(watch: Watch, picture: Picture, planned: t.Callable[[Pictu
     again = planned(merged).plan
     if not again.needed:
         raise RefusedError(
-            "Refused: the meta group has just elected a leader, so it needs no rescue. Nothing was touched.",
+            "Refused: the meta group has just elected a leader, so it needs no rescue. Nothing was changed.",
             error="leader_known",
         )
     again.check()
@@ -167,24 +167,23 @@ def _outcome(
     ]
     if after.meta and after.meta.leader:
         values["leader"] = after.server(after.meta.leader).label
-        text = "The rescue lasts 5 minutes. Remove the dead servers now: run jetstream_peer_remove for each of them."
+        text = "The lowered quorum expires after 5 minutes. Run jetstream_peer_remove for each dead server now."
         warnings.append(Note("membership", text, cause="rescue_expires"))
         return Outcome(bool(accepted), values, diff, tuple(warnings))
     if not accepted:
-        said = "; ".join(f"{answer.server}: {answer.error}" for answer in answers) or "nobody answered"
+        said = "; ".join(f"{answer.server}: {answer.error}" for answer in answers) or "no server responded"
         text = f"No survivor accepted the rescue ({said}). Nothing was changed."
         return Outcome(False, values, warnings=tuple(warnings), failure=ClusterError(text, error="rescue_refused"))
     alone = requests.routeless(after)
     names = ", ".join(answer.server for answer in accepted)
-    text = f"The quorum was lowered to {plan.quorum} on {names}, but they have not elected a leader."
+    text = f"Lowered the quorum to {plan.quorum} on {names}, but no meta leader was elected."
     if alone:
         text += (
-            f" {', '.join(alone)} has no connection to any other server, and cannot lead without one. Start one of"
-            f" {', '.join(confirmed)} under its old name, with an empty disk if the old one is lost. Then run this"
-            " again."
+            f" {', '.join(alone)} cannot become leader without a route to another server. Start one dead server "
+            f"({', '.join(confirmed)}) under its old name, with an empty disk if necessary. Then run again."
         )
         return Outcome(True, values, diff, tuple(warnings), ClusterError(text, error="no_routes", changed=True))
-    text += f" Run this again. {release_lines.recovery_without_rescue(release_lines.oldest_line(after))}"
+    text += f" Run again. {release_lines.recovery_without_rescue(release_lines.oldest_line(after))}"
     return Outcome(True, values, diff, tuple(warnings), ClusterError(text, error="no_meta_leader", changed=True))
 
 
@@ -192,8 +191,8 @@ def rescue_sentence(outcome: Outcome, check: bool) -> str:
     """Of jetstream_meta_rescue."""
     values = outcome.values
     if not outcome.changed:
-        return f"{values['leader']} leads the meta group. Nothing to rescue."
+        return f"{values['leader']} is the meta leader. No rescue is needed."
     votes = f"from {values['previous_quorum']} to {values['quorum_needed']}"
     if check:
-        return f"Would lower the quorum of the meta group {votes}."
-    return f"Lowered the quorum of the meta group {votes}. {values['leader']} is the leader."
+        return f"Would lower the meta group quorum {votes}."
+    return f"Lowered the meta group quorum {votes}. {values['leader']} is the meta leader."

@@ -192,7 +192,8 @@ def _refuse_relative_paths(spec: ArgumentSpec, params: t.Mapping[str, t.Any], di
         value = params.get(name) if spec.argument_spec.get(name, {}).get("type") == "path" else None
         if value and not os.path.isabs(value) and not is_address(value):
             raise OptionsError(
-                f"{name} {value} is relative, but user {os.geteuid()} cannot read {directory}. Give an absolute path."
+                f"{name} {value} is a relative path, but user {os.geteuid()} cannot read {directory}. Use an absolute "
+                "path."
             )
 
 
@@ -210,7 +211,7 @@ def judged(outcome: Outcome, params: t.Mapping[str, t.Any]) -> Outcome:
     if outcome.failure is not None or not reason:
         return outcome
     done = outcome.sentence.partition(". ")[0].rstrip(".")
-    return dataclasses.replace(outcome, failure=CriticalWarningError(f"{done}. But: {reason}"))
+    return dataclasses.replace(outcome, failure=CriticalWarningError(f"{done}. Critical warning: {reason}"))
 
 
 async def _interruptible(work: t.Awaitable[Outcome]) -> Outcome:
@@ -230,9 +231,7 @@ async def _interruptible(work: t.Awaitable[Outcome]) -> Outcome:
         return await task
     except asyncio.CancelledError:
         name = signal.Signals(received[0]).name if received else "cancellation"
-        raise NatsError(
-            f"Interrupted by {name}. Run again. The module continues where it stopped.", error="interrupted"
-        ) from None
+        raise NatsError(f"Interrupted by {name}. Run again to resume.", error="interrupted") from None
 
 
 def finish(module: _Module, outcome: Outcome, duration: float) -> t.NoReturn:
@@ -315,7 +314,7 @@ def _origin(name: str, params: t.Mapping[str, t.Any]) -> str:
         variable = next(iter(CONNECTION.argument_spec[option].get("fallback", (None, [""]))[1]))
         return f"environment variable {variable}" if variable in variables_used else f"option {option}"
     if name in ("user", "password", "token") and _in_address(params):
-        return "address of the server"
+        return "server URL"
     return f"context {params['context']}" if params.get("context") else "default"
 
 
@@ -332,19 +331,19 @@ def _install(package: str) -> str:
     if managed and sys.prefix == sys.base_prefix:
         # pip refuses to change the Python of such a system.
         return (
-            f"Install it in an environment of its own: {sys.executable} -m venv {_PLACE} && {_PLACE}/bin/pip install"
-            f" 'nats-py[nkeys]' {_FASTER}. Then set ansible_python_interpreter to {_PLACE}/bin/python."
+            f"Install it in a virtual environment: {sys.executable} -m venv {_PLACE} && {_PLACE}/bin/pip install "
+            f"'nats-py[nkeys]' {_FASTER}. Then set ansible_python_interpreter to {_PLACE}/bin/python."
         )
     command = f"{sys.executable} -m pip install '{package}'"
-    return f"Install it: {command}. Or set ansible_python_interpreter to another Python."
+    return f"Install it: {command}. Alternatively, set ansible_python_interpreter to a Python that has it."
 
 
 def missing_library(library: str) -> str:
     """The sentence for a library that the module needs."""
     package = "nats-py[nkeys]" if library in ("nats-py", "nkeys") else library
     return (
-        f"The Python library {library} is missing in {sys.executable}, which Ansible uses on {platform.node()}."
-        f" {_install(package)}"
+        f"The Python library {library} is not installed for {sys.executable}, which Ansible uses on "
+        f"{platform.node()}. {_install(package)}"
     )
 
 
@@ -353,7 +352,7 @@ def slow_checksum_warning(seconds: float) -> str:
     checksums = sys.modules.get(f"{__package__.rpartition('.')[0]}._snapshot.codec.crc32c")
     if seconds < _LONG or getattr(checksums, "ENGINE", _FASTER) == _FASTER:
         return ""
-    text = f"Checksums took longer than necessary: {_FASTER} is missing in {sys.executable}. {_install(_FASTER)}"
+    text = f"Checksums were slow because {_FASTER} is not installed for {sys.executable}. {_install(_FASTER)}"
     return Note("slow_checksums", text)
 
 
@@ -374,6 +373,6 @@ def safe_values(content: t.Any) -> t.Any:
 
 def refusal_of_the_system(failure: OSError) -> FileError:
     """The sentence for a file, a directory or a disk that the system refused."""
-    error = FileError(failure.errno or 0, why(failure), str(failure.filename or "The system refused"))
+    error = FileError(failure.errno or 0, why(failure), str(failure.filename or "Operating system error"))
     error.__cause__ = failure
     return error

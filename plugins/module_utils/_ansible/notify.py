@@ -63,22 +63,22 @@ async def notify(context: Context) -> Outcome:
     """The work of jetstream_notify."""
     params = context.params
     if not (params["webhook"] or params["mail_to"]):
-        raise OptionsError("Nobody would get the message. Give webhook, mail_to, or both.")
+        raise OptionsError("The notification has no recipient. Set webhook, mail_to, or both.")
     url = urllib.parse.urlsplit(params["webhook"] or "")
     if params["webhook"] and (url.scheme not in ("http", "https") or not url.hostname):
-        raise OptionsError("webhook must be an address that begins with https:// or http://.")
+        raise OptionsError("webhook must be a URL that starts with https:// or http://.")
     if params["mail_to"] and not params["mail_from"]:
-        raise OptionsError("mail_to needs mail_from, the sender's address.")
+        raise OptionsError("mail_to requires mail_from, the sender address.")
     about = params["about"]
     if not about or not isinstance(about, (str, dict)):
-        raise OptionsError("about must be the path of a report, or a report or a finding as a dictionary.")
+        raise OptionsError("about must be the path of a report, or a dictionary that contains a report or a finding.")
     if isinstance(about, dict) and about.get("schema") != SCHEMA:
         message = of_finding(about)
     else:
         report = about if isinstance(about, dict) else read_report(about, "about")
         message = of_report(report)
         if report["outcome"] not in params["outcomes"]:
-            sentence = f"Nothing was sent: outcomes does not have {report['outcome']}."
+            sentence = f"Nothing was sent: {report['outcome']} is not listed in outcomes."
             return Outcome(False, {"sent": [], "title": message.title}, sentence=sentence)
     ways: dict[str, t.Callable[[], list[Note]]] = {}
     if params["webhook"]:
@@ -91,7 +91,7 @@ async def notify(context: Context) -> Outcome:
             try:
                 warnings += await asyncio.get_running_loop().run_in_executor(None, send)
             except (OSError, smtplib.SMTPException, http.client.HTTPException, urls.ConnectionError, ValueError) as exc:
-                text = f"The message did not reach {name}: {_why(exc, params['ca_cert'])}."
+                text = f"Could not deliver the notification to {name}: {_why(exc, params['ca_cert'])}."
                 warnings.append(Note("not_delivered", text, cause="send_failed"))
                 continue
         sent.append(name)
@@ -107,12 +107,13 @@ def read_report(path: str, option: str) -> dict[str, t.Any]:
     except OSError as exc:
         raise OptionsError(f"{option}: {path} {unreadable(exc)}") from exc
     except ValueError as exc:
-        raise OptionsError(f"{option}: {path} cannot be read: {exc}. Give the report as a runbook wrote it.") from exc
+        raise OptionsError(f"{option}: {path} cannot be read: {exc}. Specify an unmodified runbook report.") from exc
     if newer := too_new(report, f"{option}: {path}", "schema"):
         raise NewerVersionError(newer)
     if not isinstance(report, dict) or report.get("schema") != SCHEMA:
         raise OptionsError(
-            f"{option}: {path} is not the report of a runbook. Give a file {SCHEMA}, see docs/automation.md#reports."
+            f"{option}: {path} is not a runbook report. Specify a file with schema {SCHEMA} (see "
+            "docs/automation.md#reports)."
         )
     return with_both_names(report)
 
@@ -154,7 +155,8 @@ def _mail(params: t.Mapping[str, t.Any], message: Message) -> list[Note]:
     return [
         Note(
             "not_delivered",
-            f"The message did not reach {name}: the mail server {place[0]} answered {code}. Correct mail_to.",
+            f"Could not deliver the notification to {name}: mail server {place[0]} returned SMTP code {code}. Check "
+            "mail_to.",
             cause="recipient_refused",
         )
         for name, (code, _text) in refused.items()
@@ -166,15 +168,15 @@ def _why(exc: Exception, ca_cert: str | None) -> str:
     if isinstance(exc, (FileError, FileNotFoundError)):
         return f"ca_cert {unreadable(exc, named=True).rstrip('.')}"
     if isinstance(exc, urllib.error.HTTPError):
-        return f"it answered {exc.code}"
+        return f"it returned HTTP status {exc.code}"
     if isinstance(exc, smtplib.SMTPResponseException):
-        return f"it answered {exc.smtp_code}"
+        return f"it returned SMTP code {exc.smtp_code}"
     if isinstance(exc, smtplib.SMTPRecipientsRefused):
-        return "it refused the recipients"
+        return "it rejected the recipients"
     if isinstance(exc, smtplib.SMTPNotSupportedError):
-        return "it does not offer STARTTLS, or no login"
+        return "it does not support STARTTLS or does not support authentication"
     if isinstance(exc, http.client.HTTPException) and not isinstance(exc, OSError):
-        return "its answer is not HTTP"
+        return "its response is not valid HTTP"
     reason = exc if isinstance(exc, ssl.SSLCertVerificationError) else getattr(exc, "reason", exc)
     if isinstance(reason, ssl.SSLCertVerificationError):
         return ". ".join(why_unverified(reason, ca_cert))

@@ -110,7 +110,7 @@ def _names(context: Context) -> list[str]:
         return [str(context.params["peer"])]
     names = [name.strip() for name in context.params["peers"] or () if name and name.strip()]
     if not names:
-        raise OptionsError("peers is empty. Name the servers to evacuate.")
+        raise OptionsError("peers is empty. List the servers to evacuate.")
     return names
 
 
@@ -245,33 +245,31 @@ class _Emptying:
         self._stuck = not self.done and writes_stopped(picture)
 
     def _reasons(self) -> str:
-        return reasons_of({**self.unproven, **self.state.pending}) or "they are being moved"
+        return reasons_of({**self.unproven, **self.state.pending}) or "the move is in progress"
 
     def why_not(self, picture: Picture, finished: bool) -> str:
         """Why it is not proven that the server is empty; nothing if it is."""
         target = self._target
         if not finished:
             cause = hindrance(picture, picture.alive)
-            go_on = (
-                f"{cause} Then run this again." if cause else f"Run this again to go on waiting. {check_disk(target)}"
-            )
+            go_on = f"{cause} Then run again." if cause else f"Run again to keep waiting. {check_disk(target)}"
             left = "streams or consumers" if self.left is None else streams_or_consumers(self.left)
             return (
-                f"The evacuation of {target.label} is not finished after {self._params['wait_timeout']:g} s. It still"
-                f" has {left}: {self._reasons()}. {go_on} Do not remove {target.label} yet."
+                f"The evacuation of {target.label} did not finish within {self._params['wait_timeout']:g} s. The "
+                f"server still hosts {left}: {self._reasons()}. {go_on} Do not remove {target.label} yet."
             )
         if self._stopped:
             return went_off_meanwhile(target, reasons_of(self.unproven))
         if self._stuck:
             return (
-                f"The evacuation of {target.label} has begun and cannot end: {self._reasons()}."
-                f" {hindrance(picture, picture.alive)} Then run this again. Do not remove {target.label} yet."
+                f"The evacuation of {target.label} started but cannot finish: {self._reasons()}. "
+                f"{hindrance(picture, picture.alive)} Then run again. Do not remove {target.label} yet."
             )
         if target.alive and self.left != 0:
             return (
-                f"It is not proven that {target.label} is empty. Its JetStream is off, so it does not list its streams"
-                f" and nothing moves off it. What only it has: {some_of(self._silent) or 'not known'}. Start its"
-                " JetStream again, then run this again."
+                f"Cannot confirm that {target.label} is empty. JetStream is disabled on it, so its streams cannot "
+                f"be listed or moved. Stored only on this server: {some_of(self._silent) or 'unknown'}. Restart "
+                "JetStream on it, then run again."
             )
         return ""
 
@@ -301,8 +299,8 @@ def _require(api: JetStream, subjects: t.Iterable[str]) -> None:
     for subject in subjects:
         if not may_publish(api.permissions, subject):
             raise PermissionDeniedError(
-                f"This user has no permission to publish to {subject}. Grant it (see docs/permissions.md), then run"
-                " again. Nothing was touched."
+                f"This user has no permission to publish to {subject}. Grant it (see docs/permissions.md), then run "
+                "again. Nothing was changed."
             )
 
 
@@ -364,4 +362,4 @@ def evacuation_sentence(outcome: Outcome, check: bool) -> str:
     if check:
         return f"Would move {stream_count(streams)} from {server}."
     # Without a wait the servers still work on it.
-    return f"{'Moved' if 'left' in outcome.values else 'Moving'} {stream_count(streams)} from {server}."
+    return f"{'Moved' if 'left' in outcome.values else 'Started moving'} {stream_count(streams)} from {server}."

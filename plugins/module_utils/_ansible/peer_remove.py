@@ -109,7 +109,7 @@ class _MetaGroup:
     async def check_again(self, picture: Picture, target: Server, _inventory: Inventory) -> None:
         """The last check before the request. Raises RefusedError."""
         pause = release_lines.removal_pause(release_lines.oldest_line(picture)) - picture.watched
-        with meter.waiting("Pausing before the removal, because this version of the server needs it"):
+        with meter.waiting("Pausing before the removal, as this server version requires"):
             await self._watch.sleep(max(pause, 0.0))
         await requests.check_again(self._watch, picture, target, self._params["allow_online"], self._params["fenced"])
 
@@ -134,8 +134,8 @@ class _StreamGroup(_MetaGroup):
         logins = account_options(context)
         if len(logins) != 1:
             raise OptionsError(
-                "If stream is set, accounts must have exactly one entry: the credentials of the account that owns the"
-                " stream. The connection of the module itself is for the system account."
+                "If stream is set, accounts must have exactly one entry, with credentials for the account that owns "
+                "the stream. The module's own connection uses the system account."
             )
         self._owner, self._login = next(iter(logins.items()))
 
@@ -149,8 +149,8 @@ class _StreamGroup(_MetaGroup):
         account = picture.accounts.get(self._owner, self._owner)
         known = sorted(stream.name for stream in picture.streams if stream.account == account)
         raise ClusterError(
-            f"No live server has a copy of the stream {self._params['stream']!r} of {account}. Streams:"
-            f" {', '.join(known) or 'none'}.",
+            f"No live server has a replica of stream {self._params['stream']!r} in account {account}. Known streams: "
+            f"{', '.join(known) or 'none'}.",
             error="stream_not_found",
         )
 
@@ -195,12 +195,12 @@ class _StreamGroup(_MetaGroup):
             try:
                 await api.call(f"STREAM.PEER.REMOVE.{stream.name}", {"peer": name}, what=what)
             except RequestTimeoutError:
-                return requests.Sent(True, "no answer")  # the wait reads the result back; it is not sent twice
+                return requests.Sent(True, "no response")  # the wait reads the result back; it is not sent twice
             except ApiError as exc:
                 if exc.err_code == _NOT_A_PEER:
                     return requests.Sent(False, exc.message)
                 if exc.err_code == _NO_REPLACEMENT:
-                    why = f"{exc.message}. Add a server that fits its placement, then run this again."
+                    why = f"{exc.message}. Add a server that matches the stream's placement, then run again."
                     raise RefusedError(why, error="no_spare") from exc
                 raise
         return requests.Sent(True, "success")
@@ -251,7 +251,9 @@ async def remove(context: Context) -> Outcome:
         if not sent.changed:
             warnings += (
                 Note(
-                    "membership", f"Another run removed it at the same time: {sent.answer}.", cause="removed_meanwhile"
+                    "membership",
+                    f"A concurrent run already removed the server: {sent.answer}.",
+                    cause="removed_meanwhile",
                 ),
             )
         try:
@@ -281,16 +283,15 @@ async def _wait_whole(
     )
     values = {**progress_values(state[0]), **group.values(picture, plan.target.peer)}
     if not finished:
-        advice = (
-            release_lines.stalled_by_leader(picture) or "Read the logs of the servers, and run jetstream_cluster_info."
-        )
+        advice = release_lines.stalled_by_leader(picture) or "Check the server logs, and run jetstream_cluster_info."
         ghost = (
-            "" if context.params["stream"] else " If a stream still lists the removed server, set the option stream."
+            ""
+            if context.params["stream"]
+            else " If a stream still lists the removed server, set the stream option to remove it from that stream."
         )
         raise NotWholeError(
-            f"{plan.target.label} was removed, but {not_whole(state[0].pending)} after"
-            f" {context.params['wait_timeout']:g} s: {reasons_of(state[0].pending)}. {advice} Run this again to go on"
-            f" waiting.{ghost}",
+            f"Removed {plan.target.label}, but {not_whole(state[0].pending)} after {context.params['wait_timeout']:g} "
+            f"s: {reasons_of(state[0].pending)}. {advice} Run again to keep waiting.{ghost}",
             changed=changed,
             values={**plan.values(), **values},
         )
@@ -302,6 +303,6 @@ def removal_sentence(outcome: Outcome, check: bool) -> str:
     values = outcome.values
     server, group = server_name(values), f"stream {cut(values['stream'])}" if values.get("stream") else "the meta group"
     if not outcome.changed:
-        return f"{server} is not in {group}. Nothing was removed."
+        return f"{server} is not a member of {group}. Nothing was removed."
     done = f"{'Would remove' if check else 'Removed'} {server} from {group}."
-    return f"{done} It {'would have' if check else 'has'} {count(len(values['members']), 'member')} left."
+    return f"{done} The group {'would have' if check else 'has'} {count(len(values['members']), 'member')} left."

@@ -16,9 +16,9 @@ OLDEST = (3, 9)
 
 if sys.version_info[:2] < OLDEST:
     MESSAGE = (
-        "%s is Python %d.%d; the modules of natsops.jetstream need %d.%d or newer on the host that they run on. Install"
-        " it there and name it with ansible_python_interpreter, or run the play on localhost: the modules reach the"
-        " servers over the network."
+        "%s is Python %d.%d, but natsops.jetstream requires %d.%d or newer on the managed node. Install it and set "
+        "ansible_python_interpreter, or run the play on localhost. The modules connect to the servers over the "
+        "network."
     ) % (sys.executable, sys.version_info[0], sys.version_info[1], OLDEST[0], OLDEST[1])
     error = "python_too_old"
     sys.stdout.write(json.dumps({"failed": True, "changed": False, "error": error, "msg": MESSAGE}) + "\n")

@@ -42,7 +42,7 @@ def check_result_file(path: str) -> None:
         os.path.isdir(path) or not os.path.isdir(parent) or not os.access(parent, os.W_OK | os.X_OK)
     ):
         raise OptionsError(
-            f"result_file {path} cannot be written. Give a file in a directory that this user may write to."
+            f"Cannot write result_file {path}. Specify a file in a directory that is writable by this user."
         )
 
 
@@ -56,7 +56,7 @@ def bounded(values: Json, path: str | None, secrets: Secrets) -> tuple[Json, str
             replace_file(path, content)
         file = path or keep_result(content)
     except OSError as exc:
-        text = f"The result was not written into a file, so the task returns all of it. {exc}"
+        text = f"Could not write the result file, so the task returns the full result. {exc}"
         return values, Note("result_not_saved", text)
     omitted = {key: _instead(key, value) for key, value in sorted(values.items()) if _size(value) > _SMALL}
     # Without a path, the file and omitted are deprecated: they are for playbooks that were written for 1.0.0.

@@ -31,7 +31,9 @@ async def operate(context: Context) -> Outcome:
     if params["operation"] == "read":
         return Outcome(False, {"store": store, **_read(store, params["first"])})
     if not params["reported"]:
-        raise server_store.ServerStoreError(f"No server has confirmed that {store} is its store. Give reported.")
+        raise server_store.ServerStoreError(
+            f"No server has confirmed that {store} is its store directory. Set the reported option."
+        )
     wipes = params["operation"] == "wipe"
     server_store.require_space(store, store if wipes else os.path.dirname(store))
     if context.check_mode:

@@ -11,7 +11,7 @@ import dataclasses
 import typing as t
 
 from .._base.paths import SALVAGED, is_address, main_repository
-from .._base.text import listing
+from .._base.text import count_of, listing
 from .._nats.errors import OptionsError
 from .._repository.errors import BackupError
 from .._repository.local.directory import normal_path
@@ -63,8 +63,8 @@ async def salvage_store(context: Context) -> Outcome:
 
     if main_repository(path) == path.rstrip("/"):
         raise OptionsError(
-            f"In an object store, path must be <repository>/{SALVAGED}/<name>. Elsewhere, the salvaged streams would"
-            " count as the newest backup of their account."
+            f"In an object store, path must be <repository>/{SALVAGED}/<name>. Anywhere else, the salvaged streams "
+            "would be treated as the account's newest backup."
         )
     with scratch_account("", "salvage") as scratch:
         into = RepositoryDestination(path.rstrip("/"), f"{scratch}/store", lambda one: open_repository(one, params))
@@ -76,7 +76,7 @@ async def _salvage(context: Context, into: Destination) -> Outcome:
     positive(params, "start_timeout")
     names = {str(key): str(value) for key, value in params["account_names"].items()}
     if not all(names.values()):
-        raise OptionsError("account_names: the name of an account is empty. Give its name, or leave the entry out.")
+        raise OptionsError("account_names contains an empty account name. Specify the name, or remove the entry.")
     options = SalvageOptions(
         binary=params["server_binary"],
         names=names,
@@ -88,7 +88,9 @@ async def _salvage(context: Context, into: Destination) -> Outcome:
     )
     root, path = store_root(normal_path(params["store_dir"])), into.path
     if (path + "/").startswith(root + "/"):
-        raise OptionsError(f"path {path} is inside of the store, which is not to be written to. Give another one.")
+        raise OptionsError(
+            f"path {path} is inside the store directory, which must not be modified. Choose another path."
+        )
     try:
         version = await asyncio.get_running_loop().run_in_executor(
             None, lambda: program_version(find_program(options.binary))
@@ -99,7 +101,7 @@ async def _salvage(context: Context, into: Destination) -> Outcome:
         stored = await with_replicas_known(root, stored, options)
         wanted = chosen(stored, options)
         if not stored:
-            raise BackupError(f"There is no stream in {root}.", error="store_invalid")
+            raise BackupError(f"No streams found in {root}. Check store_dir.", error="store_invalid")
         _require_key(root, wanted, options)
         results = await (plan_salvage if context.check_mode else salvage)(root, into, wanted, options)
     except ServerError as exc:
@@ -120,7 +122,7 @@ async def _salvage(context: Context, into: Destination) -> Outcome:
             for note in one.result.warnings
         ),
     )
-    sentence = backup_sentence(streams, context.took, verbs=("Saved", "save"))
+    sentence = backup_sentence(streams, context.took, verbs=("Salvaged", "salvage"))
     return Outcome(changed, values, warnings=warnings, failure=_failure(results), sentence=sentence)
 
 
@@ -128,8 +130,8 @@ def _require_key(root: str, wanted: t.Sequence[Stored], options: SalvageOptions)
     encrypted = [one for one in wanted if one.encrypted]
     if encrypted and not options.key:
         raise BackupError(
-            f"The store {root} is encrypted ({len(encrypted)} of {len(wanted)} streams). Set encryption_key and cipher"
-            " to what the configuration of its server has in its jetstream block.",
+            f"Encryption is enabled for {count_of(len(encrypted), len(wanted), 'stream')} in {root}. Set "
+            "encryption_key and cipher to the values in the jetstream block of the server configuration.",
             error="store_encrypted",
         )
 
@@ -173,11 +175,13 @@ def _failure(results: t.Sequence[Salvaged]) -> BackupError | None:
     reasons = [f"{one.account} > {one.result.reason}" for one in bad if one not in keyless][:5]
     if keyless:
         names = listing((f"{one.account} > {one.result.stream}" for one in keyless), 5)
-        reasons.insert(0, f"encryption_key is not the key of the encrypted streams {names}.")
+        reasons.insert(0, f"encryption_key does not decrypt {names}.")
     if len(keyless) == len(results):
         return BackupError(
-            f"No stream could be saved: {reasons[0]} Give the key of the configuration of their server.",
+            f"Could not salvage any stream: {reasons[0]} Use the key from the server configuration.",
             error="store_encrypted",
         )
     text = " ".join(reasons)
-    return BackupError(f"{len(bad)} of {len(results)} streams could not be saved. {text}", error="salvage_incomplete")
+    return BackupError(
+        f"Could not salvage {count_of(len(bad), len(results), 'stream')}. {text}", error="salvage_incomplete"
+    )

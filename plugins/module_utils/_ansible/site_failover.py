@@ -9,7 +9,7 @@ from __future__ import annotations
 import contextlib
 import typing as t
 
-from .._base.text import count, duration, is_or_are, moment
+from .._base.text import count, count_of, duration, is_or_are, moment
 from .._nats.errors import ApiError, NatsError
 from .._nats.options import Options
 from .._nats.session import Session
@@ -26,8 +26,8 @@ from .shared.safety import SAFETY, with_safety
 from .shared.site import ORIGIN, origin_connection
 
 _RESCUE = (
-    "If both sites are clusters of one super-cluster, run jetstream_meta_rescue first, which needs nats-server 2.15."
-    " Then run this again."
+    "If both sites belong to one super-cluster, first run jetstream_meta_rescue (requires nats-server 2.15). "
+    "Then run again."
 )
 FAILOVER = ORIGIN.merge(
     ArgumentSpec(
@@ -91,7 +91,7 @@ async def _this_site(options: Options) -> t.AsyncIterator[Session]:
         if exc.error != "no_quorum":
             raise
         raise SiteError(
-            f"JetStream of the standby site has no quorum: {exc.message}. {_RESCUE}",
+            f"JetStream has no quorum on the standby site: {exc.message}. {_RESCUE}",
             error="no_quorum",
             err_code=exc.err_code,
         ) from exc
@@ -120,8 +120,8 @@ def failure_of(results: t.Sequence[Promoted], failure: NatsError | None) -> Exce
     """The error of a run that did not do all of its work."""
     if failure is not None:
         return SiteError(
-            "The mirrors were promoted. But the other site has returned, and could not be fenced:"
-            f" {failure.message} Stop its servers at once, or run again.",
+            f"Promoted the mirrors, but the other site is back online and could not be fenced: {failure.message} Stop "
+            "its servers immediately, or run again.",
             error="origin_not_fenced",
             changed=True,
         )
@@ -129,7 +129,7 @@ def failure_of(results: t.Sequence[Promoted], failure: NatsError | None) -> Exce
     if not bad:
         return None
     first = next((one for one in bad if one.failure is not None), bad[0])
-    text = f"{count(len(bad), 'stream')} of {len(results)} could not be promoted. {first.stream}: {first.reason}."
+    text = f"Could not promote {count_of(len(bad), len(results), 'stream')}. {first.stream}: {first.reason}."
     word = getattr(first.failure, "error", None)
     if word == "no_quorum":
         # A leader still answers for some seconds after it has lost its quorum, so the run can get this far.
@@ -151,21 +151,27 @@ def promoted_sentence(results: t.Sequence[Promoted], confirm: str, *, check: boo
     fenced = [one for one in results if one.fenced and one.action == "unchanged"]
     if not moved:
         if fenced:
-            now = "would be fenced" if check else f"{is_or_are(len(fenced))} fenced now"
-            return f"The other site has returned. {count(len(fenced), 'stream')} of it took messages, and {now}."
-        text = f"Nothing to promote: {count(len(results), 'stream')} {is_or_are(len(results))} as wanted."
+            now = "Would fence" if check else "Fenced"
+            return (
+                f"The other site is back online. {now} {count(len(fenced), 'stream')} that still accepted messages "
+                "there."
+            )
+        text = (
+            f"Nothing to promote: {count(len(results), 'stream')} {is_or_are(len(results))} already in the desired "
+            "state."
+        )
         return text if all(one.lost is None for one in results) else f"{text} {_losses(results)}"
     if check:
-        need = f" The other site does not answer, so this needs confirm: {confirm}." if confirm else ""
-        return f"Would promote {count(len(moved), 'mirror')}. {_losses(moved)}{_deleted(moved, 'would go')}{need}"
-    text = f"Promoted {count(len(moved), 'mirror')} in {duration(took)}. {_losses(moved)}{_deleted(moved, 'went')}"
+        need = f" The other site is unreachable, so the failover requires confirm: {confirm}." if confirm else ""
+        return f"Would promote {count(len(moved), 'mirror')}. {_losses(moved)}{_deleted(moved, 'Would delete')}{need}"
+    text = f"Promoted {count(len(moved), 'mirror')} in {duration(took)}. {_losses(moved)}{_deleted(moved, 'Deleted')}"
     again = sum(one.again for one in moved)
-    return f"{text} Consumers get at most {count(again, 'message')} again." if again else text
+    return f"{text} At most {count(again, 'message')} will be redelivered." if again else text
 
 
 def _deleted(moved: t.Sequence[Promoted], verb: str) -> str:
     number = sum(one.deleted for one in moved)
-    return f" {count(number, 'message')} that the other site had deleted {verb} here too." if number else ""
+    return f" {verb} {count(number, 'message')} that the other site had already deleted." if number else ""
 
 
 def _losses(moved: t.Sequence[Promoted]) -> str:
@@ -173,18 +179,18 @@ def _losses(moved: t.Sequence[Promoted]) -> str:
     number = sum(one.messages for one in lost)
     if all(one.exact for one in lost):
         return (
-            f"{count(number, 'message')} of the other site {is_or_are(number)} missing here."
+            f"{count(number, 'message')} from the other site {is_or_are(number)} missing here."
             if number
-            else ("No message is lost.")
+            else ("No messages are lost.")
         )
     since = min((one.since for one in lost if one.since), default="")
     uncompared = sum(one.uncompared for one in lost)
     sentences = [f"At least {count(number, 'message')} {is_or_are(number)} missing here."] if number else []
     if since:
-        sentences.append(f"What the other site took after {moment(since)} may be lost.")
-        sentences.append("What it deleted after the last sync is still here.")
+        sentences.append(f"Messages that the other site accepted after {moment(since)} may be lost.")
+        sentences.append("Messages that it deleted after the last sync are still present.")
     if uncompared:
-        sentences.append(f"The messages of {count(uncompared, 'stream')} could not be compared, so some may be lost.")
+        sentences.append(f"Could not compare {count(uncompared, 'stream')} between the sites, so messages may be lost.")
     return " ".join(sentences)
 
 
@@ -193,14 +199,14 @@ def switched_sentence(results: t.Sequence[Promoted], *, check: bool, took: float
     moved = [one for one in results if one.action == "promoted"]
     demoted = [one for one in results if one.demoted]
     if check and moved:
-        return f"Would switch {count(len(moved), 'stream')} to this site.{_deleted(moved, 'would go')}"
+        return f"Would switch {count(len(moved), 'stream')} over to this site.{_deleted(moved, 'Would delete')}"
     if check and demoted:
-        return f"Would make {count(len(demoted), 'stream')} of the other site mirrors, since an earlier run did not."
+        return f"Would complete an earlier switchover by demoting {count(len(demoted), 'stream')} on the other site."
     if not moved and not demoted:
-        return f"Nothing to switch: {count(len(results), 'stream')} {is_or_are(len(results))} on this site."
+        return f"No switchover needed: {count(len(results), 'stream')} {is_or_are(len(results))} already on this site."
     if not moved:
-        return f"Made {count(len(demoted), 'stream')} of the other site mirrors, since an earlier run did not."
-    text = f"Switched {count(len(moved), 'stream')} to this site in {duration(took)}. No message is lost."
-    text += _deleted(moved, "went")
+        return f"Completed an earlier switchover by demoting {count(len(demoted), 'stream')} on the other site."
+    text = f"Switched {count(len(moved), 'stream')} over to this site in {duration(took)}. No messages are lost."
+    text += _deleted(moved, "Deleted")
     again = sum(one.again for one in moved)
-    return f"{text} Consumers get at most {count(again, 'message')} again." if again else text
+    return f"{text} At most {count(again, 'message')} will be redelivered." if again else text

@@ -53,7 +53,10 @@ async def site_info(context: Context) -> Outcome:
     denied = [one for one in seen if one.denied]
     if denied:
         names = listing(one.member.name for one in denied)
-        text = f"It is not known whether the mirrors of {names} take jobs that no worker gets. {denied[0].denied}"
+        text = (
+            f"Cannot determine whether mirroring {names} removes messages from the origin before a worker receives "
+            f"them. {denied[0].denied}"
+        )
         unseen.append(Note("not_compared", text, cause="consumers"))
     found = sorted(filter(None, findings), key=lambda one: (SEVERITIES.index(one.severity), one.id, one.objects))
     return Outcome(
@@ -90,7 +93,7 @@ async def _unmirrored(
             if reach.js is not None:
                 found.update(await unmirrored(reach.js, bucket, api or "$JS.API", members, wanted))
         except NatsError as exc:
-            text = f"It is not known whether all streams of the other site have a mirror. {exc.message}"
+            text = f"Cannot determine whether all streams on the other site are mirrored. {exc.message}"
             unseen.append(Note("not_compared", text, cause="streams"))
     return found, unseen
 
@@ -120,13 +123,13 @@ def _seen_json(one: Seen) -> dict[str, t.Any]:
 def _looked(seen: t.Sequence[Seen], found: t.Sequence[Finding], *, whole: bool) -> str:
     """How the mirrors are, for people. `whole`: everything could be looked at."""
     mirrors = stream_count([one.member.name for one in seen], "mirror")
-    mirrors = f"{mirrors[0].upper()}{mirrors[1:]}"
+    mirrors = f"Checked {mirrors}"
     grave = [one for one in found if one.severity != "info"]
     bare = [name for one in found if one.id in ("stream_not_mirrored", "stream_left_out") for name in one.objects]
-    rest = f" Without a mirror: {listing(bare, 5)}." if bare else ""
+    rest = f" Not mirrored: {listing(bare, 5)}." if bare else ""
     if grave:
         words = listing(dict.fromkeys(one.id for one in grave), 3)
-        return f"{mirrors}. {count(len(grave), 'problem')}: {words}.{rest}"
+        return f"{mirrors}. Found {count(len(grave), 'problem')}: {words}.{rest}"
     behind = sum(one.lag.messages or 0 for one in seen)
-    nothing = "nothing is missing" if whole and not bare else "the mirrors lack nothing"
-    return f"{mirrors}. Proven: {count(behind, 'message') + ' behind' if behind else nothing}.{rest}"
+    nothing = "no messages are missing" if whole and not bare else "the checked mirrors are up to date"
+    return f"{mirrors}. Verified: {count(behind, 'message') + ' behind' if behind else nothing}.{rest}"

@@ -12,7 +12,7 @@ import typing as t
 
 from .._base.notes import Note
 from .._base.paths import is_address
-from .._base.text import count
+from .._base.text import count, count_of
 from .._nats.errors import OptionsError
 from .._nats.session import Session
 from .._repository.local.directory import normal_path
@@ -50,9 +50,11 @@ _FIXED = ("name", "mirror", "sources", "subjects", "num_replicas", "placement")
 def _choices(params: t.Mapping[str, t.Any]) -> Choices:
     for name in _FIXED:
         if name in params["config"]:
-            raise OptionsError(f"config must not set {name}. A mirror cannot have it, or there is an option for it.")
+            raise OptionsError(
+                f"config must not contain {name}. The field is either invalid for a mirror or has its own option."
+            )
     if params["replicas"] is not None and not 1 <= params["replicas"] <= 5:
-        raise OptionsError(f"replicas must be 1 to 5, not {params['replicas']}.", error="replicas_unsupported")
+        raise OptionsError(f"replicas must be between 1 and 5, not {params['replicas']}.", error="replicas_unsupported")
     placement = {key: value for key, value in (params["placement"] or {}).items() if value}
     return Choices(params["replicas"], placement or None, params["config"])
 
@@ -61,9 +63,9 @@ def _require_other_names(link: Link, name_format: str) -> None:
     """Raise OptionsError if a mirror would need the name of its own origin."""
     if link.local and name_format == "{stream}":
         raise OptionsError(
-            "Neither origin_domain nor origin_api_prefix is set, so both sites are clusters of one super-cluster."
-            " There, a mirror needs another name than its origin. Set name_format, for example to {stream}-b. If the"
-            " sites are joined by leafnodes, set origin_domain."
+            "Neither origin_domain nor origin_api_prefix is set, so the sites are treated as one super-cluster. In a "
+            "super-cluster, a mirror cannot have the same name as its origin stream. Set name_format, for example to "
+            "{stream}-b. If leafnodes connect the sites, set origin_domain."
         )
 
 
@@ -175,21 +177,21 @@ def _failure(selector: Selector, results: t.Sequence[Mirrored]) -> SiteError | N
     changed = any(one.changed for one in results)
     failed = [one for one in results if one.failure is not None]
     if failed:
-        text = f"{count(len(failed), 'stream')} of {len(results)} could not be mirrored. {failed[0].reason}"
+        text = f"Could not mirror {count_of(len(failed), len(results), 'stream')}. {failed[0].reason}"
         return SiteError(text, error=getattr(failed[0].failure, "error", None), changed=changed)
     named = [one for one in results if one.action == "refused" and one.stream in selector.named]
     if named:
         return SiteError(
-            f"The stream {named[0].stream} is not mirrored: {named[0].reason}.", error="mirror_refused", changed=changed
+            f"Cannot mirror stream {named[0].stream}: {named[0].reason}.", error="mirror_refused", changed=changed
         )
     taking = [one.takes_jobs for one in results if one.takes_jobs and one.stream in selector.named]
     if taking:
-        return SiteError(f"{taking[0]} Or delete the mirror.", error="mirror_refused", changed=changed)
+        return SiteError(f"{taking[0]} Alternatively, delete the mirror.", error="mirror_refused", changed=changed)
     silent = [one for one in results if one.reason and one.action != "refused"]
     if silent:
         return SiteError(
-            f"{count(len(silent), 'mirror')} of {len(results)} exist, but do not copy. {silent[0].mirror}:"
-            f" {silent[0].reason}. Check the link between the sites, then run again.",
+            f"Replication is not running for {count_of(len(silent), len(results), 'mirror')}. {silent[0].mirror}: "
+            f"{silent[0].reason}. Check the link between the sites, then run again.",
             error="mirror_silent",
             changed=changed,
         )
@@ -205,6 +207,6 @@ def _sentence(results: t.Sequence[Mirrored], *, check: bool) -> str:
             parts.append(f"{words[check]} {stream_count(names, 'mirror')}.")
     if not parts:
         same = sum(one.action == "unchanged" for one in results)
-        parts.append(f"Nothing to change at {count(same, 'mirror')}." if same else "There is nothing to mirror.")
+        parts.append(f"No changes needed for {count(same, 'mirror')}." if same else "No streams to mirror.")
     refused = sum(one.action == "refused" for one in results)
-    return " ".join([*parts, f"Refused {count(refused, 'stream')}."] if refused else parts)
+    return " ".join([*parts, f"Refused to mirror {count(refused, 'stream')}."] if refused else parts)

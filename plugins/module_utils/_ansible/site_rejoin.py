@@ -9,7 +9,7 @@ from __future__ import annotations
 import typing as t
 
 from .._base.notes import Note
-from .._base.text import count, duration, listing
+from .._base.text import count, count_of, duration, listing
 from .._nats.errors import OptionsError
 from .._restore.safety_root import SafetyRoot
 from .._sites.errors import PromotionError
@@ -39,8 +39,8 @@ async def _rejoin(context: Context, root: SafetyRoot) -> Outcome:
         results = await work.run(members, check=context.check_mode)
     if not results:
         raise OptionsError(
-            "None of these streams has taken over from another site. Check that servers names the site that took"
-            " over, and correct streams.",
+            "None of the selected streams was promoted in a failover. Check that servers points to the active site, "
+            "and check the streams option.",
             error="nothing_promoted",
         )
     diverged = sum(one.diverged_messages for one in results)
@@ -68,8 +68,8 @@ async def _rejoin(context: Context, root: SafetyRoot) -> Outcome:
 
 def _own_messages(one: Rejoined) -> Note:
     """Split brain is never passed over in silence."""
-    number, where = one.diverged_messages, "" if one.diverged else f" They are in {one.saved}."
-    text = f"the site that returned has {count(number, 'message')} of its own behind sequence {one.common_seq}.{where}"
+    number, where = one.diverged_messages, "" if one.diverged else f" See {one.saved}."
+    text = f"the recovered site has {count(number, 'diverged message')} after sequence {one.common_seq}.{where}"
     return about(one.stream, "sites_diverged", "own_messages", text, messages=number)
 
 
@@ -78,7 +78,7 @@ def _failure(results: t.Sequence[Rejoined]) -> Exception | None:
     if not bad:
         return None
     return PromotionError(
-        f"{count(len(bad), 'stream')} of {len(results)} could not rejoin. {bad[0].stream}: {bad[0].reason}",
+        f"Could not rejoin {count_of(len(bad), len(results), 'stream')}. {bad[0].stream}: {bad[0].reason}",
         error=getattr(bad[0].failure, "error", None),
         changed=any(one.changed for one in results),
     )
@@ -88,14 +88,20 @@ def _sentence(results: t.Sequence[Rejoined], diverged: int, *, check: bool, took
     moved = [one for one in results if one.action == "rejoined"]
     back = [one.stream for one in results if one.action == "unchanged" and one.reason]
     if back and not moved:
-        return f"The other site has taken {listing(back)} back. Run jetstream_site_switch there to finish that."
+        return (
+            f"The other site is active again for {listing(back)}. Run jetstream_site_switch there to complete the "
+            "switchover."
+        )
     if not moved:
-        return f"Nothing to do: {count(len(results), 'stream')} of the other site mirror this one."
-    beginning = "Would make" if check else "Made"
+        return f"Nothing to rejoin: the other site already mirrors {count(len(results), 'stream')}."
+    beginning = "Would convert" if check else "Converted"
     time = "" if check else f" in {duration(took)}"
-    text = f"{beginning} {count(len(moved), 'stream')} of the other site mirrors of this one{time}."
+    text = (
+        f"{beginning} {count(len(moved), 'stream')} on the other site to "
+        f"{'a mirror' if len(moved) == 1 else 'mirrors'}{time}."
+    )
     if not diverged:
-        return f"{text} They had no messages of their own."
+        return f"{text} Found no diverged messages."
     again = sum(one.republished for one in results)
-    more = f" Published {again} again." if again else ""
-    return f"{text} {'Would save' if check else 'Saved'} {count(diverged, 'message')} of their own.{more}"
+    more = f" Republished {count(again, 'message')}." if again else ""
+    return f"{text} {'Would save' if check else 'Saved'} {count(diverged, 'diverged message')}.{more}"

@@ -9,7 +9,7 @@ from __future__ import annotations
 import asyncio
 import typing as t
 
-from .._base.text import count
+from .._base.text import count, count_of
 from .._nats.session import Session
 from .._sites.errors import SiteError
 from .._sites.members import Member, SiteBucket, find_members
@@ -46,10 +46,10 @@ async def sync(context: Context) -> Outcome:
     failed = [one for one in results if one.action == "failed"]
     failure = None
     if failed:
-        text = f"{count(len(failed), 'stream')} of {len(results)} could not be written down. {failed[0].reason}"
+        text = f"Could not sync {count_of(len(failed), len(results), 'stream')}. {failed[0].reason}"
         failure = SiteError(text, error=getattr(failed[0].failure, "error", None))
     consumers, behind = sum(one.consumers for one in written), sum(one.behind for one in written)
-    carried = f"{count(consumers, 'consumer')} of {count(len(written), 'stream')}"
+    carried = f"{count(consumers, 'consumer position')} for {count(len(written), 'stream')}"
     return Outcome(
         any(one.changed for one in results),
         {"streams": [_carried_json(one) for one in results], "consumers": consumers, "behind": behind},
@@ -59,7 +59,7 @@ async def sync(context: Context) -> Outcome:
             *(text for one in results for text in one.warnings),
         ),
         failure=failure,
-        sentence=f"{'Would carry' if check else 'Carried'} the positions of {carried}.",
+        sentence=f"{'Would sync' if check else 'Synced'} {carried}.",
     )
 
 

@@ -120,7 +120,11 @@ def stream_sentence(plan: StreamPlan, done: Applied, *, check: bool, what: str =
     """One sentence about it. `what`: how to call it, if not as a stream."""
     what = what or f"stream {cut(plan.name)}"
     if plan.action == "none":
-        return f"There is no {what}." if plan.wanted is None else f"{what[0].upper()}{what[1:]} is as declared."
+        return (
+            f"{what[0].upper()}{what[1:]} is already absent."
+            if plan.wanted is None
+            else f"{what[0].upper()}{what[1:]} matches its declaration."
+        )
     verbs: t.Mapping[str, tuple[str, str]] = {
         "create": ("Created", "Would create"),
         "update": ("Updated", "Would update"),
@@ -132,6 +136,6 @@ def stream_sentence(plan: StreamPlan, done: Applied, *, check: bool, what: str =
     exact = len(plan.losses) == 1 and plan.losses[0].exact
     lost = f" with {'' if exact else 'up to '}{count(gone, 'message')}" if gone and plan.action == "delete" else ""
     if gone and plan.action != "delete":
-        lost = f". {'' if exact else 'Up to '}{count(gone, 'message')} {'would go' if check else 'went'}"
-    kept = f". Its backup is {done.backup}" if done.backup else ""
+        lost = f". This {'would remove' if check else 'removed'} {'' if exact else 'up to '}{count(gone, 'message')}"
+    kept = f". The safety backup is in {done.backup}" if done.backup else ""
     return f"{verbs[plan.action][check]} {what}{fields}{lost}{kept}."

@@ -39,8 +39,8 @@ async def stream_backup(context: Context) -> Outcome:
     address, _slash, name = path.rstrip("/").rpartition("/")
     if name != "safety":
         raise PathError(
-            "path is the address of an object store, which has sets of accounts. Use jetstream_account_backup with"
-            " streams, or give <repository>/<account>/safety for a safety backup.",
+            "path is in an object store, which holds backup sets of accounts. Use jetstream_account_backup with the "
+            "streams option. For a safety backup, set path to <repository>/<account>/safety.",
             error="path_invalid",
         )
     return await in_repository(address, context.params, lambda repository: _back_up(context, repository))
@@ -55,7 +55,10 @@ async def _back_up(context: Context, repository: Repository | None) -> Outcome:
             if not context.check_mode:
                 await asyncio.to_thread(safety.prepare)
             if safety.warnings:
-                raise PathError(f"This login cannot write to {params['path']}.", error="store_denied")
+                raise PathError(
+                    f"Cannot write to {params['path']}. Use object store credentials with write permission.",
+                    error="store_denied",
+                )
         path = safety.new() if safety else normal_path(params["path"])
         result = await backup_stream(session, params["stream"], path, options, check=context.check_mode)
     if safety and result.changed and not context.check_mode:

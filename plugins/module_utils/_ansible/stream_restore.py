@@ -46,8 +46,8 @@ async def stream_restore(context: Context) -> Outcome:
     source = stream_address(params["path"]) if is_address(params["path"]) else StreamSource(local_path(params))
     if source is None:
         raise PathError(
-            "path is not the address of one stream's backup. Write it as s3://bucket/prefix/APP/latest/ORDERS, with"
-            " latest or the name of a set, or use jetstream_account_restore.",
+            "path is not the URL of a stream backup. Use the form s3://bucket/prefix/APP/latest/ORDERS, with latest "
+            "or a backup set name, or use jetstream_account_restore.",
             error="path_not_backup",
         )
 
@@ -84,12 +84,12 @@ def _open(path: str, options: RestoreOptions, check: bool) -> Backup:
     if not looks_like_backup(path):
         if any(looks_like_backup(entry.path) for entry in entries(path)):
             raise PathError(
-                f"path {path} is the backup of an account, not of one stream. Use jetstream_account_restore, or give"
-                " the directory of a stream in it.",
+                f"path {path} is an account backup, not a stream backup. Use jetstream_account_restore, or specify "
+                "one of its stream directories.",
                 error="path_not_backup",
             )
-        raise wrong_path_error(path, (STREAM,), "the backup of a stream")
-    with meter.waiting(f"Checking the backup {path}"):
+        raise wrong_path_error(path, (STREAM,), "a stream backup")
+    with meter.waiting(f"Verifying backup {path}"):
         found = inspect(path, options.verify, defer_digest=not check)
         backup = without_later_damage(found, options.selection.until_ns)
     backup.require_valid()

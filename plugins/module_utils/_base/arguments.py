@@ -128,7 +128,9 @@ class _Reader:
         if name in _MOMENTS and value != "":
             values.moment(value, label)
         if name in _BOUNDS and values.looks_like_time(str(value).strip()):
-            text = f"{label}: {value} is read as a sequence. For a time, write one such as 2026-11-22T10:15:00Z."
+            text = (
+                f"{label}: {value} is interpreted as a sequence number. For a time, use the form 2026-11-22T10:15:00Z."
+            )
             self.found.warnings.append(Note("option_ambiguous", text, cause="sequence"))
         if name == "keep_within" and (warning := values.period(value, label).warning):
             self.found.warnings.append(Note("option_ambiguous", warning, cause="months"))
@@ -152,7 +154,7 @@ class _Reader:
         self.found.warnings.append(
             Note(
                 "option_ambiguous",
-                f"{unquoted(value, label)} It is stored as {text}. Put it in quotes.",
+                f"{unquoted(value, label)} It is stored as {text}. Quote the value.",
                 cause="unquoted",
             )
         )
@@ -163,8 +165,8 @@ def unquoted(value: bool | float, label: str) -> str:
     """A sentence about what is lost of a text that YAML has read as a truth value or a fraction."""
     if isinstance(value, bool):
         words = "true, yes or on" if value else "false, no or off"
-        return f"{label}: YAML has read a truth value, so it is not known whether you wrote {words}."
-    return f"{label}: YAML has read the number {value}, so zeros at its end are lost."
+        return f"{label}: YAML parsed the value as a boolean, so the original spelling ({words}) is lost."
+    return f"{label}: YAML parsed the value as the number {value}, so any trailing zeros are lost."
 
 
 def _spelled(name: str, option: Spec, value: t.Any, label: str) -> t.Any:
@@ -179,7 +181,7 @@ def _spelled(name: str, option: Spec, value: t.Any, label: str) -> t.Any:
 
 def _name(value: t.Any, label: str) -> t.Any:
     if isinstance(value, (bool, float)):
-        raise InputError(f"{unquoted(value, label)} Put the name in quotes.")
+        raise InputError(f"{unquoted(value, label)} Quote the name.")
     return str(value).strip() if isinstance(value, (str, int, datetime.date)) else value
 
 
@@ -187,8 +189,8 @@ def _list(name: str, value: t.Any, label: str) -> t.Any:
     given = value if isinstance(value, list) else [value]
     if name in _SUBJECTS and any(one is None or not str(one).strip() for one in given):
         raise InputError(
-            f"{label} has an empty entry: YAML makes one of a lone - and of an unquoted >. Remove it, or put the"
-            ' subject in quotes, as in ">".'
+            f"{label} has an empty entry. YAML parses a lone - or an unquoted > as empty. Remove the entry, or quote "
+            'the subject, as in ">".'
         )
     if name == "mail_to":
         return values.mail_addresses((str(one) for one in given if one is not None), label)
@@ -201,7 +203,7 @@ def _list(name: str, value: t.Any, label: str) -> t.Any:
     if len(kept) < len(given) and name != "exclude" and (name.endswith("recipients") or not kept):
         raise InputError(f"{label} has an empty entry, such as a lone - or an unset variable. Fill it in or remove it.")
     if not kept and isinstance(value, str) and value.strip() != "[]":
-        raise InputError(f"{label} has nothing but separators. Fill it in or leave it out.")
+        raise InputError(f"{label} contains only separators. Add a value, or omit the option.")
     found = [one if name == "backoff" else _name(one, label) for one in kept]
     if name in _SUBJECTS:
         return [part for one in found for part in (_words(one) if isinstance(one, str) else [one])]

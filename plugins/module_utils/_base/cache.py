@@ -53,8 +53,8 @@ def cache_directory() -> str:
 def _required_directory() -> str:
     directory = cache_directory()
     if not directory:
-        reason = "it is missing, or another user can reach into it"
-        raise FileError(errno.EACCES, reason, "The cache directory", "Set NATSOPS_CACHE_PATH or result_file")
+        reason = "it is missing or accessible to another user"
+        raise FileError(errno.EACCES, reason, "Cache directory", "Set NATSOPS_CACHE_PATH or result_file")
     return directory
 
 

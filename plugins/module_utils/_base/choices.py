@@ -33,7 +33,7 @@ def one_of(value: t.Any, choices: t.Iterable[t.Any], name: str) -> str:
     near = _nearest(str(value), known)
     hint = f" Did you mean {near}?" if near else ""
     raise InputError(
-        f"{name} is {str(value)!r}; it must be one of: {', '.join(known) or 'there is none'}.{hint}",
+        f"{name} is {str(value)!r}; it must be one of: {', '.join(known) or '(none available)'}.{hint}",
         {name: (str(value), near)} if near else None,
     )
 

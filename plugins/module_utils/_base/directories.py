@@ -79,7 +79,7 @@ def remove_tree(name: str, within: int) -> None:
     If the entry is a link, only the link is removed.
     """
     if name in ("", ".", "..") or "/" in name:
-        raise FileError(errno.EINVAL, "it is not the name of an entry", name, "Nothing was removed")
+        raise FileError(errno.EINVAL, "it is not a valid file or directory name", name, "Nothing was removed")
     try:
         if not stat.S_ISDIR(os.stat(name, dir_fd=within, follow_symlinks=False).st_mode):
             os.unlink(name, dir_fd=within)
@@ -135,8 +135,8 @@ def require_same(path: str, descriptor: int) -> None:
     with directory(path) as now:
         if os.path.samestat(os.fstat(now), os.fstat(descriptor)):
             return
-    text = "another directory replaced it during this run"
-    raise FileError(errno.ESTALE, text, path, "See who else writes there, then run again")
+    text = "the directory was replaced during this run"
+    raise FileError(errno.ESTALE, text, path, "Check for other processes that write there, then run again")
 
 
 # ------------------------------------------------------------
@@ -176,7 +176,7 @@ def lacking_room(path: str, need: int, *, spare: float = 0.0) -> str:
     disk = shutil.disk_usage(path)
     if need <= disk.free - disk.total * spare:
         return ""
-    return f"{path} has too little room: up to {size(need)} are needed, and {size(disk.free)} are free."
+    return f"Not enough free space in {path}: up to {size(need)} needed, {size(disk.free)} available."
 
 
 def temporary_directory() -> str:

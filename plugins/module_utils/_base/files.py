@@ -50,22 +50,22 @@ AnyPath = t.Union[str, "os.PathLike[str]"]
 _REMEDIES = {
     errno.EACCES: "Correct its owner or mode (for a repository, with chown -R), or run as another user",
     errno.EPERM: "Correct its owner, mode or attributes, or run as another user",
-    errno.EROFS: "Mount the file system for writing, or choose another place",
-    errno.ELOOP: "Give the file itself, or remove the link",
-    errno.ENXIO: "Give a regular file",
-    errno.EISDIR: "Give a regular file",
-    errno.EINVAL: "Give a regular file",
+    errno.EROFS: "Remount the file system read-write, or choose another location",
+    errno.ELOOP: "Specify the link target, or remove the link",
+    errno.ENXIO: "Specify a regular file",
+    errno.EISDIR: "Specify a regular file",
+    errno.EINVAL: "Specify a regular file",
     errno.ENOTDIR: "Correct the path",
     errno.ENOENT: "Correct the path",
     errno.EEXIST: "Remove it, or choose another name",
-    errno.ENAMETOOLONG: "Choose a shorter one",
-    errno.EIO: "See the log of the system, and check the disk",
-    errno.ENOSPC: "Free space, or choose another place",
-    errno.EDQUOT: "Free space, or raise the quota",
-    errno.ESTALE: "Mount the network file system again, then run again",
-    errno.EMFILE: "Raise the limit of open files",
-    errno.ENFILE: "Raise the limit of open files",
-    errno.EFBIG: "Check what wrote it",
+    errno.ENAMETOOLONG: "Use a shorter name",
+    errno.EIO: "Check the system log and the disk",
+    errno.ENOSPC: "Free up space, or choose another location",
+    errno.EDQUOT: "Free up space, or raise the quota",
+    errno.ESTALE: "Remount the network file system, then run again",
+    errno.EMFILE: "Raise the open file limit",
+    errno.ENFILE: "Raise the open file limit",
+    errno.EFBIG: "Check which program wrote the file",
     errno.ETIMEDOUT: "Check the mount",
 }
 # These say what is at a path: nothing, or nothing that can be read as a file. Any other error leaves that unknown.
@@ -111,20 +111,20 @@ class Kind:
     dense: bool = False
 
 
-DATA = Kind("data of a stream", None, dense=True)
+DATA = Kind("stream data file", None, dense=True)
 BACKUP_FILE = Kind("backup.json", 16 * _MIB)
 MANIFEST_FILE = Kind("manifest", 64 * _MIB)
-SET_FILE = Kind("file of a set", 64 * _MIB)
-SIDE_FILE = Kind("note beside a backup", _MIB)
+SET_FILE = Kind("backup set file", 64 * _MIB)
+SIDE_FILE = Kind("backup metadata file", _MIB)
 SMALL = Kind("small file", 64 * _KIB)
-STORE_FILE = Kind("file of a server's store", 16 * _MIB)
+STORE_FILE = Kind("server store file", 16 * _MIB)
 LOG_FILE = Kind("log", None)
 ANY = Kind("file", None)
 REPORT = Kind("report", 64 * _MIB)
-SECRET = Kind("file of a login", _MIB, follow=True)
+SECRET = Kind("credentials file", _MIB, follow=True)
 CERTIFICATE = Kind("certificate or key", 16 * _MIB, follow=True)
 CONTEXT = Kind("context", _MIB, follow=True)
-PICTURE = Kind("picture of a cluster", 256 * _MIB, follow=True)
+PICTURE = Kind("saved cluster state", 256 * _MIB, follow=True)
 
 
 def _require_regular(found: os.stat_result, path: str) -> None:
@@ -157,15 +157,15 @@ def open_descriptor(path: str | os.PathLike[str], kind: Kind) -> int:
         if descriptor >= 0:
             os.close(descriptor)
         if isinstance(exc, ValueError):  # a NUL in the name
-            raise FileError(errno.EINVAL, "its name is not the name of a file", name, "Correct the path") from None
+            raise FileError(errno.EINVAL, "the file name is invalid", name, "Correct the path") from None
         raise read_error(exc, name) from exc
     return descriptor
 
 
 def _require_fitting(size: int, path: str, kind: Kind) -> None:
     if kind.most is not None and size > kind.most:
-        text = f"it has {size} bytes, and a {kind.name} has at most {kind.most}"
-        raise FileError(errno.EFBIG, text, path, "Remove the file, or give another one")
+        text = f"its size of {size} bytes exceeds the limit of {kind.most} bytes for a {kind.name}"
+        raise FileError(errno.EFBIG, text, path, "Remove the file, or specify another one")
 
 
 def _require_dense(descriptor: int, size: int, path: str) -> None:
@@ -180,7 +180,7 @@ def _require_dense(descriptor: int, size: int, path: str) -> None:
             except OSError:
                 offset = size
             if offset - hole > _LARGEST_HOLE:
-                text = f"it has a hole of {offset - hole} bytes at byte {hole}, so it was never written whole"
+                text = f"it has a hole of {offset - hole} bytes at offset {hole}, so it was not written completely"
                 raise FileError(errno.EINVAL, text, path, "Use another backup")
             if offset >= size:
                 break
@@ -305,10 +305,10 @@ def _not_text(start: str, encoding: str, zeros: bool, path: str) -> FileError:
     """`start`: as much as could be decoded."""
     line = _LINE_END.sub("\n", start.partition("\0")[0]).count("\n") + 1
     if zeros or encoding != "UTF-8":
-        cause = "The file is binary or cut off, or has parts in two encodings, as >> of PowerShell makes them"
+        cause = "The file is binary, is truncated, or mixes two encodings, as PowerShell's >> operator can cause"
     else:
-        cause = "The file may be in a code page of Windows, which editors call ANSI"
-    return FileError(errno.EILSEQ, f"line {line} is not text in {encoding[:6]}. {cause}", path, "Save it as UTF-8")
+        cause = "The file may use a Windows (ANSI) code page"
+    return FileError(errno.EILSEQ, f"line {line} is not valid {encoding[:6]}. {cause}", path, "Save it as UTF-8")
 
 
 def plain_path(path: str, kind: Kind, tidy: t.Callable[[str], str] = str) -> str:
@@ -531,8 +531,8 @@ def replace_file(
     try:
         found = os.fstat(offset)
         if same is not None and same != (found.st_dev, found.st_ino):
-            text = "another directory replaced it meanwhile"
-            raise FileError(errno.ESTALE, text, parent, "See who else writes there, then run again")
+            text = "the directory was replaced during this run"
+            raise FileError(errno.ESTALE, text, parent, "Check for other processes that write there, then run again")
         _clear_stale(offset, name)
         temporary = temporary_name(name)
         try:
@@ -578,7 +578,7 @@ def open_lock(
         os.close(descriptor)
         raise FileError(
             errno.EINVAL,
-            "it is not a regular file, or it has several names",
+            "it is not a regular file, or it has multiple hard links",
             os.fspath(path),
             "Remove it, then run again",
         )

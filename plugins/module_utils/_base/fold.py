@@ -34,8 +34,8 @@ def _lines(group: t.Sequence[Detail]) -> list[str]:
     names = dict.fromkeys(filter(None, map(_name, others)))
     account = f"{first['account']}: " if first["account"] else ""
     kind = f"{first['code']} ({first['cause']})" if first["cause"] else first["code"]
-    about = f", about {listing(names, _NAMES)}" if names else ""
-    return [first["msg"], f"{account}{len(others):,} more warnings {kind}{about}. See warning_details."]
+    about = f" for {listing(names, _NAMES)}" if names else ""
+    return [first["msg"], f"{account}{len(others):,} more {kind} warnings{about}. See warning_details."]
 
 
 def _name(warning: Detail) -> str:

@@ -57,5 +57,8 @@ def require_private(path: str) -> None:
     found = status(home) if is_last_resort(path) else None
     if found and (not stat.S_ISDIR(found.st_mode) or found.st_uid != os.geteuid() or found.st_mode & 0o077):
         raise FileError(
-            errno.EACCES, "it is not a private directory of this user", home, "Remove it, or choose another directory"
+            errno.EACCES,
+            "it is not a private directory owned by this user",
+            home,
+            "Remove it, or choose another directory",
         )

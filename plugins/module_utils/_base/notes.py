@@ -217,4 +217,4 @@ class Critical:
         words, text = ", ".join(kinds(found)), f"{found[0]}{and_more(len(found) - 1)}"
         if others := sorted({note.stream for note in found} - {"", found[0].stream}):
             text += f" Also affected: {listing(others, 5)}."
-        return f"{text} This warning counts as an error. To accept it, add {words} to accept_warnings."
+        return f"{text} This warning is treated as an error. To accept it, add {words} to accept_warnings."

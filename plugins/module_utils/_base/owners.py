@@ -77,8 +77,8 @@ def who_denies(path: str) -> str:
     # A link such as `latest` can lead into the directory that denies access.
     what = "it" if one == path and not os.path.islink(one) else os.path.realpath(one)
     return (
-        f"{what} belongs to {_name(found.st_uid)} and has mode {stat.S_IMODE(found.st_mode):04o}, and this process runs"
-        f" as {_name(os.geteuid())}"
+        f"{what} is owned by {_name(found.st_uid)} with mode {stat.S_IMODE(found.st_mode):04o}, and this process "
+        f"runs as {_name(os.geteuid())}"
     )
 
 

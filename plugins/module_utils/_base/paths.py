@@ -73,21 +73,21 @@ def wrong_in_name(name: object, *, ours: bool = False) -> str:
     `ours` also accepts the names of files that this collection writes. Use it for directories that are only read.
     """
     if not isinstance(name, str):
-        return "is not a text"
+        return "is not a string"
     if not name:
         return "is empty"
     if name in (".", ".."):
-        return "means another directory"
+        return "refers to the current or parent directory"
     if "/" in name or "\\" in name or os.sep in name:
-        return "has a separator of paths in it"
+        return "contains a path separator"
     if name.startswith("."):
-        return "begins with a dot, as hidden files do"
+        return "starts with a dot"
     if shown(name) != name:
-        return "has invisible characters in it"
+        return "contains non-printable characters"
     if len(os.fsencode(name)) > _LONGEST:
         return f"is longer than {_LONGEST} bytes"
     if not ours and _OURS.fullmatch(name):
-        return "is reserved for a file or link that this collection writes there"
+        return "is reserved for this collection's own files and links"
     return ""
 
 
@@ -108,7 +108,7 @@ def account_directory_name(account: str) -> str:
     NameRefusedError for an empty name.
     """
     if not account:
-        raise NameRefusedError("The name of the account is empty.")
+        raise NameRefusedError("The account name is empty.")
     name = account
     if wrong_in_name(account) or _ENCODED.search(account):
         name = _percent(account)

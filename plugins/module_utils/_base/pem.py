@@ -44,10 +44,10 @@ def pem_text(path: str, needed: t.Literal["CERTIFICATE", "PRIVATE KEY"] = "CERTI
     if any(block.partition("\n")[0].endswith(f"{needed}-----") for block in found):
         return "".join(found)
     if _BINARY.match(read_bytes(path, CERTIFICATE)):
-        remedy = f"Convert it with `{_TO_PEM[needed]}`, or a .pfx or .p12 with `openssl pkcs12`"
-        raise FileError(errno.EILSEQ, "it is binary, and not PEM", path, remedy)
-    reason = f"it has no {needed.lower()} between a line -----BEGIN {needed}----- and its END line"
-    raise FileError(errno.EILSEQ, reason, path, "Give the right file, or copy all of its lines")
+        remedy = f"Convert it with `{_TO_PEM[needed]}`, or with `openssl pkcs12` if it is a .pfx or .p12 file"
+        raise FileError(errno.EILSEQ, "it is in a binary format, not PEM", path, remedy)
+    reason = f"it contains no complete -----BEGIN {needed}----- block"
+    raise FileError(errno.EILSEQ, reason, path, "Check that it is the correct file and was copied completely")
 
 
 def pem_path(path: str, needed: t.Literal["CERTIFICATE", "PRIVATE KEY"] = "CERTIFICATE") -> str:

@@ -72,10 +72,10 @@ def output(process: subprocess.Popen[bytes], pipe: t.Any, overdue: t.Callable[[]
             elif ended:
                 return
             if overdue():
-                raise TimeoutError(errno.ETIMEDOUT, "a program did not respond in time")
+                raise TimeoutError(errno.ETIMEDOUT, "an external command timed out")
     while process.poll() is None:
         if overdue():
-            raise TimeoutError(errno.ETIMEDOUT, "a program did not respond in time")
+            raise TimeoutError(errno.ETIMEDOUT, "an external command timed out")
         with contextlib.suppress(subprocess.TimeoutExpired):
             process.wait(_POLL)
 

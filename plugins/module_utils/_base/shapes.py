@@ -56,13 +56,13 @@ def check(value: Any, shape: Shape, at: str = "") -> Any:
 def text(value: Any, at: str) -> None:
     """Any text."""
     if not isinstance(value, str):
-        raise ShapeError(at, value, "a text")
+        raise ShapeError(at, value, "a string")
 
 
 def name(value: Any, at: str) -> None:
     """A text with at least one character."""
     if not isinstance(value, str) or not value:
-        raise ShapeError(at, value, "a name")
+        raise ShapeError(at, value, "a non-empty string")
 
 
 def moment(value: Any, at: str) -> None:
@@ -72,7 +72,7 @@ def moment(value: Any, at: str) -> None:
             return
     except (TypeError, ValueError):
         pass  # Not a text, or an impossible date.
-    raise ShapeError(at, value, "a time (RFC 3339)")
+    raise ShapeError(at, value, "an RFC 3339 timestamp")
 
 
 def moment_or_nothing(value: Any, at: str) -> None:
@@ -90,13 +90,13 @@ def flag(value: Any, at: str) -> None:
 def whole(value: Any, at: str) -> None:
     """A whole number of 64 bits, with a sign."""
     if not isinstance(value, int) or isinstance(value, bool) or not -(1 << 63) <= value < 1 << 64:
-        raise ShapeError(at, value, "a whole number")
+        raise ShapeError(at, value, "an integer")
 
 
 def count(value: Any, at: str) -> None:
     """A whole number of 64 bits that is not negative."""
     if not isinstance(value, int) or isinstance(value, bool) or not 0 <= value < 1 << 64:
-        raise ShapeError(at, value, "a number from 0 up")
+        raise ShapeError(at, value, "a non-negative integer")
 
 
 def seconds(value: Any, at: str) -> None:
@@ -225,13 +225,13 @@ def parse_json(data: bytes | str, most: int = MOST_COST) -> Any:
     Each name may appear once. Numbers have at most 20 digits and are finite. Text is valid Unicode.
     """
     if len(data) > most:
-        raise ValueError(f"it has {len(data)} bytes, and the limit is {most}")
+        raise ValueError(f"its size of {len(data)} bytes exceeds the limit of {most} bytes")
     raw = data.encode() if isinstance(data, str) else data
     # Most documents are too short to cost too much, and have too few brackets to be too deep.
     harmless = len(raw) * _HOLDER < most and raw.count(b"{") + raw.count(b"[") < MOST_DEPTH
     estimate = 0 if harmless else cost(raw)
     if estimate > most:
-        raise ValueError(f"it would take about {estimate} bytes of memory, and the limit is {most}")
+        raise ValueError(f"parsing it would take about {estimate} bytes of memory, but the limit is {most} bytes")
     try:
         text = raw.decode().removeprefix("\ufeff")
         value = (_COUNTING if b"0" * MOST_DIGITS in raw.translate(_DIGITS) else _DECODER).decode(text)
@@ -240,7 +240,7 @@ def parse_json(data: bytes | str, most: int = MOST_COST) -> Any:
     except RecursionError:
         raise ValueError(f"it is nested more than {MOST_DEPTH} levels deep") from None
     except UnicodeError:
-        raise ValueError("it is not text in UTF-8") from None
+        raise ValueError("it is not valid UTF-8") from None
     except json.JSONDecodeError as exc:
         raise ValueError(f"it is {not_json(exc)}") from None
     return value
@@ -250,29 +250,29 @@ def not_json(exc: json.JSONDecodeError) -> str:
     """Say where a text is not JSON, and the likely cause. It quotes nothing, because the text may have secrets."""
     before, rest = exc.doc[: exc.pos].rstrip(), exc.doc[exc.pos :].strip()
     if not before and not rest:
-        return "not JSON: it is empty"
+        return "not valid JSON: it is empty"
     if re.match(r",\s*[}\]]", before[-1:] + rest) or re.match(r",\s*[}\]]", rest):
-        cause = "a comma stands before a closing bracket"
+        cause = "trailing commas are not allowed"
     elif rest.startswith("```"):
-        cause = "the backticks of Markdown do not belong to it"
+        cause = "Markdown code fences are not allowed"
     elif rest.startswith(("//", "/*", "#")):
-        cause = "JSON has no comments"
+        cause = "comments are not allowed"
     elif rest.startswith(("'", "\u201c", "\u201d", "\u201e", "\u2018")):
-        cause = "texts need straight double quotes"
+        cause = "strings require straight double quotes"
     elif "\\" in (before[-1:], rest[:1]):
-        cause = "a backslash must be written twice"
+        cause = "backslashes must be doubled"
     elif not rest or (rest[0] == '"' and '"' not in rest[1:]):
-        cause = "it ends too early"
+        cause = "unexpected end of input"
     elif not exc.doc[exc.pos].isprintable():
         cause = "a quote is missing, or there is an invisible character such as a no-break space"
     else:
-        cause = "a comma, a quote or a bracket is missing, or too much is there"
-    return f"not JSON in line {exc.lineno}, column {exc.colno}: {cause}"
+        cause = "a comma, quote or bracket is missing, or there is extra text"
+    return f"not valid JSON at line {exc.lineno}, column {exc.colno}: {cause}"
 
 
 def _whole(digits: str) -> int:
     if len(digits) > MOST_DIGITS:
-        raise ValueError(f"a number of {len(digits)} digits")
+        raise ValueError(f"a number with {len(digits)} digits is too long")
     return int(digits)
 
 
@@ -284,7 +284,7 @@ def _fraction(digits: str) -> float:
 
 
 def _constant(word: str) -> NoReturn:
-    raise ValueError(f"{word} is not a number in JSON")
+    raise ValueError(f"{word} is not a valid JSON number")
 
 
 def _object(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
@@ -293,7 +293,7 @@ def _object(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
     if len(found) != len(pairs):
         names = [name for name, _value in pairs]
         twice = next(name for index, name in enumerate(names) if name in names[:index]) if len(names) < 1000 else ""
-        raise ValueError(f"the name {twice[:80]!r} appears twice")
+        raise ValueError(f"the key {twice[:80]!r} appears twice")
     return found
 
 
@@ -327,6 +327,6 @@ def too_new(document: Any, location: str, key: str = "version", newest: int = VE
     if found is None or int(found[1]) <= newest:
         return ""
     return (
-        f"{location} has version {found[1]} of its format, and this version of the collection reads only {newest}."
-        " It was not changed. Upgrade the collection."
+        f"{location} uses format version {found[1]}, but this collection release supports only versions up to "
+        f"{newest}. It was not changed. Upgrade the collection."
     )

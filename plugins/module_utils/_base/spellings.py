@@ -63,4 +63,6 @@ def tls_first(value: object, label: str) -> TlsFirst:
     with contextlib.suppress(InputError):
         if text[-1:].isalpha():
             return AUTO if duration(text, label) else True
-    raise InputError(f"{label} must be true, false, auto or a duration such as 300ms, like handshake_first.")
+    raise InputError(
+        f"{label} must be true, false, auto or a duration such as 300ms, like the server's handshake_first setting."
+    )

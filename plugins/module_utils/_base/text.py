@@ -39,6 +39,11 @@ def count(number: int, noun: str) -> str:
     return f"{number:,} {noun}{'' if number == 1 else 's'}"
 
 
+def count_of(number: int, total: int, noun: str) -> str:
+    """Return a part of a total, for example `2 of 5 streams`. The total is omitted if it is the same number."""
+    return count(number, noun) if number == total else f"{number:,} of {count(total, noun)}"
+
+
 def contents(messages: int, consumers: int) -> str:
     """What a stream holds, for example `50 messages, 1 consumer`. No consumers are not worth a word."""
     return count(messages, "message") + (f", {count(consumers, 'consumer')}" if consumers else "")
@@ -46,7 +51,7 @@ def contents(messages: int, consumers: int) -> str:
 
 def answer(number: int) -> str:
     """The verb after a count of servers."""
-    return "answers" if number == 1 else "answer"
+    return "responds" if number == 1 else "respond"
 
 
 def needed(number: int) -> str:

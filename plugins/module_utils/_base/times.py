@@ -37,7 +37,7 @@ def _parse(text: str, *, strict: bool) -> tuple[datetime.datetime, str]:
     match = _FORM.fullmatch(text)
     whole, fraction, zone = match.groups("") if match else ("", "", "")
     if not whole or (strict and (len(whole) < 19 or whole[10] != "T" or len(fraction) > 9)):
-        raise ValueError(f"not a time: {text!r}")
+        raise ValueError(f"invalid timestamp: {text!r}")
     # Before Python 3.11, fromisoformat reads neither Z nor most fractions.
     return datetime.datetime.fromisoformat(whole + ("+00:00" if zone == "Z" else zone)), fraction
 

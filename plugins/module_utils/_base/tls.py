@@ -36,15 +36,15 @@ def why_unverified(error: ssl.SSLCertVerificationError, ca_cert: str | None) -> 
     """The cause and the remedy for a server whose certificate failed verification."""
     code, reason = error.verify_code, error.verify_message
     if code == _EXPIRED:
-        return "its certificate has expired", "Have it renewed, and set the clock of this host if it is wrong"
+        return "its certificate has expired", "Renew the certificate, or correct this host's clock if it is wrong"
     if code == _NOT_YET:
-        return "its certificate is not valid yet", "Set the clock of this host, or of who issued it"
+        return "its certificate is not valid yet", "Check the clocks of this host and the certificate issuer"
     if code in _OTHER_NAME:
-        return f"its certificate is for another name ({reason})", "Use a name that the certificate has"
+        return f"its certificate does not match the host name ({reason})", "Use a host name listed in the certificate"
     if code not in _NO_ISSUER:
-        return f"its certificate chain failed verification ({reason})", "Have the faulty certificate issued again"
+        return f"its certificate chain failed verification ({reason})", "Reissue the invalid certificate"
     if ca_cert:
-        cause = f"its certificate is not signed by the authority in {ca_cert} ({reason})"
-        return cause, "Give the certificate of its authority as ca_cert"
-    cause = f"this host does not know the authority of its certificate ({reason})"
-    return cause, "Give the certificate of that authority as ca_cert"
+        cause = f"its certificate is not signed by the CA in {ca_cert} ({reason})"
+        return cause, "Set ca_cert to the certificate of the issuing CA"
+    cause = f"its certificate is signed by an unknown CA ({reason})"
+    return cause, "Set ca_cert to the certificate of the issuing CA"

@@ -52,7 +52,7 @@ def mail_addresses(given: t.Iterable[str], option: str) -> list[str]:
         if all("@" in word and not set(word) & set('"(') for word in words):
             found += words
         elif len(re.sub(r".*?<", "", bare, count=1).split("@")) > 2:
-            raise InputError(f"{option}: {part!r} has several addresses. Put a comma between them.")
+            raise InputError(f"{option}: {part!r} contains several addresses. Separate them with commas.")
         else:
             found.append(part)
     return found
@@ -86,13 +86,13 @@ def moment(value: object, option: str) -> int:
     if match is None:
         cause = ": it has no time of day" if re.fullmatch(rf"{_DAY}|\d{{8}}", text) else ""
         if re.match(r"\d\d?[./-]\d\d?[./-]\d", text):
-            cause = ": day and month could be in either order"
-        raise InputError(f"{lead}{cause}. Give it with its time zone, as in {_A_TIME}.")
+            cause = ": the order of day and month is ambiguous"
+        raise InputError(f"{lead}{cause}. Specify the date, time and time zone, as in {_A_TIME}.")
     parts = match.groupdict("")
     zone = re.fullmatch(_OFFSET, parts["zone"], re.ASCII)
     if zone is None:
         cause = f"{parts['zone'].upper()} is neither UTC nor an offset" if parts["zone"] else "it has no time zone"
-        raise InputError(f"{lead}: {cause}. Give it with its time zone, as in {_A_TIME}.")
+        raise InputError(f"{lead}: {cause}. Specify the time zone, as in {_A_TIME}.")
     month = _MONTHS.index(parts["month"]) + 1 if parts["month"] in _MONTHS else parts["month"]
     day = f"{parts['year']}-{month:0>2}-{parts['day']:0>2}"
     clock = f"{parts['hour']:0>2}:{parts['minute']}:{parts['second']:0>2}"
@@ -100,7 +100,7 @@ def moment(value: object, option: str) -> int:
     try:
         whole = parse_datetime(f"{day}T{clock}{offset}").astimezone(datetime.timezone.utc)
     except (ValueError, OverflowError):
-        raise InputError(f"{lead}: there is no such day, hour or offset. Write one such as {_A_TIME}.") from None
+        raise InputError(f"{lead}: the date, time or offset is out of range. Use a value such as {_A_TIME}.") from None
     return int(whole.timestamp()) * SECOND + int(parts.get("fraction", "")[:9].ljust(9, "0"))
 
 
@@ -139,7 +139,7 @@ _WORDS = {
 }
 _NUMBER = r"[0-9]{1,30}(?:\.[0-9]{1,30})?"
 _PART = re.compile(rf"({_NUMBER}) ?([^\W\d_]+) ?")
-_A_DURATION = "Write one such as 30s, 10min, 1h30min, 7d or 6mo."
+_A_DURATION = "Use a value such as 30s, 10min, 1h30min, 7d or 6mo."
 
 
 def _parts(value: object, option: str) -> list[tuple[Decimal, str]]:
@@ -147,10 +147,10 @@ def _parts(value: object, option: str) -> list[tuple[Decimal, str]]:
     text = _text(value)
     parts = _PART.findall(text) if re.fullmatch(f"(?:{_PART.pattern})+", text) else []
     if any(unit == "M" for _number, unit in parts):
-        raise InputError(f"{option}: the M in {text!r} may mean minutes or months. Write min or mo.")
+        raise InputError(f"{option}: the M in {text!r} is ambiguous. Use min for minutes or mo for months.")
     found = [(Decimal(number), _WORDS.get(unit.lower(), unit.lower())) for number, unit in parts]
     if not found or any(unit not in UNITS for _number, unit in found):
-        raise InputError(f"{option}: {str(value)!r} is not a duration. {_A_DURATION}")
+        raise InputError(f"{option}: {str(value)!r} is not a valid duration. {_A_DURATION}")
     return found
 
 
@@ -175,13 +175,15 @@ def period(value: object, option: str) -> Period:
     parts, text = _parts(value, option), _text(value)
     units = [unit for _number, unit in parts]
     if "m" in units and (set(units[: units.index("m")]) - {"y"} or set(units) - {"y", "m", "w", "d", "h"}):
-        raise InputError(f"{option}: the m in {text!r} may mean minutes or months. Write min or mo.")
+        raise InputError(f"{option}: the m in {text!r} is ambiguous. Use min for minutes or mo for months.")
     lengths = {"y": 12, "mo": 1, "m": 1}
     months = sum(number * lengths[unit] for number, unit in parts if unit in lengths)
     if months % 1:
-        raise InputError(f"{option}: {text!r} has a part of a month, and months differ in length. Write it in days.")
+        raise InputError(
+            f"{option}: {text!r} includes a fraction of a month, but months differ in length. Specify it in days."
+        )
     rest = sum(number * UNITS[unit] for number, unit in parts if unit not in lengths)
-    warning = f"{option}: the m in {text!r} means months here. Write mo for months, or min for minutes."
+    warning = f"{option}: the m in {text!r} is interpreted as months. Use mo for months or min for minutes."
     return Period(int(months), int(rest), warning if "m" in units else "")
 
 
@@ -201,8 +203,7 @@ def whole_number(value: object, option: str) -> int | None:
     # YAML reads 500.000 as the number 500.0.
     if (isinstance(value, float) and 1 <= value < 1000) or re.fullmatch(r"[1-9][0-9]{0,2}\.[0-9]{3}", text):
         raise InputError(
-            f"{option}: {text} has a point, which begins a fraction and does not group thousands. Write the number"
-            " without a point, as in 500000."
+            f"{option}: the dot in {text} is a decimal point, not a thousands separator. Use an integer such as 500000."
         )
     if _GROUPED.fullmatch(text):
         return int(re.sub(r"\D", "", text))
@@ -217,13 +218,13 @@ def size(value: object, option: str) -> int:
         return number
     if match is None:
         raise InputError(
-            f"{option}: {str(value)!r} is not a size. Write one such as 512KiB, 10GiB, or a number of bytes."
+            f"{option}: {str(value)!r} is not a valid size. Use a number of bytes, or a value such as 512KiB or 10GiB."
         )
     if not match[2] and (number := whole_number(match[1], option)) is not None:
         return number
     if re.fullmatch(r"[1-9]\d{0,2},\d{3}", match[1]):
         raise InputError(
-            f"{option}: the comma in {match[0]!r} may begin a fraction or group thousands. Write it as in 1.5GiB or"
-            " 1500MiB."
+            f"{option}: the comma in {match[0]!r} could be a decimal or thousands separator. Use a value such as "
+            "1.5GiB or 1500MiB."
         )
     return int(Decimal(match[1].replace(",", ".")) * SIZES.get((match[2] or "").upper(), 1))

@@ -34,7 +34,7 @@ class Refusal:
 
 def for_snapshot(refusal: Refusal, what: str) -> Refusal:
     """Return a refusal for a stream that would fit, but not with its snapshot. `what`: the thing to raise."""
-    remedy = f"Raise {what} for the time of the restore, free up space, or leave out the oldest messages with since"
+    remedy = f"Raise {what} during the restore, free up space, or set since to skip the oldest messages"
     return dataclasses.replace(refusal, remedy=remedy, in_config=False, shortage=what)
 
 
@@ -157,7 +157,7 @@ class Allowance:
 
     @property
     def _account(self) -> str:
-        return f"the account's tier R{self.replicas}" if self._tiers else "the account"
+        return f"the account's R{self.replicas} tier" if self._tiers else "the account"
 
     def _counted(self, config: Json, size: int) -> int:
         """Return how much of a limit a reservation uses. All replicas count, except in a tier.
@@ -178,16 +178,17 @@ class Allowance:
         if self._tiers and not self.limits:
             known = ", ".join(sorted(self._tiers))
             return Refusal(
-                f"the account has limits for {known}, and none for {count(self.replicas, 'replica')}",
-                "Set replicas to a number that has limits",
+                f"the account has no tier for {count(self.replicas, 'replica')}, only {known}",
+                "Set replicas to match an available tier",
                 "insufficient_resources",
                 NO_TIER,
             )
         most = self._number("max_streams")
         if 0 < most <= len(self._others) + (0 if self._tiers else offline):
             return Refusal(
-                f"{self._account} has {len(self._others) + offline} of at most {most} streams",
-                "Raise the limit, or remove streams",
+                f"{self._account} already has {count(len(self._others) + offline, 'stream')}, and its max_streams "
+                f"limit is {most}",
+                "Raise the limit, or delete streams",
                 "maximum_streams_limit",
                 10027,
             )
@@ -196,15 +197,15 @@ class Allowance:
     def _of_config(self) -> Refusal | None:
         wanted = reserved_by(self._config)
         if self.limits.get("max_bytes_required") and not wanted:
-            text = f"{self._account} wants max_bytes for every stream, and this one has none"
+            text = f"{self._account} requires max_bytes on every stream, but this stream does not set it"
             return Refusal(text, "Set max_bytes", "invalid_config", 10113, in_config=True)
         most = self._number(f"{self.kind}_max_stream_bytes")
         if 0 < most < wanted:
-            text = f"its max_bytes is {wanted}, and {self._account} allows {most} bytes a stream"
+            text = f"its max_bytes is {wanted}, but {self._account} allows only {most} bytes per stream"
             return Refusal(text, "Lower max_bytes", "insufficient_resources", 10122, in_config=True)
         consumers, allowed = int(self._config.get("max_consumers") or -1), self._number("max_consumers")
         if 0 < allowed < consumers:
-            text = f"its max_consumers is {consumers}, and {self._account} allows {allowed}"
+            text = f"its max_consumers is {consumers}, but {self._account} allows only {count(allowed, 'consumer')}"
             return Refusal(text, "Lower max_consumers", "maximum_consumers_limit", 10026, in_config=True)
         return None
 
@@ -228,7 +229,7 @@ class Allowance:
         reserved = sum(self._counted(one.config, reserved_by(one.config)) for one in same_kind)
         if reserved + wanted <= limit:
             return None
-        refusal = self._full(f"{limit - reserved} of {limit} bytes of {self.kind} are not reserved", wanted)
+        refusal = self._full(f"{limit - reserved} of {limit} bytes unreserved", wanted)
         return for_snapshot(refusal, f"the limit by {reserved + wanted - limit} bytes") if need.format else refusal
 
     def _of_use(self, need: Need) -> Refusal | None:
@@ -236,7 +237,7 @@ class Allowance:
         left = self.left()
         if need.format != "V2" or left is None or need.bytes <= left:
             return None
-        return self._full(f"{max(left, 0)} bytes of {self.kind} are left", need.bytes)
+        return self._full(f"{max(left, 0)} bytes free", need.bytes)
 
     def left(self) -> int | None:
         """Return the unused bytes of the account after the stream of that name is deleted, with all replicas."""
@@ -256,9 +257,9 @@ class Allowance:
     def overflow(self, need: Need) -> Refusal | None:
         """Return why the stream with all its replicas would take the account over its quota, or `None`."""
         left, wanted = self.left(), need.bytes * self.replicas
-        return None if left is None or wanted <= left else self._full(f"{max(left, 0)} bytes are left", wanted)
+        return None if left is None or wanted <= left else self._full(f"{max(left, 0)} bytes free", wanted)
 
     def _full(self, room: str, wanted: int) -> Refusal:
-        reason = f"it needs {wanted} bytes of {self.kind}, and in {self._account} {room}"
-        remedy = "Free room, raise the limit, or lower max_bytes"
+        reason = f"it needs {wanted} bytes of {self.kind}, but {self._account} has {room}"
+        remedy = "Free up space, raise the limit, or lower max_bytes"
         return Refusal(reason, remedy, "insufficient_resources", self._code, in_config=True)

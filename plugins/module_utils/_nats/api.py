@@ -210,8 +210,8 @@ class JetStream:
             message = await self.connection.request(f"{self.prefix}.{subject}", payload, timeout=timeout, again=again)
         except NoRespondersError as exc:
             raise JetStreamUnavailableError(
-                f"{what or subject}: JetStream does not answer at {self.prefix}. Check that it is enabled on the"
-                " server and for this account, and the domain option."
+                f"{what or subject}: JetStream does not respond on {self.prefix}. Check that it is enabled for the "
+                "server and the account, and that the domain option is correct."
             ) from exc
         except RequestTimeoutError as exc:
             raise RequestTimeoutError(f"{what or subject}: {exc.message}") from exc
@@ -236,8 +236,8 @@ class JetStream:
                 raise self._system_account() from None
             if exc.error == "jetstream_not_enabled":
                 raise JetStreamUnavailableError(
-                    f"JetStream is not enabled for this account ({exc.description}). Enable it in the server's account"
-                    " configuration or use the credentials of an account that has it.",
+                    f"JetStream is not enabled for this account ({exc.description}). Enable it in the account "
+                    "configuration, or use credentials for a JetStream-enabled account.",
                     err_code=exc.err_code,
                 ) from exc
             raise
@@ -248,8 +248,8 @@ class JetStream:
     @staticmethod
     def _system_account() -> SystemAccountError:
         return SystemAccountError(
-            "These are credentials of the system account, which holds no streams. Use those of the account that"
-            " owns the stream."
+            "These credentials belong to the system account, which has no streams. Use credentials for the account "
+            "that owns the stream."
         )
 
     async def user_info(self) -> Json:
@@ -330,13 +330,13 @@ class JetStream:
 
     async def streams(self) -> Listing[StreamInfo]:
         """All streams of the account, all pages."""
-        items, missing, offline = await self._pages("STREAM.LIST", "streams", "list of streams")
+        items, missing, offline = await self._pages("STREAM.LIST", "streams", "list streams")
         return Listing(tuple(StreamInfo.parse(item) for item in items), tuple(missing), offline)
 
     async def consumers(self, stream: str) -> Listing[ConsumerInfo]:
         """All consumers of a stream, all pages."""
         items, missing, offline = await self._pages(
-            f"CONSUMER.LIST.{stream}", "consumers", f"list of consumers of {stream}"
+            f"CONSUMER.LIST.{stream}", "consumers", f"list consumers of {stream}"
         )
         return Listing(tuple(ConsumerInfo.parse(item) for item in items), tuple(missing), offline)
 
@@ -390,7 +390,7 @@ class JetStream:
 
         `new`: it was just created. In a cluster, nobody answers until its leader listens, so the request is repeated.
         """
-        subject, what = f"CONSUMER.RESET.{stream}.{name}", f"reset of consumer {stream} > {name}"
+        subject, what = f"CONSUMER.RESET.{stream}.{name}", f"reset consumer {stream} > {name}"
         for timeout in _RESET_AGAIN if new and self.clustered else ():
             with contextlib.suppress(RequestTimeoutError):
                 return ConsumerInfo.parse(await self.call(subject, {"seq": sequence}, timeout=timeout, what=what))
@@ -448,7 +448,7 @@ class JetStream:
         answer = await self.call(subject, request, timeout=timeout, what=what)
         name = answer["config"]["name"]
         if name != stream:
-            raise ProtocolError(what, f"{self.prefix}.{subject}", f"it is about the stream {name!r:.80}")
+            raise ProtocolError(what, f"{self.prefix}.{subject}", f"it refers to stream {name!r:.80}")
         return answer
 
     async def restore(self, stream: str, request: Json, *, timeout: float) -> str:
@@ -457,11 +457,11 @@ class JetStream:
         answer = await self.call(subject, request, timeout=timeout, what=what)
         target = answer.get("deliver_subject")
         if not target:
-            text = "the cluster made an empty stream instead of taking data"
+            text = "the cluster created an empty stream instead of accepting the snapshot"
             raise MisdirectedError(f"{what}: {text}", err_code=10130, code=500, description=text)
         own, _dot, token = target.rpartition(".")
         if own != f"$JS.SNAPSHOT.RESTORE.{stream}" or re.fullmatch(r"[A-Za-z0-9_-]+", token) is None:
             # Everyone who listens on this subject would receive the whole stream.
-            detail = f"deliver_subject is {target!r:.120}, not one of $JS.SNAPSHOT.RESTORE.{stream}"
+            detail = f"deliver_subject is {target!r:.120}, not a subject under $JS.SNAPSHOT.RESTORE.{stream}"
             raise ProtocolError(what, f"{self.prefix}.{subject}", detail)
         return str(target)

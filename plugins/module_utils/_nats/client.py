@@ -50,8 +50,8 @@ def _require_hooks(hooks: t.Mapping[str, list[str]]) -> None:
         method = getattr(nats_client.Client, name, None)
         if method is None or list(inspect.signature(method).parameters)[: len(wanted)] != wanted:
             raise NatsError(
-                f"nats-py {VERSION} does not work with this version of the collection. Upgrade the collection, or"
-                f" install a tested release: pip install 'nats-py<2.{UNTESTED_FROM}'.",
+                f"nats-py {VERSION} is incompatible with this collection release. Upgrade the collection, or install "
+                f"a tested version: pip install 'nats-py<2.{UNTESTED_FROM}'.",
                 error=MissingLibraryError.error,
             )
 

@@ -33,12 +33,15 @@ from .options import Options, without_secrets
 # Seconds between two tries at an address that is away.
 _PAUSE = 0.2
 _TLS_FILES = ("ca_cert", "client_cert", "client_key")
-_OTHER_KEY = "client_key is not the key of the first certificate in client_cert. Give the two that belong together"
+_OTHER_KEY = "client_key does not match the first certificate in client_cert. Use a matching certificate and key"
 # By OpenSSL's reasons.
 _UNUSABLE = {
     **dict.fromkeys(("KEY_VALUES_MISMATCH", "KEY_TYPE_MISMATCH", "NO_CERTIFICATE_ASSIGNED"), _OTHER_KEY),
-    **dict.fromkeys(("EE_KEY_TOO_SMALL", "CA_KEY_TOO_SMALL"), "a key is too short for this host. Have a new one made"),
-    "CA_MD_TOO_WEAK": "a certificate has a signature that is too weak for this host. Have a new one made",
+    **dict.fromkeys(
+        ("EE_KEY_TOO_SMALL", "CA_KEY_TOO_SMALL"),
+        "a key is too short for this host's security policy. Generate a longer key",
+    ),
+    "CA_MD_TOO_WEAK": "a certificate signature is too weak for this host's security policy. Reissue the certificate",
 }
 
 
@@ -49,8 +52,8 @@ def _tls_context(options: Options) -> ssl.SSLContext | None:
 
     def locked() -> str:
         raise TlsError(
-            f"The client_key file {options.client_key} is protected with a passphrase. Remove it from a copy of the"
-            " key: openssl pkey -in KEY -out COPY."
+            f"The client_key file {options.client_key} is protected with a passphrase. Create an unencrypted copy: "
+            "openssl pkey -in KEY -out COPY."
         )
 
     try:
@@ -59,8 +62,8 @@ def _tls_context(options: Options) -> ssl.SSLContext | None:
             context.load_cert_chain(pem_path(options.client_cert), pem_path(options.client_key, "PRIVATE KEY"), locked)
     except ssl.SSLError as exc:
         files = ", ".join(file for file in (options.ca_cert, options.client_cert, options.client_key) if file)
-        cause = _UNUSABLE.get(exc.reason, "a certificate or key in them is damaged. Copy it again")
-        raise TlsError(f"The TLS files {files} cannot be loaded: {cause}.") from None
+        cause = _UNUSABLE.get(exc.reason, "a certificate or key is damaged. Copy it again from its source")
+        raise TlsError(f"Cannot load the TLS configuration from {files}: {cause}.") from None
     except OSError as exc:
         option = next((name for name in _TLS_FILES if getattr(options, name) == exc.filename), "TLS")
         raise TlsError(f"The {option} file {exc.filename} {unreadable(exc)}") from None
@@ -72,8 +75,8 @@ def _tls_context(options: Options) -> ssl.SSLContext | None:
 
 _NO_TLS = Trouble(
     TlsError,
-    "it does not use TLS, although tls://, tls_first or certificates were given",
-    "Have it set up there, or write the address as nats:// and leave those options out",
+    "the server does not offer TLS, but tls://, tls_first or a certificate option requires it",
+    "Enable TLS on the server, or use a nats:// URL without those options",
 )
 
 
@@ -150,7 +153,7 @@ async def _attempt(options: Options, server: str, tls: ssl.SSLContext | None, lo
             options.connect_timeout,
         )
     except asyncio.TimeoutError as exc:
-        text = f"no answer within {options.connect_timeout:g} s"
+        text = f"no response within {options.connect_timeout:g} s"
         raise TroubleError(await _trouble(client, attempt, failures[-1] if failures else exc, text)) from exc
     except (TroubleError, asyncio.CancelledError):
         await _dispose(client)
@@ -212,13 +215,15 @@ async def _again(connection: Connection) -> None:
     servers = tuple(dict.fromkeys((*options.servers, *known)))
     # Without a domain in the options, requests go to that of the connected server. Work must not move to another.
     domain = None if options.domain or options.api_prefix else str(info.get("domain") or "")
-    with meter.waiting(f"Connecting again to {', '.join(options.safe_servers())}"):
+    with meter.waiting(f"Reconnecting to {', '.join(options.safe_servers())}"):
         client = await _reach(options, servers, options.connect_timeout, domain)
     try:
         await connection.go_on_with(client)
     except (nats_errors.Error, OSError) as exc:
         await _dispose(client)
-        raise ConnectError(f"The new connection ended at once: {_said(exc)}. See the server's log.") from exc
+        raise ConnectError(
+            f"The connection closed immediately after reconnecting: {_said(exc)}. Check the server log."
+        ) from exc
 
 
 async def _reach(options: Options, servers: t.Sequence[str], patience: float, domain: str | None = None) -> t.Any:
@@ -239,13 +244,13 @@ async def _reach(options: Options, servers: t.Sequence[str], patience: float, do
                 except TroubleError as exc:
                     said[server] = trouble = exc.trouble
                     if trouble.kind is AuthenticationError:
-                        text = f"Cannot log in to {without_secrets(server)}: {trouble.cause}. {trouble.remedy}."
+                        text = f"Cannot authenticate to {without_secrets(server)}: {trouble.cause}. {trouble.remedy}."
                         raise AuthenticationError(text) from exc
             servers = [server for server in servers if said[server].away and not last]
             await asyncio.sleep(_PAUSE if servers else 0)
     except ImportError as exc:
         raise MissingLibraryError(
-            f"The options need a Python library that is not installed: {exc}.", _library(exc)
+            f"The connection options require a Python library that is not installed: {exc}.", _library(exc)
         ) from exc
     raise connect_error([(without_secrets(server), trouble) for server, trouble in said.items()])
 
@@ -255,7 +260,11 @@ async def _of_domain(client: t.Any, domain: str | None) -> t.Any:
         return client
     await _dispose(client)
     raise TroubleError(
-        Trouble(ConnectError, "it is in another JetStream domain than the lost server", "Give addresses of one domain")
+        Trouble(
+            ConnectError,
+            "the server is not in the JetStream domain of the lost connection",
+            "List only servers from one domain",
+        )
     )
 
 

@@ -24,38 +24,38 @@ from .errors import AuthenticationError, ConnectError, ConnectionLimitError, Nat
 from .model import Json
 from .options import Options, without_secrets
 
-_SECOND_CONNECTION = "With lock: kv and between sites, one run needs two (see docs/limits.md)"
+_SECOND_CONNECTION = "A run needs two connections when it uses lock: kv or works across sites (see docs/limits.md)"
 # Texts that a server sends before it closes the connection, in lower case, with class, cause and remedy.
 _SAYINGS: tuple[tuple[str, type[NatsError], str, str], ...] = (
-    ("leaf node port", ConnectError, "this is its port for leaf nodes", "Give its port for clients"),
+    ("leaf node port", ConnectError, "this is the leafnode port", "Use the client port"),
     (
         "maximum account active connections",
         ConnectionLimitError,
-        "the account has as many connections as it may have",
-        f"Close some, or raise the limit conn or max_connections of the account. {_SECOND_CONNECTION}",
+        "the account has reached its connection limit",
+        f"Close other connections, or raise the account's conn or max_connections limit. {_SECOND_CONNECTION}",
     ),
     (
         "maximum connections exceeded",
         ConnectionLimitError,
-        "the server has as many connections as it may have",
-        f"Close some, or raise max_connections. {_SECOND_CONNECTION}",
+        "the server has reached its connection limit",
+        f"Close other connections, or raise max_connections. {_SECOND_CONNECTION}",
     ),
-    ("account authentication expired", AuthenticationError, "the account's JWT expired", "Have it renewed"),
-    ("authentication expired", AuthenticationError, "the user JWT expired", "Have it renewed"),
-    ("authentication revoked", AuthenticationError, "the user was revoked", "Use credentials that hold"),
+    ("account authentication expired", AuthenticationError, "the account JWT expired", "Renew the JWT"),
+    ("authentication expired", AuthenticationError, "the user JWT expired", "Renew the JWT"),
+    ("authentication revoked", AuthenticationError, "the user was revoked", "Use valid credentials"),
     (
         "tls required",
         TlsError,
-        "it wants TLS, and said so too late",
-        "Write the address as tls://, and give ca_cert where its authority is not a public one",
+        "the server requires TLS but did not advertise it",
+        "Use a tls:// URL, and set ca_cert if the server uses a private CA",
     ),
 )
 _REFUSED = ("authorization", "authentication")
 _SYSTEM = {
-    errno.ECONNREFUSED: "See that nats-server runs there and listens on that port",
-    errno.ENETUNREACH: "This host has no route there: see its network, or the address",
-    errno.EHOSTUNREACH: "See that the host is up, the address, and firewalls between",
-    errno.ECONNRESET: "See the server's log: it, or something between, closed the connection",
+    errno.ECONNREFUSED: "Check that nats-server is running and listening on that port",
+    errno.ENETUNREACH: "Check the URL and this host's network routes",
+    errno.EHOSTUNREACH: "Check that the URL is correct, the host is up, and no firewall blocks the port",
+    errno.ECONNRESET: "The server or a device in between closed the connection. Check the server log",
 }
 NATS = "nats"
 TLS_FIRST = "nats over TLS from the first byte"
@@ -82,7 +82,7 @@ class Trouble:
     away: bool = False
 
 
-GREETS_FIRST = Trouble(TlsError, "it does not begin with TLS", "Leave tls_first out, or set it to auto")
+GREETS_FIRST = Trouble(TlsError, "the server does not use a TLS-first handshake", "Remove tls_first, or set it to auto")
 
 
 @dataclasses.dataclass(frozen=True)
@@ -117,7 +117,7 @@ async def explain(attempt: Attempt, cause: BaseException | None, text: str) -> T
     cause = unwrapped(cause) if cause is not None else None
     options, lowered = attempt.options, text.lower()
     if isinstance(cause, (socket.gaierror, UnicodeError)) or "name or service not known" in lowered:
-        return Trouble(ConnectError, "this host cannot resolve the name", "Check the name, and the host's DNS")
+        return Trouble(ConnectError, "cannot resolve the host name", "Check the name and this host's DNS configuration")
     if isinstance(cause, ssl.SSLCertVerificationError):
         return Trouble(TlsError, *why_unverified(cause, options.ca_cert))
     for words, kind, what, remedy in _SAYINGS:
@@ -130,14 +130,18 @@ async def explain(attempt: Attempt, cause: BaseException | None, text: str) -> T
     if number in _SYSTEM and number != errno.ECONNRESET:
         return Trouble(ConnectError, os.strerror(number).lower(), _SYSTEM[number], number == errno.ECONNREFUSED)
     if attempt.info.get("tls_verify") and not options.client_cert:
-        return Trouble(TlsError, "it wants a client certificate", "Give client_cert and client_key")
+        return Trouble(TlsError, "the server requires a client certificate", "Set client_cert and client_key")
     if attempt.info.get("tls_verify") or _alert(cause):
-        what = f"it refused the client certificate {options.client_cert or ''}".rstrip()
-        return Trouble(TlsError, f"{what} ({_alert(cause) or text})", "See its log, and whether it knows its authority")
+        what = f"the server rejected the client certificate {options.client_cert or ''}".rstrip()
+        return Trouble(
+            TlsError,
+            f"{what} ({_alert(cause) or text})",
+            "Check the server log, and that the server trusts the issuing CA",
+        )
     found = await kind_of(attempt.server, options.connect_timeout)
     if found == CLOSES:
-        remedy = "If it is a load balancer or a port-forward, see that a nats-server is ready behind it"
-        return Trouble(ConnectError, "it takes connections and closes them at once", remedy, away=True)
+        remedy = "If this is a load balancer or port-forward, check that a nats-server is ready behind it"
+        return Trouble(ConnectError, "the connection was accepted and immediately closed", remedy, away=True)
     # The address can have gone or come back between the attempt and the look at it.
     changed = found == NOBODY or (found in (NATS, TLS_FIRST) and not attempt.info)
     away = changed and not isinstance(cause, asyncio.TimeoutError)
@@ -149,13 +153,15 @@ def _else(cause: BaseException | None, text: str, found: str) -> Trouble:
         return Trouble(
             TlsError,
             f"the TLS handshake failed: {cause.reason or cause}",
-            "See its log, and check ca_cert, client_cert and validate_certs",
+            "Check the server log and the ca_cert, client_cert and validate_certs options",
         )
     remedy = "Check the servers option and that nats-server is running"
     if found == NOBODY:
-        remedy = "See that the host is up, the address, and firewalls between"
+        remedy = "Check that the URL is correct, the host is up, and no firewall blocks the port"
     if found == SILENT:
-        remedy = "Something takes connections there and says nothing: a server that is frozen, or another program"
+        remedy = (
+            "The port accepts connections but sends nothing. Check for a frozen server or another service on that port"
+        )
     number = _errno(cause)
     text = os.strerror(number).lower() if number else text.replace("nats: ", "")
     return Trouble(ConnectError, text, _SYSTEM.get(number, remedy))
@@ -181,32 +187,43 @@ def _refused(attempt: Attempt) -> Trouble:
     """Explain why a server may have refused the login. The server itself gives no reason."""
     options = attempt.options
     given = "nonce" in attempt.info  # A server with nkeys or JWTs sends a nonce to sign.
-    what = "it refused the credentials"
+    what = "the server rejected the credentials"
     claims = logins.parse(attempt.jwt) if attempt.jwt else None
     whose = f" ({options.credentials})" if options.credentials else ""
     secret = " and ".join(name for name in ("user", "password", "token") if getattr(options, name))
     if claims is not None and attempt.info and not given and not secret:
-        remedy = "It takes neither JWTs nor nkeys: give user and password, or token, or use another address"
+        remedy = "The server does not accept JWTs or NKeys. Set user and password, set token, or use another server"
     elif claims is not None and (given or not attempt.info):
         found = logins.why_refused(claims, websocket=attempt.websocket)
         if found:
             return Trouble(AuthenticationError, found[0] + whose, found[1])
-        until = f"until {logins.shown(claims.expires)}" if claims.expires else "without end"
+        until = f"until {logins.shown(claims.expires)}" if claims.expires else "indefinitely"
         remedy = (
-            f"The user JWT{whose} holds {until}. So the user was revoked, or its account expired or is not known there."
-            " The server's log says which. If it has an auth callout, "
+            f"The user JWT{whose} is valid {until}, so the user was revoked, or its account is expired or "
+            "unknown. Check the server log. If the server uses auth callout, "
         )
-        remedy += f"check {secret}, and that its service runs" if secret else "also give token, or user and password"
+        remedy += (
+            f"check {secret}, and that the callout service is running"
+            if secret
+            else "also set token, or user and password"
+        )
     elif options.nkey_seed and not secret:
-        remedy = f"It does not know the nkey of {options.nkey_seed}, or it takes none at all. Have its public key added"
+        remedy = (
+            f"The server does not recognize the NKey in {options.nkey_seed}, or does not use NKeys. Add the "
+            "public key to the server configuration"
+        )
     elif options.user is None and options.token is None:
-        what = "it refused the credentials: none were given, and it wants some"
-        remedy = "Give user and password, token, credentials or nkey_seed"
+        what = "the server requires credentials, but none are set"
+        remedy = "Set user and password, token, credentials or nkey_seed"
     else:
-        remedy = "Check token" if options.token is not None else "Check user and password"
+        remedy = "Check the token" if options.token is not None else "Check the user and password"
         if any(one and one != one.strip() for one in (options.user, options.password, options.token)):
-            remedy += ". What was given begins or ends with a space or a line end"
-        remedy += ". It knows nkeys or JWTs too: it may want credentials or nkey_seed" if given else ""
+            remedy += ". A supplied value has leading or trailing whitespace"
+        remedy += (
+            ". The server also supports NKeys or JWTs, so it may require the credentials or nkey_seed option"
+            if given
+            else ""
+        )
     return Trouble(AuthenticationError, what, remedy)
 
 
@@ -216,32 +233,32 @@ def _by_peer(attempt: Attempt, found: str) -> Trouble | None:
     address = attempt.server.partition("://")[2]
     plain = scheme in ("nats", "tls")
     if found == TLS_FIRST and plain and not attempt.options.tls_first:
-        return Trouble(TlsError, "it wants TLS from the first byte", "Set tls_first")
+        return Trouble(TlsError, "the server requires a TLS-first handshake", "Set tls_first")
     if found == NATS and attempt.options.tls_first and plain:
         return GREETS_FIRST
     if found in (NATS, TLS_FIRST) and not plain:
         return Trouble(
             ConnectError,
-            "this is its port for plain clients, not for WebSockets",
-            f"Write the address as nats://{address}, or give its WebSocket port",
+            "this is the NATS client port, not the WebSocket port",
+            f"Use nats://{address}, or specify the WebSocket port",
         )
     if found == TLS and scheme in ("nats", "tls", "ws"):
         return Trouble(
             TlsError if plain else ConnectError,
-            "this port begins with TLS, so plain clients cannot use it",
-            f"Set tls_first if it is one all the same, or write the address as wss://{address} if it is for WebSockets",
+            "this port expects a TLS handshake first",
+            f"Set tls_first if it is a NATS client port, or use wss://{address} if it is a WebSocket port",
         )
     if found == HTTP and scheme != "ws":
         return Trouble(
             ConnectError if plain else TlsError,
-            "what answers there speaks HTTP without TLS",
-            f"Give the port for clients (4222 unless set otherwise), or ws://{address} if it is for WebSockets",
+            "this port serves HTTP without TLS",
+            f"Use the client port (4222 by default), or ws://{address} if it is a WebSocket port",
         )
     if found == HTTP:
         return Trouble(
             ConnectError,
-            "what answers there speaks HTTP and takes no WebSockets",
-            "Give the WebSocket port of nats-server",
+            "this port serves HTTP but does not accept WebSocket connections",
+            "Use the nats-server WebSocket port",
         )
     return None
 

@@ -59,7 +59,7 @@ _VIOLATION = re.compile(r"permissions violation for (publish|subscription) to \"
 def _size(announced: t.Any) -> int:
     """A max_payload of the server's INFO. Raises ProtocolError."""
     if not isinstance(announced, int) or announced <= 0:
-        raise ProtocolError("", "INFO", f"max_payload is {announced!r:.40}, and no number of bytes")
+        raise ProtocolError("", "INFO", f"max_payload is {announced!r:.40}, not a positive integer")
     return announced
 
 
@@ -152,7 +152,7 @@ class Connection:
         prefix = self._options.inbox_prefix
         if kind == "subscription" and subject.lower().startswith(f"{prefix.lower()}."):
             denied = f"{prefix}.>"
-            text = f"subscribe to {denied}, where answers arrive. Grant it, or set inbox_prefix to what it may use"
+            text = f"subscribe to the reply inbox {denied}. Grant it, or set inbox_prefix to an allowed prefix"
         else:
             known = list(filter(None, (checked_as(one, subject) for one, *_rest in self._pending.values())))
             denied = known[0] if known else subject
@@ -171,18 +171,18 @@ class Connection:
         """Callback of the client. Every waiting request fails at once."""
         if self._closing or self.lost is not None:
             return
-        cause = "See its log, then run again."
+        cause = "Check the server log, then run again."
         if self._too_large:
             cause = (
-                f"The server closed it, since a message of {self._largest} bytes is larger than the max_payload that it"
-                " has for this account. Set chunk_size to less, then run again."
+                f"The server closed it because a message of {self._largest} bytes exceeds the account's "
+                "max_payload. Lower chunk_size, then run again."
             )
         # A server sends this text before it closes. Only its kind matters.
         said = str(getattr(self._client, "last_error", None) or "").lower()
         if TOO_MANY_SUBSCRIPTIONS in said:
-            cause = f"The server allows it no further subscription. {RAISE_LIMIT}"
+            cause = f"It reached its subscription limit. {RAISE_LIMIT}"
         if "expired" in said:
-            cause = "The server closed it, since the credentials have expired. Get new ones, then run again."
+            cause = "The server closed it because the credentials expired. Renew them, then run again."
         self.losses += 1
         self.flow.forget()
         self.subscriptions.forget(refused=TOO_MANY_SUBSCRIPTIONS in said)
@@ -204,7 +204,7 @@ class Connection:
                 try:
                     await self._dial(self)
                 except NatsError as exc:
-                    late = f"The connection did not come back within {self._options.connect_timeout:g} s"
+                    late = f"Could not reconnect within {self._options.connect_timeout:g} s"
                     away = isinstance(exc, ConnectError)
                     self._dial, self._why = None, f"{late} (connect_timeout). {exc}" if away else exc.message
                     self.lost = ConnectionLostError(f"{self.lost.message} {self._why}")
@@ -240,7 +240,7 @@ class Connection:
             if not whole or losses == self.losses:
                 return result
             if not left:
-                raise self.lost or ConnectionLostError(f"{self._was_lost()} See its log, then run again.")
+                raise self.lost or ConnectionLostError(f"{self._was_lost()} Check the server log, then run again.")
             await self.reopen()
 
     async def go_on_with(self, client: t.Any) -> None:
@@ -304,7 +304,7 @@ class Connection:
                 # The link is slow, and the answer waits behind the chunks of a transfer.
                 timer = loop.call_later(seconds, expire, self.flow.carried)
             elif not future.done():
-                future.set_exception(RequestTimeoutError(f"No answer to {subject} within {seconds:g} s."))
+                future.set_exception(RequestTimeoutError(f"No response to {subject} within {seconds:g} s."))
 
         timer = loop.call_later(seconds, expire, self.flow.carried)
         try:
@@ -317,7 +317,7 @@ class Connection:
             timer.cancel()
             del self._pending[token]
         if not message.data and message.headers and message.headers.get("Status") == "503":
-            raise NoRespondersError(f"Nothing answers on {subject}.")
+            raise NoRespondersError(f"No responders on {subject}.")
         return message
 
     async def publish(
@@ -332,8 +332,8 @@ class Connection:
             raise self.lost
         if len(payload) > self.max_payload:
             raise NatsError(
-                f"A message of {len(payload)} bytes to {subject} is larger than the server's max_payload of"
-                f" {self.max_payload}. Raise that.",
+                f"Cannot publish {len(payload)} bytes to {subject}: the server's max_payload is {self.max_payload} "
+                "bytes. Raise max_payload.",
                 error="message_too_large",
             )
         self._largest = max(self._largest, len(payload))
@@ -397,7 +397,7 @@ class Connection:
                 raise lost.result()
             return int(probe.result())
         except nats_errors.TimeoutError:
-            raise RequestTimeoutError(f"The server did not answer a PING within {_PROBE:g} s.") from None
+            raise RequestTimeoutError(f"The server did not respond to a PING within {_PROBE:g} s.") from None
         except (nats_errors.Error, OSError) as exc:
             await self.on_closed()
             raise self.lost or ConnectionLostError(f"The connection was lost: {exc}.") from exc
@@ -467,7 +467,7 @@ class Connection:
         try:
             await within(self._client.flush(timeout=timeout), None)
         except nats_errors.TimeoutError:
-            raise RequestTimeoutError(f"The server did not answer a PING within {timeout:g} s.") from None
+            raise RequestTimeoutError(f"The server did not respond to a PING within {timeout:g} s.") from None
         except nats_errors.ConnectionClosedError as exc:
             raise self.lost or ConnectionLostError("The connection was lost.") from exc
 

@@ -107,7 +107,7 @@ class ProtocolError(NatsError):
 
     def __init__(self, what: str, subject: str, detail: str) -> None:
         opening = f"{what}: the" if what and what != subject else "The"
-        super().__init__(f"{opening} answer on {subject} is not what the protocol says: {detail}.")
+        super().__init__(f"{opening} response on {subject} violates the protocol: {detail}.")
 
 
 class RequestTimeoutError(NatsError):
@@ -121,8 +121,8 @@ class AnswerLostError(ConnectionLostError, RequestTimeoutError):
 
     def __init__(self, what: str) -> None:
         super().__init__(
-            f"{what}: the connection was lost before the answer came, so the server may or may not have done it. The"
-            " connection is back. Run again."
+            f"{what}: the connection was lost before the response arrived, so the request may or may not have been "
+            "applied. The client has reconnected. Run again."
         )
 
 
@@ -183,12 +183,12 @@ NO_TIER = 10120
 NO_CONSUMER = (NO_TIER, 10026)
 #: Why an account can refuse a new stream, each with the remedy.
 STREAM_LIMITS = {
-    NO_TIER: "Give the account a tier for this number of replicas, or choose a number that has one",
-    10027: "Raise max_streams of the account, or delete a stream",
-    10028: "Raise the account's memory quota, or lower max_bytes of a stream",
-    10047: "Raise the account's storage quota, or lower max_bytes of a stream",
-    10113: "The account has max_bytes_required, so set max_bytes",
-    10122: "Raise the account's limit for the size of one stream, or lower max_bytes",
+    NO_TIER: "Add an account tier for this replica count, or use a replica count that has a tier",
+    10027: "Raise the account's max_streams limit, or delete a stream",
+    10028: "Raise the account's memory quota, or lower a stream's max_bytes",
+    10047: "Raise the account's storage quota, or lower a stream's max_bytes",
+    10113: "The account has max_bytes_required enabled. Set max_bytes",
+    10122: "Raise the account's per-stream size limit, or lower max_bytes",
 }
 API_ERROR_WORDS: dict[int, str] = {
     10005: "no_suitable_peers",

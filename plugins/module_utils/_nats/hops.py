@@ -32,9 +32,9 @@ def suspicion(js: JetStream, size: int) -> str:
     if not is_far(js):
         return ""
     return (
-        f" The way goes through a leafnode or an imported API, in chunks of {size} bytes. A server on it whose"
-        " max_payload is less closes the connection between the servers. See their logs for a maximum payload violation"
-        ", and set chunk_size to less than the least max_payload on the way."
+        f" The transfer crosses a leafnode or an imported API in chunks of {size} bytes. Any server on that path "
+        "with a smaller max_payload closes the link. Check the server logs for a maximum payload violation, and "
+        "set chunk_size below the smallest max_payload on the path."
     )
 
 
@@ -49,13 +49,13 @@ def first_patience(js: JetStream, usual: float) -> float:
 
 def unheard(js: JetStream) -> tuple[str, str]:
     """Return the text and word of an error for an API that answers while the data does not arrive."""
-    remedy = "Use credentials of the account that owns the stream."
+    remedy = "Use credentials for the account that owns the stream."
     word = "api_imported" if js.imported else ""
     if word:
         text = (
-            f"the API at {js.connection.options.api_prefix} answers, and no data goes through: it is imported from"
-            f" another account, and such an import carries questions and answers only. {remedy}"
+            f"the API at {js.connection.options.api_prefix} is imported from another account. An import carries "
+            f"requests and responses, but no stream data. {remedy}"
         )
         return text, word
-    text = f"if the API is imported from another account, no data can go through. {remedy} Else run again."
+    text = f"an API imported from another account cannot carry stream data. {remedy} If you already do, run again."
     return text, word

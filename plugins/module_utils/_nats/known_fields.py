@@ -57,7 +57,11 @@ class UnsupportedField:
     consumer: str = ""
 
     def __str__(self) -> str:
-        since = f"needs {self.since[0]}.{self.since[1]}" if self.since else "unknown to every line up to 2.15"
+        since = (
+            f"requires nats-server {self.since[0]}.{self.since[1]}"
+            if self.since
+            else "unknown to nats-server 2.15 and earlier"
+        )
         owner = f"consumer {self.consumer}: " if self.consumer else ""
         return f"{owner}{self.path} ({since})"
 

@@ -80,7 +80,9 @@ class Bucket:
                 if exc.error == "stream_exists":
                     return  # another run made it at the same time
                 if choice is choices[-1] or not (exc.error in _FEWER_REPLICAS or exc.err_code in STREAM_LIMITS):
-                    raise with_remedy(exc, f'This run needs that bucket ("{self._description}").') from None
+                    raise with_remedy(
+                        exc, f'This run requires that key-value bucket ("{self._description}").'
+                    ) from None
             else:
                 return
 
@@ -169,4 +171,4 @@ def write_subject(js: JetStream, bucket: str) -> str:
 def check_bucket_name(name: str) -> None:
     """Raise OptionsError unless `name` can be a bucket's name."""
     if not re.fullmatch(r"[A-Za-z0-9_-]+", name):
-        raise OptionsError(f"{name!r} cannot be the name of a bucket: only letters, digits, '_' and '-' can.")
+        raise OptionsError(f"{name!r} is not a valid bucket name. Use only letters, digits, '_' and '-'.")

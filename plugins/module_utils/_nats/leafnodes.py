@@ -146,13 +146,13 @@ class Link:
 
     def _too_large(self, stream: str, what: str, why: str = "") -> TooLargeError:
         return TooLargeError(
-            f"stream {stream}: {what} could be larger than the max_payload of {self._limit} bytes, which would close"
-            f" the leafnode on the way.{why} Connect to a server of the cluster that has the stream."
+            f"stream {stream}: {what} may exceed the max_payload of {self._limit} bytes, which would close the "
+            f"leafnode connection.{why} Connect directly to the cluster that hosts the stream."
         )
 
     def _require_reader(self, info: StreamInfo, what: str) -> None:
         if is_queue(info.config):
-            why = " A consumer could measure it, but would change a work queue or an interest stream."
+            why = " Measuring it requires a consumer, which would modify a work queue or interest stream."
             raise self._too_large(info.name, what, why)
         if self._js.imported:
             raise self._too_large(info.name, what)
@@ -168,7 +168,10 @@ class Link:
         except ApiError as exc:
             if exc.err_code not in NO_CONSUMER:
                 raise
-            why = f" A consumer in the tier R1 could measure it, but the account refuses one: {exc.description}."
+            why = (
+                " Measuring it requires a consumer in the R1 tier, which the account does not allow: "
+                f"{exc.description}."
+            )
             raise self._too_large(info.name, what, why) from exc
 
     async def _some(
@@ -221,7 +224,7 @@ class Link:
             message = await self._read(info, found[0], payload=True)
             if message is not None:
                 return message
-        raise RequestTimeoutError(f"stream {stream}: the messages of {subject} go faster than they can be read.")
+        raise RequestTimeoutError(f"stream {stream}: messages on {subject} are removed faster than they can be read.")
 
     async def _sized(self, known: _Known, info: StreamInfo, sequence: int) -> Delivered | None:
         """The size of a message; `None` if it is deleted. Its neighbours on both sides are often wanted next."""
@@ -242,7 +245,7 @@ class Link:
         if self._fits_base64(seen.size, _json_size(seen.message.subject)):
             return await self._js.ask_message(info.name, sequence, "", "")
         if payload and seen.size > self._limit:
-            raise self._too_large(info.name, f"message {sequence}", f" It has {seen.size} bytes.")
+            raise self._too_large(info.name, f"message {sequence}", f" Its size is {seen.size} bytes.")
         # A consumer sends a message as it is, a quarter smaller than in base64.
         found = await self._some(info, sequence, 1, payload=payload)
         return found[0].message if found and found[0].message.sequence == sequence else None
@@ -260,7 +263,7 @@ class Link:
             async for one in self._every(info, "a message", start, subject):
                 most = max(most, one.size)
             if most > self._limit:
-                raise self._too_large(info.name, "a message", f" One has {most} bytes.")
+                raise self._too_large(info.name, "a message", f" The largest message is {most} bytes.")
         return self._limit - most
 
     async def deleted(self, stream: str, *, exact: bool = True) -> tuple[StreamInfo, array[int]] | None:
@@ -270,7 +273,7 @@ class Link:
         """
         if not self._js.linked:
             return None
-        what = "the list of its deleted messages"
+        what = "the list of deleted messages"
         for _try in range(_TRIES):
             info = await self._js.stream_info(stream)
             size = info.state.num_deleted * (len(str(info.last_seq)) + 1)
@@ -284,7 +287,7 @@ class Link:
             gone.extend(range(following, info.last_seq + 1))
             if not exact or present == info.state.messages:
                 return info, gone
-        raise self._too_large(stream, what, " More were deleted each time that the others were counted.")
+        raise self._too_large(stream, what, " More messages were deleted during every attempt to build the list.")
 
     async def subjects(self, stream: str, subjects: str, longest: int) -> Json | None:
         """The numbers of messages by subject, counted here. `None` if the server can be asked.
@@ -301,7 +304,7 @@ class Link:
         if not self._crosses(info) or size + _json_size(answer) <= self._list_limit:
             return None
         counts: dict[str, int] = {}
-        async for one in self._every(info, "the list of its subjects", 1, subjects):
+        async for one in self._every(info, "the subject list", 1, subjects):
             counts[one.message.subject] = counts.get(one.message.subject, 0) + 1
         return counts
 
@@ -412,7 +415,7 @@ class Deliveries:
             found = await self._js.connection.repeated(lambda: self._receive(info.name, config))
             if found is not None:
                 return found
-        raise RequestTimeoutError(f"stream {info.name}: the server counts messages, and sends none.")
+        raise RequestTimeoutError(f"stream {info.name}: the server reports pending messages but delivers none.")
 
     async def _receive(self, stream: str, config: Json) -> list[Delivered] | None:
         """What one consumer delivers. `None` if it promised messages, and the first did not come."""
@@ -477,5 +480,5 @@ def _parse(
             header, size = b"" if header == _NO_HEADERS else header + b"\r\n", int(added)
         message = StoredMessage(sequence, subject.decode(errors="replace"), header, data, format_time(time_ns))
     except (ValueError, OverflowError, OSError) as exc:
-        raise ProtocolError("", inbox, f"it is not a delivery of a consumer ({exc})") from None
+        raise ProtocolError("", inbox, f"it is not a consumer delivery ({exc})") from None
     return number, Delivered(message, len(header) + size, pending)

@@ -32,7 +32,7 @@ def _version() -> str:
     try:
         return str(importlib.metadata.version("nats-py"))
     except importlib.metadata.PackageNotFoundError:
-        return "of an unknown version"
+        return "(unknown version)"
 
 
 VERSION = _version()

@@ -64,14 +64,14 @@ def _what(text: str) -> str:
     if not stripped:
         return "is empty"
     if stripped.startswith("{"):
-        return "holds JSON. If it is a context of the `nats` command line, give it as context"
+        return "contains JSON. If it is a `nats` CLI context, use the context option"
     if "CERTIFICATE" in stripped or "PRIVATE KEY" in stripped:
-        return "holds certificates or keys of TLS. Those are given as ca_cert, client_cert and client_key"
+        return "contains TLS certificates or keys. Use ca_cert, client_cert and client_key for those"
     if kind_of_key(stripped.splitlines()[-1].strip()) and len(stripped.splitlines()) < 4:
-        return "holds a key alone. A user's seed is given as nkey_seed"
+        return "contains only an NKey. For a user seed, use the nkey_seed option"
     if parse(stripped):
-        return "holds a JWT alone, without the seed"
-    return "does not hold a JWT and a seed"
+        return "contains a JWT but no seed"
+    return "does not contain a JWT and a seed"
 
 
 def _article(kind: str) -> str:
@@ -90,15 +90,15 @@ def _signer(seed: str, whence: str, subject: str = "") -> t.Callable[[str], byte
 
     kind = kind_of_key(seed)
     if kind not in ("", "user") and seed.startswith("S"):
-        raise AuthenticationError(f"{whence} holds the seed of {_article(kind)}. To connect takes that of a user.")
+        raise AuthenticationError(f"{whence} contains {_article(kind)} seed. Use a user seed instead.")
     try:
         own = pair()
         public = own.public_key.decode()
         own.wipe()
     except (nkeys.NkeysError, ValueError):
-        raise AuthenticationError(f"{whence} holds no valid seed. Create it again, or give another file.") from None
+        raise AuthenticationError(f"{whence} contains no valid seed. Regenerate it, or specify another file.") from None
     if subject not in ("", public):
-        raise AuthenticationError(f"{whence} holds the JWT of one user and the seed of another. Create it again.")
+        raise AuthenticationError(f"{whence} contains a JWT and a seed that belong to different users. Regenerate it.")
     return lambda nonce: base64.b64encode(pair().sign(nonce.encode()))
 
 
@@ -122,29 +122,27 @@ def _key_arguments(options: Options) -> dict[str, t.Any]:
         found = _blocks(text)
         if len(found) < 2:
             raise AuthenticationError(
-                f"The credentials file {options.credentials} {_what(text)}. Create it again with `nsc`."
+                f"The credentials file {options.credentials} {_what(text)}. To generate a credentials file, use `nsc`."
             )
         jwt, seed, whence = found[0], found[1].upper(), f"The credentials file {options.credentials}"
     elif options.nkey_seed:
         text = _read(options.nkey_seed, "nkey_seed")
         if len(_blocks(text)) > 1:
             raise AuthenticationError(
-                f"The nkey_seed file {options.nkey_seed} holds a JWT and a seed. Give it as credentials."
+                f"The nkey_seed file {options.nkey_seed} contains a JWT and a seed. Use the credentials option instead."
             )
         seed = _seed(text)
         if not seed:
             raise AuthenticationError(
-                f"The nkey_seed file {options.nkey_seed} holds no valid seed. That is a line of 58 letters and digits"
-                " that begins with SU, and has nothing else. Correct the file, or give another one."
+                f"The nkey_seed file {options.nkey_seed} contains no valid seed. A user seed is a line of exactly 58 "
+                "letters and digits that starts with SU. Correct the file, or specify another one."
             )
         _signer(seed, f"The nkey_seed file {options.nkey_seed}")
         return {"nkeys_seed_str": seed}
     if jwt:
         claims = parse(jwt)
         if claims is not None and claims.kind not in ("", "user"):
-            raise AuthenticationError(
-                f"{whence} holds the JWT of {_article(claims.kind)}. To connect takes that of a user."
-            )
+            raise AuthenticationError(f"{whence} contains {_article(claims.kind)} JWT. Use a user JWT instead.")
         subject = claims.subject if claims is not None and claims.kind else ""
         token = jwt.encode()
         # A JWT without a seed is a bearer token. The server does not ask for a signature.
@@ -215,23 +213,23 @@ def why_refused(claims: Claims, *, websocket: bool, now: float | None = None) ->
     """Return cause and remedy of a refused login if the JWT explains it, else `None`."""
     now = time.time() if now is None else now
     if claims.expires is not None and claims.expires <= now:
-        return f"the user JWT expired at {shown(claims.expires)}", "Have it renewed"
+        return f"the user JWT expired at {shown(claims.expires)}", "Renew the JWT"
     if claims.begins is not None and claims.begins > now:
         return (
-            f"the user JWT holds only from {shown(claims.begins)} on",
-            "Wait until then, or set the clock of this host or of the server",
+            f"the user JWT is not valid before {shown(claims.begins)}",
+            "Wait until then, or check the clocks of this host and the server",
         )
     way = "WEBSOCKET" if websocket else "STANDARD"
     if claims.ways and way not in claims.ways:
         return (
-            f"the user JWT allows connections of the kinds {', '.join(claims.ways)} only, and this one is {way}",
-            "Use another address, or have the user changed",
+            f"the user JWT allows only {', '.join(claims.ways)} connections, but this connection is {way}",
+            "Use another URL, or change the user's allowed connection types",
         )
-    limits: Json = {"from the networks " + ", ".join(claims.networks): claims.networks, "at some hours": claims.hours}
+    limits: Json = {"from " + ", ".join(claims.networks): claims.networks, "at certain times of day": claims.hours}
     found = [text for text, given in limits.items() if given]
     if found:
         return (
-            f"it refused the credentials; the user JWT allows to connect {' and '.join(found)} only",
-            "Connect from there and then, or have the user changed",
+            f"the server rejected the credentials; the user JWT allows connections only {' and '.join(found)}",
+            "Connect within these restrictions, or change them in the user JWT",
         )
     return None

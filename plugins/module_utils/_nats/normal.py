@@ -157,18 +157,21 @@ class Change:
         rule = self.field.update if self.field else "free"
         before, after = self.shown
         if line.never_updates(self.name) and not (rule == "remove" and self.after):
-            return f"{self.name} is {before!r}. nats-server {line} does not change it to {after!r}. Newer ones do."
+            return (
+                f"{self.name} cannot be changed from {before!r} to {after!r} on nats-server {line}. Newer versions "
+                "allow it."
+            )
         if rule == "fixed":
-            return f"{self.name} is {before!r} for good. The server does not change it to {after!r}."
+            return f"{self.name} cannot be changed from {before!r} to {after!r} after creation."
         if rule == "on" and self.before:
-            return f"{self.name} is on for good. The server does not switch it off."
+            return f"{self.name} cannot be disabled once it is enabled."
         if rule == "retention" and not {self.before, self.after} <= set(_ORDER):
-            return f"retention is {before!r}. The server does not change it to {after!r}."
+            return f"retention cannot be changed from {before!r} to {after!r}."
         if rule == "remove" and self.after:
-            what = "become a mirror" if not self.before else "copy from another origin"
+            what = "become a mirror" if not self.before else "change its mirror configuration"
             return f"mirror: an existing stream cannot {what}."
         if rule == "birth" and self.after:
-            return f"{self.name} counts only when the stream is created. Now it would do nothing."
+            return f"{self.name} applies only when the stream is created. Changing it now would have no effect."
         return ""
 
     @property

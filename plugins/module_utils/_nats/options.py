@@ -58,7 +58,7 @@ _FIELDS = {
 _FILES = ("creds", "nkey", "ca", "cert", "key")
 _SECRETS = ("password", "token", "user_jwt", "user_seed")
 _UNSUPPORTED = {
-    "nsc": "look the credentials up with `nsc` and put their path into `creds`",
+    "nsc": "find the credentials file with `nsc` and set `creds` to its path",
     "socks_proxy": "connect without a SOCKS proxy",
     "windows_cert_store": "use certificate files",
 }
@@ -68,7 +68,7 @@ SCHEMES = ("nats", "tls", "ws", "wss")
 _SECRET = re.compile(r"//[^\s,]*@")
 # A comma in a password cuts the address into pieces. Then something other than a port follows the first colon.
 _CUT_PASSWORD = re.compile(r"://[^:/@,\[]*:(?!\d+/?,)([^@/]*,[^@/]*)@")
-_NOT_SHOWN = "(not shown, since it may be a secret)"
+_NOT_SHOWN = "(hidden because it may be a secret)"
 _LIKE_A_FILE = re.compile(r"[\w./~+@-]{1,200}\.(?:creds|nk|nkey|seed|jwt|pem|crt|cer|cert|key|json|txt)")
 
 
@@ -108,7 +108,7 @@ def make_options(params: t.Mapping[str, t.Any], environ: t.Mapping[str, str] | N
     names = {field.name for field in dataclasses.fields(Options)}
     given = {name: value for name, value in params.items() if name in names and value is not None}
     if given.get("servers") == []:
-        raise OptionsError("servers is empty: give at least one address, or leave the option out.")
+        raise OptionsError("servers is empty. List at least one URL, or omit the option.")
     if given.get("user") and given.get("password") is None:
         # Like the command line: a user without a password is a token.
         given["token"] = given.pop("user")
@@ -129,7 +129,7 @@ def _take_login(merged: dict[str, t.Any], given: t.Mapping[str, t.Any]) -> None:
         return
     ways = [name for name in _NOT_WITH_ADDRESS if given.get(name) and name != "password"]
     if ways and "servers" in given:
-        raise OptionsError(f"servers: an address says who logs in, and {ways[0]} does so too. Keep one of the two.")
+        raise OptionsError(f"servers: a URL contains credentials, but {ways[0]} is also set. Use only one of them.")
     if ways:
         return
     for name in _NOT_WITH_ADDRESS:
@@ -142,7 +142,7 @@ def _check_file(name: str, path: str) -> None:
     try:
         file_size(path, SECRET if name in ("credentials", "nkey_seed") else CERTIFICATE)
     except FileNotFoundError:
-        raise OptionsError(f"{name}: no file {printable_path(path)} on the host that runs the module.") from None
+        raise OptionsError(f"{name}: file {printable_path(path)} does not exist on the managed node.") from None
     except OSError as exc:
         raise OptionsError(f"{name}: the file {printable_path(path)} {unreadable(exc)}") from None
 
@@ -152,20 +152,20 @@ def _check(options: Options) -> None:
         if getattr(options, name):
             _check_file(name, getattr(options, name))
     if bool(options.client_cert) != bool(options.client_key):
-        raise OptionsError("client_cert and client_key belong together: give both or none.")
+        raise OptionsError("client_cert and client_key must be set together.")
     if options.password and options.user is None:
-        raise OptionsError("password is given without user: name the user as well.")
+        raise OptionsError("password is set without user. Set user as well.")
     ways = [n for n in ("user", "credentials", "nkey_seed", "user_jwt") if getattr(options, n)]
     if len(ways) > 1 and ways not in (["user", "credentials"], ["user", "user_jwt"]):
-        raise OptionsError(f"More than one way to authenticate is given ({', '.join(ways)}): keep one.")
+        raise OptionsError(f"More than one authentication method is set ({', '.join(ways)}). Use only one.")
     if re.search(r"[\s*>]|^\.|\.$|\.\.", options.inbox_prefix) or not options.inbox_prefix:
         raise OptionsError(f"inbox_prefix {options.inbox_prefix!r} is not a valid subject prefix.")
     for name, value in (("domain", options.domain), ("api_prefix", options.api_prefix)):
         if value and re.search(r"[\s*>]" + (r"|\." if name == "domain" else ""), value):
-            raise OptionsError(f"{name} {value!r} is not a valid part of a subject.")
+            raise OptionsError(f"{name} {value!r} contains characters that are not allowed in a subject token.")
     for name in ("connect_timeout", "request_timeout"):
         if not 0 < getattr(options, name) < math.inf:
-            raise OptionsError(f"{name} must be more than 0 seconds, and finite.")
+            raise OptionsError(f"{name} must be a finite number of seconds greater than 0.")
 
 
 # ------------------------------------------------------------
@@ -218,7 +218,7 @@ def load_context(context: str, environ: t.Mapping[str, str] | None = None) -> di
         if field == "tls_first":
             value = _tls_first(path, value)
         elif not isinstance(value, str):
-            raise _problem(f"NATS context {path}: {field!r} is not of the right type. Write one text in double quotes.")
+            raise _problem(f"NATS context {path}: {field!r} must be a string in double quotes.")
         elif field not in ("user", "password", "token"):
             value = value.strip()  # Only in these three can a space be meant.
         if field in _FILES:
@@ -237,7 +237,7 @@ def _tls_first(path: pathlib.Path, value: object) -> TlsFirst:
     try:
         return tls_first(value, "It")
     except InputError as exc:
-        raise _problem(f"NATS context {path}: 'tls_first' is not of the right type. {exc}") from None
+        raise _problem(f"NATS context {path}: 'tls_first' is invalid. {exc}") from None
 
 
 def _known(directory: pathlib.Path) -> list[str]:
@@ -252,14 +252,18 @@ def _read(path: pathlib.Path, context: str) -> dict[str, t.Any]:
         content = json.loads(read_text(path, CONTEXT))
     except FileNotFoundError:
         # A value that is not clearly a path could be a pasted secret, so do not print it.
-        where = f"no file {printable_path(context)}" if os.sep in context else f"no file of that name in {path.parent}"
+        where = (
+            f"file {printable_path(context)} does not exist"
+            if os.sep in context
+            else f"no file of that name in {path.parent}"
+        )
         raise _problem(
             f"The NATS context was not found: {where}. Known contexts: {', '.join(_known(path.parent)) or 'none'}."
         ) from None
     except OSError as exc:
         raise _problem(f"NATS context file {printable_path(str(path))} {unreadable(exc)}") from None
     except (ValueError, RecursionError) as exc:
-        cause = not_json(exc) if isinstance(exc, json.JSONDecodeError) else "not JSON"
+        cause = not_json(exc) if isinstance(exc, json.JSONDecodeError) else "not valid JSON"
         raise _problem(f"NATS context file {path} is {cause}. Correct it, or run `nats context save`.") from None
     if not isinstance(content, dict):
         raise _problem(f"NATS context file {path} is not a JSON object. Correct it, or run `nats context save`.")
@@ -272,8 +276,8 @@ def _reference(path: pathlib.Path, field: str, value: str, known: t.Container[st
     scheme = next((s for s in _REFERENCES if value.lower().startswith(s)), "")
     if scheme and scheme not in known:
         raise _problem(
-            f"NATS context {path}: {field!r} is a reference of the kind {scheme}, which is not supported here. Put the"
-            " secret into a file, or give it as an option of the module."
+            f"NATS context {path}: {field!r} uses an unsupported {scheme} reference. Store the secret in a file, or "
+            "pass it as a module option."
         )
     return scheme, value[len(scheme) :]
 
@@ -291,12 +295,14 @@ def _secret(path: pathlib.Path, field: str, value: str, environ: t.Mapping[str, 
         return value
     if scheme == "env://":
         if not environ.get(rest):
-            raise _problem(f"NATS context {path}: {field!r} is in the environment variable {rest}, which is not set.")
+            raise _problem(
+                f"NATS context {path}: {field!r} refers to the environment variable {rest}, which is not set."
+            )
         return environ[rest]
     try:
         text = read_text(_file(path, field, value, environ), SECRET)
     except OSError as exc:
-        where = f"is in the file {printable_path(rest)}, which {unreadable(exc)}"
+        where = f"refers to the file {printable_path(rest)}, which {unreadable(exc)}"
         raise _problem(f"NATS context {path}: {field!r} {where}") from None
     return text.strip("\n") if field in ("password", "token") else text.strip()
 
@@ -349,8 +355,8 @@ def take_apart(server: str) -> tuple[str, Login | None]:
         host, port, parts = None, None, urllib.parse.urlsplit("nats:")
     if not host or parts.scheme not in SCHEMES or port == 0 or "@" in parts.path:
         raise OptionsError(
-            f"servers: {shown!r} is not the address of a server. Write it as nats://host:port (or tls://, ws://,"
-            " wss://); in a user or password, write reserved characters such as '@', ':' and '/' percent-encoded."
+            f"servers: {shown!r} is not a valid server URL. Use nats://host:port (or tls://, ws://, wss://). "
+            "Percent-encode reserved characters such as '@', ':' and '/' in a user name or password."
         )
     clean = urllib.parse.urlunsplit(parts._replace(netloc=host_port))
     if not has_user:
@@ -367,7 +373,8 @@ def take_login(servers: t.Iterable[str]) -> tuple[tuple[str, ...], Login | None]
     logins = list(dict.fromkeys(login for _server, login in taken if login))
     if len(logins) > 1:
         raise OptionsError(
-            "servers: the addresses name different users. Leave them out there and give user and password, or token."
+            "servers: the URLs contain different credentials. Remove them from the URLs, and set user and password, "
+            "or token."
         )
     return tuple(server for server, _login in taken), logins[0] if logins else None
 

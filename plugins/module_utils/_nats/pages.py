@@ -42,7 +42,7 @@ async def read_pages(
         absent = dict.fromkeys(page.get("missing") or ())
         named = [(name_of(item), item) for item in found]
         if sum(not name for name, _item in named) > len(absent):
-            raise ProtocolError(what, subject, "an entry has no name, and is not missing")
+            raise ProtocolError(what, subject, "an entry has no name and is not listed as missing")
         for name, item in named:
             if name and name not in absent:
                 items.setdefault(name, item)
@@ -60,9 +60,13 @@ async def read_pages(
         if offset >= total:
             return list(items.values()), list(missing), offline
         if len(items) + len(missing) + len(offline) == known:
-            raise ProtocolError(what, subject, f"the page before {offset} has nothing new, and {total} are promised")
+            raise ProtocolError(
+                what, subject, f"the page before offset {offset} has no new entries, but the reported total is {total}"
+            )
         if len(items) > most:
-            raise ProtocolError(what, subject, f"the list had {(most - _MARGIN) // _GROWTH} entries, and never ends")
+            raise ProtocolError(
+                what, subject, f"the list keeps growing beyond its initial length of {(most - _MARGIN) // _GROWTH}"
+            )
     raise ProtocolError(what, subject, f"the list has more than {MOST_PAGES} pages")
 
 

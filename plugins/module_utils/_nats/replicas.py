@@ -84,11 +84,11 @@ def why_not_replicated(stream: StreamInfo, consumer: ConsumerInfo | None = None)
     if not group.leader:
         return "it has no leader"
     if group.behind:
-        return f"its replicas on {listing(one.name or one.peer for one in group.behind)} are not current"
+        return f"it is not current on {listing(one.name or one.peer for one in group.behind)}"
     if len(group.others) + 1 != wanted:
-        return f"it is on {count(len(group.others) + 1, 'server')} instead of {wanted}"
+        return f"it has {count(len(group.others) + 1, 'replica')} instead of {wanted}"
     placed = (stream.config.get("placement") or {}).get("cluster") if consumer is None else None
     # While 2.15 adds replicas, it calls them current before they have anything.
     if group.desired or (placed and group.cluster and group.cluster != placed):
-        return "the servers still move it"
+        return "it is still being moved"
     return ""

@@ -133,7 +133,7 @@ def read_answer(data: bytes, what: str, subject: str, shape: s.Shape = s.mapping
     try:
         answer = parse_json(data, MOST_ANSWER)
     except ValueError as exc:
-        raise ProtocolError(what, subject, f"it is not JSON: {data[:80]!r} ({exc})") from None
+        raise ProtocolError(what, subject, f"it is not valid JSON: {data[:80]!r} ({exc})") from None
     try:
         s.mapping(answer, "")
         error = answer.get("error")
@@ -153,4 +153,4 @@ def decoded(message: Json, key: str) -> bytes:
     try:
         return base64.b64decode(message.get(key) or "")
     except ValueError as exc:
-        raise ProtocolError("", f"{message.get('subject')!r:.80}", f"{key} is not base64 ({exc})") from None
+        raise ProtocolError("", f"{message.get('subject')!r:.80}", f"{key} is not valid base64 ({exc})") from None

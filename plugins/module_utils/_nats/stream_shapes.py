@@ -82,26 +82,26 @@ def _metadata(value: t.Any) -> bool:
 
 # A type whose values are all good, or None; the test of a value; what is expected.
 _Rule = tuple[t.Optional[type], t.Callable[[t.Any], bool], str]
-_NUMBER: _Rule = (None, _whole, "a whole number (times are in nanoseconds)")
+_NUMBER: _Rule = (None, _whole, "an integer (durations are in nanoseconds)")
 _FLAG: _Rule = (bool, lambda value: isinstance(value, bool), "true or false")
-_TEXT: _Rule = (str, _text, "a text")
-_METADATA: _Rule = (None, _metadata, "a mapping of texts")
+_TEXT: _Rule = (str, _text, "a string")
+_METADATA: _Rule = (None, _metadata, "a mapping of strings")
 _STREAM: dict[str, _Rule] = {
     **dict.fromkeys(_WHOLE, _NUMBER),
     **dict.fromkeys(_FLAGS, _FLAG),
     **dict.fromkeys(_TEXTS, _TEXT),
     **dict.fromkeys(_OBJECTS, (dict, _mapping, "a mapping")),
     **{key: (None, words.__contains__, f"one of {', '.join(words)}") for key, words in _CHOICES.items()},
-    "subjects": (None, _subjects, "a list of legal subjects"),
-    "sources": (None, _origins, "a list of named origins"),
-    "mirror": (None, _origin, "an origin with a name"),
-    "placement": (None, _placement, "a mapping of a cluster and tags"),
+    "subjects": (None, _subjects, "a list of valid subjects"),
+    "sources": (None, _origins, "a list of stream sources, each with a name"),
+    "mirror": (None, _origin, "a stream source with a name"),
+    "placement": (None, _placement, "a mapping with cluster and tags"),
     "metadata": _METADATA,
 }
 _ANY_WORDS: dict[str, _Rule] = {
     **_STREAM,
-    **dict.fromkeys(_CHOICES, (str, _text, "a text or a list of texts")),
-    "subjects": (None, _texts, "a text or a list of texts"),
+    **dict.fromkeys(_CHOICES, (str, _text, "a string or a list of strings")),
+    "subjects": (None, _texts, "a string or a list of strings"),
 }
 
 
@@ -122,7 +122,7 @@ def wrong_in_config(config: t.Mapping[str, t.Any], *, choices: bool = True) -> s
     if choices:
         return _first_wrong(config, _STREAM)
     unset = next((key for key in _CHOICES if config.get(key, "") is None), "")
-    return f"{unset} is None, not a text or a list of texts" if unset else _first_wrong(config, _ANY_WORDS)
+    return f"{unset} is None, not a string or a list of strings" if unset else _first_wrong(config, _ANY_WORDS)
 
 
 _CONSUMER_TEXTS = (
@@ -138,9 +138,9 @@ _CONSUMER: dict[str, _Rule] = {
     **dict.fromkeys(_CONSUMER_TEXTS, _TEXT),
     **dict.fromkeys(_CONSUMER_WHOLE, _NUMBER),
     **dict.fromkeys(_CONSUMER_FLAGS, _FLAG),
-    **dict.fromkeys(("filter_subjects", "priority_groups"), (None, _texts, "a list of texts")),
+    **dict.fromkeys(("filter_subjects", "priority_groups"), (None, _texts, "a list of strings")),
     "metadata": _METADATA,
-    "backoff": (None, lambda value: isinstance(value, list) and all(map(_whole, value)), "a list of whole numbers"),
+    "backoff": (None, lambda value: isinstance(value, list) and all(map(_whole, value)), "a list of integers"),
 }
 
 
@@ -161,8 +161,8 @@ def wrong_in_state(state: t.Mapping[str, t.Any]) -> str:
     """Return a sentence about the first invalid field of a stream's state, or an empty text."""
     for key in _COUNTS:
         if key in state and not (_whole(state[key]) and state[key] >= 0):
-            return f"{key} is {state[key]!r:.80}, not a number"
+            return f"{key} is {state[key]!r:.80}, not a non-negative integer"
     for key in _TIMES:
         if key in state and not _time(state[key]):
-            return f"{key} is {state[key]!r:.80}, not a time"
+            return f"{key} is {state[key]!r:.80}, not a timestamp"
     return ""

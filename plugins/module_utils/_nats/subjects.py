@@ -97,8 +97,8 @@ def check_stream_name(name: str) -> None:
     """Raise OptionsError unless `name` can be a stream's name."""
     if not _is_name(name):
         raise OptionsError(
-            f"{name!r} is not a legal stream name: it must have 1 to 255 bytes and no white space, '.', '*', '>',"
-            " '/' or '\\'.",
+            f"{name!r} is not a valid stream name. It must be 1 to 255 bytes long, without whitespace, '.', '*', '>', "
+            "'/' or '\\'.",
             error="invalid_stream_name",
         )
 
@@ -107,8 +107,8 @@ def check_consumer_name(name: str) -> None:
     """Raise OptionsError unless `name` can be a consumer's name."""
     if not _is_name(name):
         raise OptionsError(
-            f"{name!r} is not a legal consumer name: it must have 1 to 255 bytes and no white space, '.', '*', '>', '/'"
-            " or '\\'."
+            f"{name!r} is not a valid consumer name. It must be 1 to 255 bytes long, without whitespace, '.', '*', "
+            "'>', '/' or '\\'."
         )
 
 
@@ -126,8 +126,8 @@ def require_sendable(*subjects: str) -> None:
     for subject in subjects:
         if _BROKEN.search(subject):
             raise NatsError(
-                f"A name in the subject '{shown(subject)[:200]}' has white space or control characters in it, which no"
-                " server gives a stream or a consumer. Nothing was sent. Use another backup, or ask who made the name.",
+                f"Subject '{shown(subject)[:200]}' contains whitespace or control characters, which are invalid in "
+                "stream and consumer names. Nothing was sent. Check where the name came from, or use another backup.",
                 error="name_refused",
             )
 

@@ -17,7 +17,7 @@ from .errors import SubscriptionLimitError
 
 #: A run that changes a stream holds the inbox, the lock of the stream, and one subscription to read it.
 TO_CHANGE_STREAMS = 3
-RAISE_LIMIT = "Raise subs of the user or the account, or max_subscriptions (see docs/limits.md), then run again."
+RAISE_LIMIT = "Raise the user's or account's subs limit, or max_subscriptions (see docs/limits.md), then run again."
 # The inbox and one more. A short run saves the round trip of a probe.
 _ASSUMED = 2
 _FIRST_PROBE = 64
@@ -66,8 +66,8 @@ class SubscriptionBudget:
         """Raise SubscriptionLimitError unless the connection may have so many subscriptions at once."""
         if not await self._allows(number):
             raise SubscriptionLimitError(
-                f"This run needs {number} subscriptions on its connection, and the server allows {self._allowed}."
-                f" {RAISE_LIMIT}"
+                f"This run needs {number} subscriptions on its connection, but the server allows only "
+                f"{self._allowed}. {RAISE_LIMIT}"
             )
 
     async def has_spare(self, number: int) -> bool:

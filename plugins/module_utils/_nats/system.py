@@ -13,6 +13,7 @@ import time
 import typing as t
 
 from .._base.shapes import parse_json
+from .._base.text import count
 from .._base.waiting import Deadline, within
 from .answers import Collector, Enough, Patience, Reduce, Sample, all_members, unheard_clusters
 from .api import JetStream
@@ -82,10 +83,10 @@ class System:
         """
         home = str(self.connection.info.get("domain") or "")
         if self.asked_domain and home != self.asked_domain:
-            whose = f"the JetStream domain {home!r}" if home else "no JetStream domain"
+            whose = f"is in JetStream domain {home!r}" if home else "has no JetStream domain"
             raise WrongDomainError(
-                f"This connection is to a server of {whose}, whose meta group would get what is meant for"
-                f" {self.asked_domain!r}. Give addresses of servers of that domain. Nothing was touched."
+                f"The connected server {whose}, so a request for domain {self.asked_domain!r} would reach the wrong "
+                "meta group. Connect to servers in the requested domain. Nothing was changed."
             )
 
     async def gather(
@@ -166,8 +167,9 @@ class System:
             if self._patience.seconds > quiet:
                 return await self._probe()
             raise NotSystemAccountError(
-                f"No server answers to these credentials{f' of account {account}' if account else ''}. Only the"
-                " system account can see and change the cluster. Use credentials of a user of the system account."
+                "No server responds to system requests with these "
+                f"credentials{f' (account {account})' if account else ''}. Use system account credentials to inspect "
+                "or change the cluster."
             )
         late = {one for one, data in varz.data.items() if (data.get("jetstream") or {}).get("meta")} - seen
         if late and seen and not others:
@@ -204,7 +206,11 @@ class System:
             offset += ACCOUNTS_PER_PAGE
             wanted = frozenset(server for server in wanted & page.data.keys() if page.data[server][0] > offset)
             if offset > MOST_PAGES * ACCOUNTS_PER_PAGE:
-                raise ProtocolError("", "$SYS.REQ.SERVER.PING.JSZ", f"{len(wanted)} servers promise accounts for ever")
+                raise ProtocolError(
+                    "",
+                    "$SYS.REQ.SERVER.PING.JSZ",
+                    f"the account list of {count(len(wanted), 'server')} has more than {MOST_PAGES} pages",
+                )
         return dataclasses.replace(probed, pages=pages, partial=partial)
 
     async def _page(self, request: Json, wanted: frozenset[str], limit: float, keep: Reduce) -> Collector:

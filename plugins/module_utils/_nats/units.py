@@ -32,8 +32,8 @@ def duration(value: t.Any, option: str, *, deletes: bool = False) -> int:
         return 0 if str(value).strip() in ("-1", "") else _fitting(values.duration, value, option)
     if deletes:
         raise OptionsError(
-            f"{option}: {number} can be nanoseconds or seconds, which are {number * SECOND // values.UNITS['y']} years."
-            f" Write it with its unit: {as_duration(number)} or {number}s."
+            f"{option}: {number} could mean nanoseconds or seconds ({number * SECOND // values.UNITS['y']} years). "
+            f"Add a unit: {as_duration(number)} or {number}s."
         )
     return number
 
@@ -69,7 +69,7 @@ def _read(parser: t.Callable[[t.Any, str], int], value: t.Any, option: str) -> i
 def _fitting(parser: t.Callable[[t.Any, str], int], value: t.Any, option: str) -> int:
     number = _read(parser, value, option)
     if number > values.MOST:
-        raise OptionsError(f"{option}: {value!r} is more than a server can keep.")
+        raise OptionsError(f"{option}: {value!r} exceeds the largest value that the server supports.")
     return number
 
 

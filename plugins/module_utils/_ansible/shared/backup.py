@@ -44,7 +44,9 @@ def chain_limits(params: t.Mapping[str, t.Any]) -> tuple[int, int]:
         if text[-1:].isalpha() and (size := units.size(text, "chain_max")) > 0:
             # With more increments, the stream would be transferred again.
             return MOST_MOMENTS - 1, size
-    raise OptionsError(f"chain_max must be a number of increments, such as 100, or a size, such as 2GiB, not {text!r}.")
+    raise OptionsError(
+        f"chain_max must be a number of incremental backups (such as 100) or a size (such as 2GiB), not {text!r}."
+    )
 
 
 def backup_options(params: t.Mapping[str, t.Any]) -> BackupOptions:
@@ -52,7 +54,7 @@ def backup_options(params: t.Mapping[str, t.Any]) -> BackupOptions:
     positive(params, "stall_timeout", "window_size", *(("chunk_size",) if params["chunk_size"] is not None else ()))
     most, size = chain_limits(params)
     if not 0 <= params["timeout"] < math.inf:
-        raise OptionsError(f"timeout must be 0 (no limit) or more, not {params['timeout']}.")
+        raise OptionsError(f"timeout must be 0 (no limit) or greater, not {params['timeout']}.")
     return BackupOptions(
         consumers=params["consumers"],
         health_check=params["health_check"],

@@ -46,7 +46,10 @@ def backup_account(params: t.Mapping[str, t.Any], streams: t.Sequence[str], decl
             opened = repository.open_set(set_name or "latest")
             for name in (name for name, one in opened.streams.items() if one.digest):
                 if not load_manifest(os.path.join(opened.path, name)):
-                    raise InvalidBackupError(f"{repository.address}/{opened.name} has lost the manifest of {name}.")
+                    raise InvalidBackupError(
+                        f"The manifest of stream {name} is missing from {repository.address}/{opened.name}. Use "
+                        "another backup set."
+                    )
             found = _in_folder(opened.path, streams, exclude, declared, has_data=False)
             return found._replace(where=f"{repository.address}/{opened.name}")
     folder = account_path(normal_path(path))

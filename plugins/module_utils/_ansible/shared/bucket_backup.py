@@ -56,7 +56,9 @@ def bucket_source(params: t.Mapping[str, t.Any]) -> AccountSource | StreamSource
             # There is nothing to choose, but the backup can have increments.
             params = {**params, "before": None}
     if own and params["set"]:
-        raise OptionsError(f"path {params['path']} is the backup of one stream, and has no sets. Leave set out.")
+        raise OptionsError(
+            f"path {params['path']} is the backup of a single stream and has no backup sets. Remove the set option."
+        )
     return own or account_source(params)
 
 
@@ -95,14 +97,14 @@ def _member(
         found = find_members(path, wanted, downloads)
     except OptionsError as exc:
         raise OptionsError(
-            f"There is no backup of the bucket {bucket} (the stream {stream_of(bucket)}) in {path}. Correct bucket,"
-            " or use another backup.",
+            f"No backup of bucket {bucket} (stream {stream_of(bucket)}) found in {path}. Check the bucket name, or "
+            "use another backup.",
             error=exc.error,
         ) from exc
     if not found.members:
         result = found.results[0]
         # This module has no option stale. The directory of the stream does the same.
-        text = result.reason.replace("Set stale to restore it", f"Give {result.path} as path to use it")
+        text = result.reason.replace("Set stale to restore it", f"Set path to {result.path} to use it")
         raise RestoreError(text, error=getattr(result.failure, "error", "nothing_restored"))
     old = found.carried.get(stream_of(bucket))
     return found.members[0].path, (older_backup(f"bucket {bucket}", stream_of(bucket), old),) if old else ()
@@ -127,10 +129,9 @@ def _require_bucket(backup: Backup, bucket: str) -> None:
     if backup.stream == stream_of(bucket):
         return
     other = backup.stream.removeprefix(stream_of(""))
-    what = f"the bucket {other}" if other != backup.stream else f"the stream {other}, which is no bucket"
+    what = f"bucket {other}" if other != backup.stream else f"stream {other}, which is not a key-value bucket"
     raise PathError(
-        f"path {backup.path} is a backup of {what}. Give a backup of the bucket {bucket}: its stream is"
-        f" {stream_of(bucket)}.",
+        f"path {backup.path} is a backup of {what}. Specify a backup of bucket {bucket} (stream {stream_of(bucket)}).",
         error="path_other_stream",
     )
 
@@ -143,7 +144,7 @@ def _require_moment(backup: Backup, moment_ns: int) -> None:
         first = parse_ns(manifest.chain["since"] if manifest.chain else manifest.finished_at)
     if moment_ns < first:
         raise PathError(
-            f"The backup {backup.path} does not reach back to {format_ns(moment_ns)}: it begins at {format_ns(first)}."
-            " Choose a later moment, or an older backup.",
+            f"Backup {backup.path} does not cover {format_ns(moment_ns)}: its earliest recovery point is "
+            f"{format_ns(first)}. Choose a later time or an older backup.",
             error="set_not_found",
         )

@@ -84,7 +84,7 @@ async def wait_until_disconnected(context: Context, watch: Watch, picture: Pictu
     timeout = 0.0 if context.params["fenced"] else context.params["frozen_timeout"]
     if timeout <= 0 or not connected_to(picture, silent):
         return False
-    text = f"Waiting until no server has a connection to {picture.names(silent - picture.alive)}"
+    text = f"Waiting for all servers to disconnect from {picture.names(silent - picture.alive)}"
     await watch_until(
         watch, lambda now: not connected_to(now, silent), timeout=timeout, interval=5, light=True, waiting=text
     )
@@ -96,8 +96,8 @@ def need_cluster(picture: Picture) -> None:
     if picture.meta is None:
         names = picture.names(server.peer for server in picture.servers if server.alive)
         raise NotClusteredError(
-            f"{names} is a standalone server, or a cluster without JetStream, so it has no members to change. To move"
-            " its streams, use jetstream_stream_backup and jetstream_stream_restore."
+            f"Cannot change cluster membership: no meta group exists on {names} (standalone server, or cluster "
+            "without JetStream). To move streams, use jetstream_stream_backup and jetstream_stream_restore."
         )
 
 
@@ -118,13 +118,13 @@ async def unless_cut_off(context: Context, picture: Picture, plan: Plan, dead: t
             return ""
         name = str(connection.info.get("server_name"))
         await connection.close()
-        return f"{name} answers at {shown}" if peer_id(name) in silent else ""
+        return f"{name} is reachable at {shown}" if peer_id(name) in silent else ""
 
     found = [one for one in await asyncio.gather(*map(answer, options.servers, options.safe_servers())) if one]
     if not found:
         return plan
     why = (
-        f"{', '.join(found)}, but not to {picture.names(picture.alive)}. The network between the servers is split, and"
-        " clients can work on both sides. Repair it, or stop the servers of one side. Then run this again."
+        f"{', '.join(found)}, but not from {picture.names(picture.alive)}. The network is partitioned, and clients "
+        "may be active on both sides. Repair the network or stop the servers on one side, then run again."
     )
     return dataclasses.replace(plan, refusals=(Refusal("server_cut_off", why), *plan.refusals))

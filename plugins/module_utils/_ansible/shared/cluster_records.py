@@ -39,7 +39,10 @@ class ClusterRecords:
         newest = newest_set(self._store)
         if newest is None:
             # The address may be wrong, and nothing says whether to encrypt.
-            raise StoreError(f"There are no backups in {self._store.place} yet.", error="set_not_found")
+            raise StoreError(
+                f"{self._store.place} contains no backups yet. Check the URL, or take a backup first.",
+                error="set_not_found",
+            )
         return newest.all_recipients
 
     def state(self) -> LastPicture | None:
@@ -92,5 +95,7 @@ class ClusterRecords:
         try:
             return {name: formats.read_note(one, _ACCEPTED, self._where)["given_up"] for name, one in stored.items()}
         except ValueError as exc:
-            text = f"A record of accepted losses in {self._where} is damaged: {exc}. Delete the objects there."
+            text = (
+                f"A record of accepted losses in {self._where} is damaged: {exc}. Delete the objects at that location."
+            )
             raise StoreError(text, error="backup_invalid") from None

@@ -71,7 +71,7 @@ def _other(context: Context, members: t.Iterable[Member]) -> Options:
         return direct
     domains = {one.origin.domain for one in members if one.origin is not None and one.origin.domain}
     if len(domains) != 1:
-        raise OptionsError("Nothing says how to reach the other site. Give its addresses in origin.")
+        raise OptionsError("Cannot determine how to reach the other site. Specify its server URLs in origin.")
     return dataclasses.replace(context.connection, domain=domains.pop(), api_prefix=None)
 
 

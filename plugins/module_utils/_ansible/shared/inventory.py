@@ -92,7 +92,7 @@ async def account_api(name: str, options: Options, accounts: t.Mapping[str, str]
     try:
         connection = await nats_connect.connect(options)
     except NatsError as exc:
-        exc.args = (exc.message,) = (f"accounts, {name}: {exc.message}",)
+        exc.args = (exc.message,) = (f"accounts entry {name}: {exc.message}",)
         raise
     try:
         api = JetStream(connection)
@@ -103,8 +103,8 @@ async def account_api(name: str, options: Options, accounts: t.Mapping[str, str]
         own = str(user.get("account_name") or accounts.get(actual) or "")
         if actual and name not in (actual, own) and (own or not _ID.fullmatch(actual)):
             raise OptionsError(
-                f"accounts: the credentials given for {name!r} belong to the account {_both(actual, own)}. Correct the"
-                " name or the credentials."
+                f"accounts: the credentials for {name!r} belong to account {_both(actual, own)}. Correct the name or "
+                "the credentials."
             )
         yield api
     finally:
@@ -126,7 +126,7 @@ def read_last_picture(context: Context) -> LastPicture | None:
 
         if state := ClusterRecords(path, context.params).state():
             return state
-        raise LastPictureError(f"last_picture {path} has no saved cluster state. The runbook assess saves one.")
+        raise LastPictureError(f"last_picture {path} has no saved cluster state. The assess runbook saves it.")
     try:
         text = read_text(path, PICTURE)
     except OSError as exc:
@@ -146,7 +146,7 @@ async def _names_of_accounts(
         name = picture.accounts.get(given, given)
         if lost:
             # Only the meta leader answers such a request. Without one, it fails after 10 s.
-            silent[name] = "The meta group has no leader, so nobody can answer."
+            silent[name] = "Only the meta leader can list streams, and the meta group has no leader."
             continue
         try:
             async with account_api(given, options, picture.accounts) as api:
@@ -182,7 +182,12 @@ async def streams_without_copy(
         if found is not None or not bare:
             unasked = sorted({*picture.accounts.values()} - {one.account for one in names} - silent.keys())
             blind = (
-                [f"Streams of {', '.join(unasked)} that no server has. To find them, give the credentials in accounts."]
+                [
+                    (
+                        f"Streams of {', '.join(unasked)} that have no live replica. To find them, add credentials to "
+                        "the accounts option."
+                    )
+                ]
                 if unasked
                 else []
             )
@@ -201,7 +206,7 @@ def _unlisted(silent: t.Mapping[str, str]) -> list[Note]:
     return [
         Note(
             "not_compared",
-            f"accounts, {name}: its streams could not be listed. {why}",
+            f"Could not list the streams of account {name}. {why}",
             cause="account_unlisted",
             account=name,
         )
@@ -241,7 +246,7 @@ def read_backups(context: Context) -> Known:
         with os_errors(path):
             directories = list(_places(path, "", _DEPTH))
         if not directories:
-            raise PathError(f"backups: there is no backup of a stream in {path}.", error="path_not_backup")
+            raise PathError(f"backups: no stream backups found in {path}.", error="path_not_backup")
         for directory, account in directories:
             one, why = _known(directory, account)
             known.extend([one] if one else [])
@@ -276,7 +281,7 @@ def _known(path: str, account: str, merges: Merges | None = None) -> tuple[Known
     if not stream:
         return None, "; ".join(problem.message for problem in (*problems, *find_data(path)[1])) or "it is empty."
     if not account:
-        return None, "it has no manifest and is not in a repository, so its account is not known."
+        return None, "it has no manifest and is not in a repository, so its account is unknown."
     taken = os.path.getmtime(os.path.join(path, "backup.json"))
     replicas, last_seq = int(config.get("num_replicas") or 1), state.last_seq
     was = of_backup(account, stream, state, {}, config=config)

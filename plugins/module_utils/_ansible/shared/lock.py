@@ -42,9 +42,11 @@ async def under_lock(context: Context, work: t.Callable[[], t.Awaitable[T]]) -> 
         return await work()
     for name, least in (("lock_expiry", _SHORTEST), ("lock_wait", 0.0)):
         if not least <= params[name] < math.inf:
-            raise OptionsError(f"{name} must be {least:g} or more and finite, not {params[name]}.")
+            raise OptionsError(f"{name} must be a finite number of at least {least:g}, not {params[name]}.")
     if not params["lock_key"] or any(char in params["lock_key"] for char in " *>\t\r\n"):
-        raise OptionsError(f"{params['lock_key']!r} cannot be the key of a lock.")
+        raise OptionsError(
+            f"lock_key {params['lock_key']!r} is invalid: it must not be empty or contain whitespace, '*' or '>'."
+        )
     if context.check_mode:
         return await work()
     from ..._repository.locks import KeyValueLock, LockOptions  # noqa: PLC0415  few runs lock across hosts

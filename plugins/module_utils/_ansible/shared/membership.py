@@ -47,8 +47,8 @@ def member_names(picture: Picture, without: str = "") -> list[str]:
 def not_a_member(name: str, picture: Picture) -> Note:
     return Note(
         "membership",
-        f"{name!r} is not a member. Either it was removed already, or the name is wrong. Members:"
-        f" {', '.join(member_names(picture))}.",
+        f"{name!r} is not a cluster member. Either it was already removed, or the name is wrong. Members: "
+        f"{', '.join(member_names(picture))}.",
         cause="not_a_member",
     )
 
@@ -58,8 +58,9 @@ def check_leader(picture: Picture) -> None:
     meta = picture.meta
     if meta is not None and (not meta.has_quorum or not meta.leader):
         raise RefusedError(
-            f"Refused: the meta group has {len(meta.voters)} live voters of {meta.size} and needs {meta.needed}, and"
-            f" has {'no leader' if not meta.leader else 'no majority'}. So it is not known who is a member.",
+            "Refused: cannot determine the cluster membership, because the meta group has "
+            f"{'no leader' if not meta.leader else 'no quorum'} (live voters: {len(meta.voters)} of {meta.size}, "
+            f"quorum: {meta.needed}). Run jetstream_cluster_info to find the cause.",
             error="no_quorum",
         )
 
@@ -69,7 +70,7 @@ def left_degraded(values: dict[str, t.Any]) -> tuple[Note, ...]:
     return tuple(
         Note(
             "replicas_missing",
-            f"{label} is not whole, and waiting does not help: {why}.",
+            f"{label} is not fully replicated and will not recover on its own: {why}.",
             cause="degraded",
             **located(label),
         )
@@ -78,12 +79,12 @@ def left_degraded(values: dict[str, t.Any]) -> tuple[Note, ...]:
 
 
 def not_whole(items: t.Sized) -> str:
-    return f"{streams_or_consumers(len(items))} {is_or_are(len(items))} not whole"
+    return f"{streams_or_consumers(len(items))} {is_or_are(len(items))} not fully replicated"
 
 
 def show_progress(pending: dict[str, str]) -> None:
     """Show what the module is waiting for."""
-    meter.wait(f"Not whole yet: {reasons_of(pending)}" if pending else "")
+    meter.wait(f"Waiting for replication: {reasons_of(pending)}" if pending else "")
 
 
 def progress_values(state: Progress) -> dict[str, t.Any]:

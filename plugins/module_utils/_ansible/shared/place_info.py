@@ -55,7 +55,7 @@ def in_store(params: t.Mapping[str, t.Any], *, write: bool) -> Selection:
                 raise
             if set_exists(store, account, name):
                 trouble[f"{store.place}/{account}/{name}"] = exc.message
-                text = f"The set {name} of {account} cannot be restored. {exc.message}"
+                text = f"Backup set {name} of account {account} cannot be restored. {exc.message}"
                 found.lost.append(Note("repository_damaged", text, cause="set_unusable"))
 
     for account, heads in shown.items() if found.opened else ():

@@ -36,7 +36,7 @@ def account_at(address: str, params: t.Mapping[str, t.Any], *, brief: bool = Fal
     above, _slash, account = address.rstrip("/").rpartition("/")
     if not is_address(above) or wrong_in_name(account):
         raise StoreError(
-            "The address names no account. Write it as s3://bucket/prefix/APP. The account's directory is at its end.",
+            "The URL must end with the account directory, as in s3://bucket/prefix/APP.",
             error="invalid_options",
         )
     return store_at(above, params, brief=brief), account
@@ -63,7 +63,7 @@ def accounts_at(address: str, params: t.Mapping[str, t.Any]) -> tuple[Store, lis
     accounts = [one for one in found if one[1]]
     if not accounts:
         raise PathError(
-            f"There are no sets in {address}. Correct the address, or copy backups there first.", error="set_not_found"
+            f"No backup sets found in {address}. Check the URL, or copy backups there first.", error="set_not_found"
         )
     return store, accounts
 
@@ -97,7 +97,7 @@ def public_keys(params: t.Mapping[str, t.Any]) -> dict[str, t.Any]:
     recipients, given = one_key_each(params["recipients"]), params.get("metadata_recipients") or ()
     if given and not recipients:
         raise StoreError(
-            "metadata_recipients needs recipients: without them, nothing is encrypted. Set both, or neither.",
+            "metadata_recipients requires recipients, without which nothing is encrypted. Set both or neither.",
             error="invalid_options",
         )
     recipients_of(recipients)
@@ -112,7 +112,7 @@ def public_keys(params: t.Mapping[str, t.Any]) -> dict[str, t.Any]:
 def parallel_of(params: t.Mapping[str, t.Any]) -> int:
     """The option `parallel`. Raises StoreError."""
     if not 1 <= params["parallel"] <= 32:
-        raise StoreError(f"parallel must be from 1 to 32, not {params['parallel']}.", error="invalid_options")
+        raise StoreError(f"parallel must be between 1 and 32, not {params['parallel']}.", error="invalid_options")
     return int(params["parallel"])
 
 
@@ -123,6 +123,6 @@ def locks_of(place: Place, params: t.Mapping[str, t.Any]) -> Locks | None:
         return None
     if not 0 < days <= _LONGEST_LOCK:
         raise StoreError(
-            f"lock_days must be more than 0 and at most {_LONGEST_LOCK:,}, not {days}.", error="invalid_options"
+            f"lock_days must be greater than 0 and at most {_LONGEST_LOCK:,}, not {days}.", error="invalid_options"
         )
     return Locks(place, login_of(params), days=days, compliance=params["lock_mode"] == "compliance")

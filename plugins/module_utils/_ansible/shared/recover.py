@@ -67,7 +67,7 @@ def _repository(path: str) -> tuple[str, str]:
         return path, ""
     path = account_path(normal_path(path))
     if not is_dir(path) or kind(path) in (STREAM, REPOSITORY, ABOVE):
-        raise wrong_path_error(path, (STREAMS, SETS), "the backup of an account")
+        raise wrong_path_error(path, (STREAMS, SETS), "an account backup")
     return base_of(path), "" if sets.newest(sets.listed_sets(path)) else path
 
 

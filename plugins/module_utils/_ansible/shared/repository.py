@@ -36,7 +36,10 @@ def open_repository(address: str, params: Params, *, brief: bool = False) -> t.I
             yield repository
     else:
         if odd := [name for name in ("recipients", "metadata_recipients", "lock_days") if params.get(name)]:
-            raise OptionsError(f"{odd[0]} is for a place, and path is a directory. Give it to jetstream_backup_copy.")
+            raise OptionsError(
+                f"{odd[0]} applies only to a remote repository, but path is a local directory. Set it on "
+                "jetstream_backup_copy instead."
+            )
         yield DirectoryRepository(normal_path(address))
 
 

@@ -63,20 +63,20 @@ def restore_options(params: t.Mapping[str, t.Any]) -> RestoreOptions:
     positive(params, "stall_timeout", "timeout")
     chunk_size, in_flight = params["chunk_size"], params["in_flight"]
     if not 0 <= params["settle_timeout"] < math.inf:
-        raise OptionsError(f"settle_timeout must be 0 or more and finite, not {params['settle_timeout']}.")
+        raise OptionsError(f"settle_timeout must be a finite number of at least 0, not {params['settle_timeout']}.")
     if chunk_size is not None and not 1024 <= chunk_size <= 1 << 20:
-        raise OptionsError(f"chunk_size {chunk_size} is not between 1024 and 1048576 bytes.")
+        raise OptionsError(f"chunk_size must be between 1024 and 1048576 bytes, not {chunk_size}.")
     if in_flight is not None and not 1 <= in_flight <= 1024:
-        raise OptionsError(f"in_flight {in_flight} is not between 1 and 1024.")
+        raise OptionsError(f"in_flight must be between 1 and 1024, not {in_flight}.")
     if params["replicas"] is not None and not 1 <= params["replicas"] <= 5:
         raise OptionsError(
-            f"replicas: {params['replicas']} replicas are not possible; there can be 1 to 5.",
+            f"replicas must be between 1 and 5, not {params['replicas']}.",
             error="replicas_unsupported",
         )
     for name in _FIXED:
         if name in params["config"]:
             option = {"num_replicas": "replicas", "name": "stream"}.get(name, name)
-            raise OptionsError(f"config must not set {name}: use the option {option}.")
+            raise OptionsError(f"config must not contain {name}. Use the {option} option instead.")
     _check_merge(params)
     placement = params["placement"]
     if placement is not None:
@@ -113,12 +113,12 @@ def _check_merge(params: t.Mapping[str, t.Any]) -> None:
     merges = params["on_conflict"] == "merge"
     if merges and not params["safety_backup"]:
         raise OptionsError(
-            "on_conflict: merge takes the live messages from the safety backup, so safety_backup cannot be false. Leave"
-            " it out, and set safety_path if the default directory has no room."
+            "safety_backup cannot be false with on_conflict: merge, which reads the live messages from the safety "
+            "backup. Remove safety_backup, and set safety_path if the default directory is short of space."
         )
     for name in ("redeliver", "allow_data_loss"):
         if params[name] and not merges:
-            raise OptionsError(f"{name} is an option of a merge. Set on_conflict to merge, or leave {name} out.")
+            raise OptionsError(f"{name} applies only to a merge. Set on_conflict to merge, or remove {name}.")
 
 
 def check_chunk(session: Session, params: t.Mapping[str, t.Any]) -> None:
@@ -126,8 +126,7 @@ def check_chunk(session: Session, params: t.Mapping[str, t.Any]) -> None:
     most = session.js.connection.max_payload
     if (params["chunk_size"] or 0) > most:
         raise OptionsError(
-            f"chunk_size {params['chunk_size']} is larger than the server's max_payload of {most} bytes. Choose a"
-            " smaller one.",
+            f"chunk_size {params['chunk_size']} exceeds the server's max_payload of {most} bytes. Lower chunk_size.",
             error="chunk_too_large",
         )
 
@@ -146,7 +145,7 @@ def selection(params: t.Mapping[str, t.Any]) -> Selection:
     for kind in ("seq", "ns"):
         since, until = bounds[f"since_{kind}"], bounds[f"until_{kind}"]
         if since is not None and until is not None and since > until:
-            raise OptionsError(f"since {params['since']} is after until {params['until']}.")
+            raise OptionsError(f"since ({params['since']}) must not be later than until ({params['until']}).")
     for name in ("subjects", "exclude_subjects"):
         for subject in params[name]:
             _check_subject(name, subject)
@@ -156,19 +155,21 @@ def selection(params: t.Mapping[str, t.Any]) -> Selection:
 def _moment(name: str, text: str) -> tuple[int | None, int | None]:
     if text.isascii() and text.isdigit():
         if not 0 < int(text) < _MOST:
-            raise OptionsError(f"{name}: {text} is not a sequence. The first sequence is 1.")
+            raise OptionsError(f"{name}: {text} is not a valid sequence number. Sequences start at 1.")
         return int(text), None
     try:
         return None, values.moment(text, name)
     except InputError as exc:
-        raise OptionsError(f"{exc} Or give a sequence.") from None
+        raise OptionsError(f"{exc} A sequence number is also accepted.") from None
 
 
 def _check_subject(name: str, subject: str) -> None:
     tokens = subject.split(".")
     bad = not all(tokens) or ">" in tokens[:-1] or any(character.isspace() for character in subject)
     if bad:
-        raise OptionsError(f"{name}: {subject!r} is not a subject; wildcards are * for a token and > at the end.")
+        raise OptionsError(
+            f"{name}: {subject!r} is not a valid subject. The wildcards are * for one token and > at the end."
+        )
 
 
 def unmatched_subjects(results: t.Sequence[RestoreResult], chosen: Selection) -> tuple[Note, ...]:

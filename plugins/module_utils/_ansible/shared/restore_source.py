@@ -66,7 +66,7 @@ class AccountSource(t.NamedTuple):
         selector = Selector(names, options.streams, options.exclude)
         if self.must_match and names and not any(name in selector for name in names):
             raise PathError(
-                f"No stream of the set {chosen.name} matches {', '.join(options.streams)}.", error="nothing_selected"
+                f"No stream in backup set {chosen.name} matches {', '.join(options.streams)}.", error="nothing_selected"
             )
         return chosen.path, chosen, options, moment
 
@@ -80,7 +80,8 @@ def account_source(params: Params) -> AccountSource:
     check_account(path, sets=bool(wanted or before))
     if not (wanted or before) and holds_sets(path):
         raise PathError(
-            f"path {path} holds sets of backups. Say which one by set (latest, or a name) or by before (a moment).",
+            f"path {path} contains backup sets. Select one with the set option (latest or a name) or the before "
+            "option (a point in time).",
             error="path_not_backup",
         )
     return AccountSource(path, wanted, before)
@@ -111,14 +112,17 @@ class StreamSource(t.NamedTuple):
             path = os.path.join(directory.directory, self.set)
             if path not in directory.paths():
                 there = listing([os.path.basename(one) for one in reversed(directory.paths())], 10) or "none"
-                raise PathError(f"There is no safety backup {path}. The stream has: {there}.", error="path_not_found")
+                raise PathError(
+                    f"Safety backup {path} does not exist. Available for this stream: {there}.", error="path_not_found"
+                )
             directory.fetch(path)
             return path
         opened = repository.open_set(self.set, ())
         names = sorted(name for name, one in opened.streams.items() if one.digest)
         if self.stream not in names:
             raise PathError(
-                f"The set {opened.path} has no backup of a stream {self.stream}. It has: {listing(names, 20)}.",
+                f"Backup set {opened.path} does not contain stream {self.stream}. Available streams: "
+                f"{listing(names, 20) or 'none'}.",
                 error="path_not_found",
             )
         downloads.require([path := os.path.join(opened.path, self.stream)])
@@ -134,7 +138,7 @@ def stream_address(address: str) -> StreamSource | None:
 def local_path(params: Params) -> str:
     """The option path, if it is no address. Raises OptionsError and PathError."""
     if params.get("as_of"):
-        raise OptionsError("as_of needs an S3 bucket that keeps versions, and path is a directory. Leave it out.")
+        raise OptionsError("as_of requires a versioned S3 bucket, but path is a directory. Remove as_of.")
     return normal_path(params["path"])
 
 

@@ -79,7 +79,8 @@ def chosen_sets(accounts: t.Sequence[str], wanted: str | None, before: str | Non
     """The one set of each account that the options set and before mean. Raises PathError."""
     if not accounts:
         raise PathError(
-            "There are no sets here. Leave set and before out for a plain directory.", error="set_not_found"
+            "path contains no backup sets. For a plain backup directory, omit the set and before options.",
+            error="set_not_found",
         )
     if len(accounts) > 1 and wanted == LATEST:
         # An account without a finished set does not hide the others. The list of sets shows it.
@@ -158,7 +159,7 @@ def set_json(account: str, one: BackupSet, first: bool, pin: Pin | None, now: da
         **({"pin": {"reason": pin.reason, "until": pin.until}} if pin else {}),
     }
     if one.about is None:
-        return {**answer, "trouble": one.trouble or "its file is missing", "damaged": one.damaged}
+        return {**answer, "trouble": one.trouble or "its set file is missing", "damaged": one.damaged}
     about = one.about
     answer.update(
         consistent=about.consistent,

@@ -58,5 +58,5 @@ def origin_connection(params: t.Mapping[str, t.Any]) -> Options | None:
     if not given:
         return None
     if not (given.get("servers") or given.get("context")):
-        raise OptionsError("origin needs servers or a context: the addresses of the other site.")
+        raise OptionsError("origin requires servers or context to connect to the other site.")
     return make_options(given)

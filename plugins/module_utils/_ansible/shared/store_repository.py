@@ -48,6 +48,9 @@ def _inherited(address: str, params: t.Mapping[str, t.Any]) -> CopyOptions:
         return CopyOptions(recipients=newest.recipients, metadata_recipients=newest.metadata_recipients, parallel=1)
     identities = keys(params)
     if not all(hasattr(one, "to_public") for one in identities):
-        text = f"{main_repository(above)} has no backups yet, so its recipients are not known. Take a backup first."
+        text = (
+            f"{main_repository(above)} has no backups yet, so its encryption recipients are unknown. Take a backup "
+            "first."
+        )
         raise StoreError(text, error="set_not_found")
     return CopyOptions(recipients=[str(one.to_public()) for one in identities], parallel=1)

@@ -104,7 +104,7 @@ async def watching_strays(context: Context, session: Session) -> t.AsyncIterator
                 (
                     Note(
                         "not_compared",
-                        f"The run did not look for stray copies. The option system: {exc}",
+                        f"Could not check for diverged replicas with the credentials in the system option: {exc}",
                         cause="stray_copies",
                     ),
                 ),
