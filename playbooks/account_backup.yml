@@ -1,16 +1,16 @@
 ---
-# Deprecated; guide: docs/upgrading.md
+# Guide: docs/upgrading.md
 - name: Read the inventory
   ansible.builtin.import_playbook: common/inventory.yml
 
-- name: Back up the JetStream streams of an account (deprecated, use natsops.jetstream.backup)
+- name: Back up the JetStream streams of an account (alias of natsops.jetstream.backup)
   hosts: "{{ found_natsops_hosts }}"
   gather_facts: false
   vars_files: [common/hosts.yml]
   module_defaults:
     group/natsops.jetstream.jetstream: "{{ natsops_connection | default({}) }}"
   tasks:
-    - name: Back up what changed since the last run
+    - name: Back up the streams that changed since the last run
       natsops.jetstream.jetstream_account_backup:
         path: "{{ natsops_path }}"
         streams: "{{ natsops_streams | default(omit) }}"

@@ -1,16 +1,16 @@
 ---
-# Deprecated; guide: docs/upgrading.md
+# Guide: docs/upgrading.md
 - name: Read the inventory
   ansible.builtin.import_playbook: common/inventory.yml
 
-- name: Restore the JetStream streams of an account (deprecated, use natsops.jetstream.restore)
+- name: Restore the JetStream streams of an account (alias of natsops.jetstream.restore)
   hosts: "{{ found_natsops_hosts }}"
   gather_facts: false
   vars_files: [common/hosts.yml]
   module_defaults:
     group/natsops.jetstream.jetstream: "{{ natsops_connection | default({}) }}"
   tasks:
-    - name: Restore what is missing
+    - name: Restore missing streams
       natsops.jetstream.jetstream_account_restore:
         path: "{{ natsops_path }}"
         streams: "{{ natsops_streams | default(omit) }}"

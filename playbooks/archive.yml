@@ -3,12 +3,12 @@
 - name: Read the inventory
   ansible.builtin.import_playbook: common/inventory.yml
 
-- name: Archive the new messages of an account
+- name: Back up an account continuously
   hosts: "{{ found_natsops_hosts }}"
   gather_facts: false
   vars_files: [common/hosts.yml]
   tasks:
-    - name: Archive the new messages of an account
+    - name: Back up an account continuously
       ansible.builtin.import_role:
         name: natsops.jetstream.archive
         rolespec_validate: false

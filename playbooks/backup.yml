@@ -3,12 +3,12 @@
 - name: Read the inventory
   ansible.builtin.import_playbook: common/inventory.yml
 
-- name: Back up the streams of accounts
+- name: Back up JetStream accounts
   hosts: "{{ found_natsops_hosts }}"
   gather_facts: false
   vars_files: [common/hosts.yml]
   tasks:
-    - name: Back up the streams of accounts
+    - name: Back up JetStream accounts
       ansible.builtin.import_role:
         name: natsops.jetstream.backup
         rolespec_validate: false

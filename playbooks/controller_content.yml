@@ -3,7 +3,7 @@
 - name: Read the inventory
   ansible.builtin.import_playbook: common/inventory.yml
 
-- name: Put the runbooks into a controller
+- name: Install the runbooks in AWX or Automation Controller
   hosts: "{{ found_natsops_hosts }}"
   gather_facts: false
   vars_files: [common/hosts.yml]

@@ -3,12 +3,12 @@
 - name: Read the inventory
   ansible.builtin.import_playbook: common/inventory.yml
 
-- name: Rehearse the restore of backups
+- name: Run a restore drill
   hosts: "{{ found_natsops_hosts }}"
   gather_facts: false
   vars_files: [common/hosts.yml]
   tasks:
-    - name: Rehearse the restore of backups
+    - name: Run a restore drill
       ansible.builtin.import_role:
         name: natsops.jetstream.drill
         rolespec_validate: false

@@ -3,12 +3,12 @@
 - name: Read the inventory
   ansible.builtin.import_playbook: common/inventory.yml
 
-- name: Empty a live server before its maintenance
+- name: Evacuate a running server before maintenance
   hosts: "{{ found_natsops_hosts }}"
   gather_facts: false
   vars_files: [common/hosts.yml]
   tasks:
-    - name: Empty a live server before its maintenance
+    - name: Evacuate a running server before maintenance
       ansible.builtin.import_role:
         name: natsops.jetstream.evacuate
         rolespec_validate: false

@@ -3,12 +3,12 @@
 - name: Read the inventory
   ansible.builtin.import_playbook: common/inventory.yml
 
-- name: Bring a cluster back that has lost its quorum
+- name: Recover a cluster that has lost quorum
   hosts: "{{ found_natsops_hosts }}"
   gather_facts: false
   vars_files: [common/hosts.yml]
   tasks:
-    - name: Bring a cluster back that has lost its quorum
+    - name: Recover a cluster that has lost quorum
       ansible.builtin.import_role:
         name: natsops.jetstream.quorum_loss
         rolespec_validate: false

@@ -3,12 +3,12 @@
 - name: Read the inventory
   ansible.builtin.import_playbook: common/inventory.yml
 
-- name: Give servers new disks, one after the other
+- name: Replace server disks one at a time
   hosts: "{{ found_natsops_hosts }}"
   gather_facts: false
   vars_files: [common/hosts.yml]
   tasks:
-    - name: Give servers new disks, one after the other
+    - name: Replace server disks one at a time
       ansible.builtin.import_role:
         name: natsops.jetstream.replace_disks
         rolespec_validate: false

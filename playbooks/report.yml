@@ -3,12 +3,12 @@
 - name: Read the inventory
   ansible.builtin.import_playbook: common/inventory.yml
 
-- name: Write a page about the backups
+- name: Generate an HTML backup report
   hosts: "{{ found_natsops_hosts }}"
   gather_facts: false
   vars_files: [common/hosts.yml]
   tasks:
-    - name: Find the default directories of this user
+    - name: Find the current user's default directories
       natsops.jetstream.runbook_write:
         defaults:
           backups: /var/backups/nats
@@ -16,7 +16,7 @@
       register: report_usable
       when: jetstream_repository is not defined or (jetstream_reports is not defined and report_page is not defined)
 
-    - name: Write the page
+    - name: Write the HTML report
       natsops.jetstream.jetstream_backup_report:
         path: "{{ jetstream_repository | default(report_usable.defaults.backups) }}"
         store: >-

@@ -3,12 +3,12 @@
 - name: Read the inventory
   ansible.builtin.import_playbook: common/inventory.yml
 
-- name: Restore what only a dead server held, from its disk
+- name: Salvage single-replica streams from a dead server's disk
   hosts: "{{ found_natsops_hosts }}"
   gather_facts: false
   vars_files: [common/hosts.yml]
   tasks:
-    - name: Restore what only a dead server held, from its disk
+    - name: Salvage single-replica streams from a dead server's disk
       ansible.builtin.import_role:
         name: natsops.jetstream.salvage
         rolespec_validate: false

@@ -3,12 +3,12 @@
 - name: Read the inventory
   ansible.builtin.import_playbook: common/inventory.yml
 
-- name: Take servers out of a cluster for good
+- name: Remove servers from a cluster permanently
   hosts: "{{ found_natsops_hosts }}"
   gather_facts: false
   vars_files: [common/hosts.yml]
   tasks:
-    - name: Take servers out of a cluster for good
+    - name: Remove servers from a cluster permanently
       ansible.builtin.import_role:
         name: natsops.jetstream.scale_down
         rolespec_validate: false

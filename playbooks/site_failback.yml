@@ -3,12 +3,12 @@
 - name: Read the inventory
   ansible.builtin.import_playbook: common/inventory.yml
 
-- name: Bring streams back to their own site
+- name: Fail back to the primary site
   hosts: "{{ found_natsops_hosts }}"
   gather_facts: false
   vars_files: [common/hosts.yml]
   tasks:
-    - name: Bring streams back to their own site
+    - name: Fail back to the primary site
       ansible.builtin.import_role:
         name: natsops.jetstream.site_failback
         rolespec_validate: false

@@ -3,12 +3,12 @@
 - name: Read the inventory
   ansible.builtin.import_playbook: common/inventory.yml
 
-- name: Let the standby site take over from a lost site
+- name: Fail over to the standby site
   hosts: "{{ found_natsops_hosts }}"
   gather_facts: false
   vars_files: [common/hosts.yml]
   tasks:
-    - name: Let the standby site take over from a lost site
+    - name: Fail over to the standby site
       ansible.builtin.import_role:
         name: natsops.jetstream.site_failover
         rolespec_validate: false

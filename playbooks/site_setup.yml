@@ -3,12 +3,12 @@
 - name: Read the inventory
   ansible.builtin.import_playbook: common/inventory.yml
 
-- name: Mirror the streams of a site on a second one
+- name: Mirror streams to a standby site
   hosts: "{{ found_natsops_hosts }}"
   gather_facts: false
   vars_files: [common/hosts.yml]
   tasks:
-    - name: Mirror the streams of a site on a second one
+    - name: Mirror streams to a standby site
       ansible.builtin.import_role:
         name: natsops.jetstream.site_setup
         rolespec_validate: false

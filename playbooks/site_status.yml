@@ -3,12 +3,12 @@
 - name: Read the inventory
   ansible.builtin.import_playbook: common/inventory.yml
 
-- name: Prove how far the standby site is behind
+- name: Measure the standby site's replication lag
   hosts: "{{ found_natsops_hosts }}"
   gather_facts: false
   vars_files: [common/hosts.yml]
   tasks:
-    - name: Prove how far the standby site is behind
+    - name: Measure the standby site's replication lag
       ansible.builtin.import_role:
         name: natsops.jetstream.site_status
         rolespec_validate: false

@@ -3,12 +3,12 @@
 - name: Read the inventory
   ansible.builtin.import_playbook: common/inventory.yml
 
-- name: Switch streams to the standby site without loss
+- name: Switch over to the standby site without data loss
   hosts: "{{ found_natsops_hosts }}"
   gather_facts: false
   vars_files: [common/hosts.yml]
   tasks:
-    - name: Switch streams to the standby site without loss
+    - name: Switch over to the standby site without data loss
       ansible.builtin.import_role:
         name: natsops.jetstream.site_switch
         rolespec_validate: false

@@ -3,12 +3,12 @@
 - name: Read the inventory
   ansible.builtin.import_playbook: common/inventory.yml
 
-- name: Carry the positions of consumers to the standby site
+- name: Sync consumer positions to the standby site
   hosts: "{{ found_natsops_hosts }}"
   gather_facts: false
   vars_files: [common/hosts.yml]
   tasks:
-    - name: Carry the positions of consumers to the standby site
+    - name: Sync consumer positions to the standby site
       ansible.builtin.import_role:
         name: natsops.jetstream.site_sync
         rolespec_validate: false

@@ -3,12 +3,12 @@
 - name: Read the inventory
   ansible.builtin.import_playbook: common/inventory.yml
 
-- name: Compare accounts with their declaration, and make them as declared
+- name: Detect configuration drift and apply the declared state
   hosts: "{{ found_natsops_hosts }}"
   gather_facts: false
   vars_files: [common/hosts.yml]
   tasks:
-    - name: Compare accounts with their declaration, and make them as declared
+    - name: Detect configuration drift and apply the declared state
       ansible.builtin.import_role:
         name: natsops.jetstream.state
         rolespec_validate: false

@@ -3,12 +3,12 @@
 - name: Read the inventory
   ansible.builtin.import_playbook: common/inventory.yml
 
-- name: Check the newest backups of accounts
+- name: Verify the latest backups
   hosts: "{{ found_natsops_hosts }}"
   gather_facts: false
   vars_files: [common/hosts.yml]
   tasks:
-    - name: Check the newest backups of accounts
+    - name: Verify the latest backups
       ansible.builtin.import_role:
         name: natsops.jetstream.verify
         rolespec_validate: false

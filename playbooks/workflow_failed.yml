@@ -3,12 +3,12 @@
 - name: Read the inventory
   ansible.builtin.import_playbook: common/inventory.yml
 
-# AWX counts a failed job as handled if another one follows it. This job has no successor, so it fails its workflow.
-- name: Fail a workflow that has continued after a failed job
+# AWX treats a job failure as handled if another job follows. This job has no successor, so it fails the workflow.
+- name: Fail a workflow that continued after a failed job
   hosts: "{{ found_natsops_hosts }}"
   gather_facts: false
   vars_files: [common/hosts.yml]
   tasks:
     - name: Fail the workflow
       ansible.builtin.fail:
-        msg: An earlier job of this workflow has failed. See its output.
+        msg: An earlier job in this workflow failed. See that job's output for the cause.

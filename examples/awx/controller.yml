@@ -1,3 +1,3 @@
 ---
-- name: Put job templates, workflows and schedules into the controller
+- name: Create the job templates, workflows and schedules in AWX
   ansible.builtin.import_playbook: natsops.jetstream.controller_content

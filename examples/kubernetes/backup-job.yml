@@ -2,7 +2,7 @@
 apiVersion: v1
 kind: List
 items:
-  # A backup talks only to NATS and to S3. So this account has no role, and its pods get no token.
+  # Backups connect only to NATS and S3, so this service account needs no role or token.
   - apiVersion: v1
     kind: ServiceAccount
     metadata:
@@ -32,7 +32,7 @@ items:
               containers:
                 - name: backup
                   image: registry.example.net/jetstream-ee:1
-                  # The cluster state that assess saves shows later what a lost disk held.
+                  # assess saves the cluster state, which lists each server's streams if a disk is lost later.
                   args: [ansible-playbook, -i, /etc/natsops/inventory.yml, natsops.jetstream.backup, natsops.jetstream.assess]
                   env:
                     - name: NATS_URL

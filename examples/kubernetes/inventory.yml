@@ -9,15 +9,15 @@ all:
       servers: ["{{ lookup('ansible.builtin.env', 'NATS_URL') }}"]
       user: sys
       password: "{{ lookup('ansible.builtin.env', 'SYSTEM_PASSWORD') }}"
-    # The account of clients without a login.
+    # The global account, used by clients that connect without credentials.
     jetstream_accounts:
       - name: $G
         servers: "{{ jetstream_system.servers }}"
-    # The keys are in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
+    # The S3 credentials come from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
     jetstream_repository: s3://backups/nats
     jetstream_store:
       endpoint: https://s3.example.net:9000
-    # No later run needs these. Each report is also in the log of its pod.
+    # These directories need not persist. Each report also appears in the pod log.
     jetstream_reports: /tmp/natsops/reports
     jetstream_fetch_path: /tmp/natsops/fetched
     backup_mode: auto

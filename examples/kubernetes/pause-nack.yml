@@ -1,11 +1,11 @@
 ---
-# More variables for a restore, if nack manages the streams: -e @pause-nack.yml
+# Extra variables for restoring streams that nack manages: -e @pause-nack.yml
 jetstream_hooks:
   - name: Pause nack
     at: before_restore
     command: >-
       kubectl -n nats scale deployment/nack --replicas=0 &&
       kubectl -n nats wait --for=delete pod --selector=app=nack --timeout=50s
-  - name: Let nack go on
+  - name: Resume nack
     at: after_restore
     command: kubectl -n nats scale deployment/nack --replicas=1

@@ -1,5 +1,5 @@
 ---
-# Repairs save everything in the bucket. If this pod dies, a new one finishes its run.
+# Repairs save all their state in the bucket. If this pod dies, rerun the repair in a new pod to resume it.
 apiVersion: v1
 kind: Pod
 metadata:

@@ -2,7 +2,7 @@
 apiVersion: v1
 kind: List
 items:
-  # For whoever runs assess, node_loss, quorum_loss, replace_disks and scale_down. Backups need none of this.
+  # Permissions for assess, node_loss, quorum_loss, replace_disks and scale_down. Backups do not need them.
   - apiVersion: v1
     kind: ServiceAccount
     metadata:

@@ -1,5 +1,5 @@
 ---
-# More variables for the runbooks that repair: -e @repair.yml
+# Extra variables for the repair runbooks: -e @repair.yml
 jetstream_kubernetes:
   namespace: nats
   statefulset: nats

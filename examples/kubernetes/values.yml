@@ -1,5 +1,5 @@
 ---
-# For the Helm chart nats/nats. The secret nats-system has the key password.
+# Values for the nats/nats Helm chart. Requires a Secret named nats-system with the key "password".
 config:
   cluster:
     enabled: true
@@ -9,9 +9,9 @@ config:
     fileStore:
       pvc:
         size: 10Gi
-      # By default the limit is the whole claim, and JetStream stops on a full disk.
+      # Leave headroom: the default limit is the entire volume, and JetStream stops when the disk is full.
       maxSize: 8Gi
-  # With only this account, clients still connect without a login, and their streams stay in $G.
+  # If SYS is the only account, clients can still connect without credentials, and their streams stay in $G.
   merge:
     system_account: SYS
     accounts:
@@ -28,7 +28,7 @@ container:
           name: nats-system
           key: password
 
-# Without this, one node can take all copies with it.
+# Spread the pods, so that one node failure cannot destroy all replicas.
 podTemplate:
   topologySpreadConstraints:
     kubernetes.io/hostname:

@@ -1,6 +1,6 @@
 ---
-- name: Back up what has changed
+- name: Back up changed streams
   ansible.builtin.import_playbook: natsops.jetstream.backup
 
-- name: Check the newest backups
+- name: Verify the latest backups
   ansible.builtin.import_playbook: natsops.jetstream.verify

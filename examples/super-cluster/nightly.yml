@@ -1,3 +1,3 @@
 ---
-- name: Back up what has changed, in all clusters
+- name: Back up changed streams in all clusters
   ansible.builtin.import_playbook: natsops.jetstream.backup

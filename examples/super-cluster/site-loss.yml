@@ -1,5 +1,5 @@
 ---
-- name: Find out what the loss of a site would cost
+- name: Simulate the loss of each site
   ansible.builtin.import_playbook: natsops.jetstream.assess
   vars:
     assess_simulate_loss: ["tag:region:east", "tag:region:west"]

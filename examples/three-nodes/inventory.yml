@@ -5,7 +5,7 @@ all:
       ansible_connection: local
       ansible_python_interpreter: "{{ ansible_playbook_python }}"
   children:
-    # Repairs stop and start the servers on these hosts. Each has the name of its server.
+    # Repair runbooks stop and start nats-server on these hosts. Each host is named after its NATS server.
     nats_servers:
       hosts:
         n1: {ansible_host: n1.example.net}

@@ -1,8 +1,8 @@
 ---
-# The backup comes first: Ansible skips everything after a playbook that fails.
-- name: Back up what has changed
+# Back up first, because Ansible skips everything after a failed playbook.
+- name: Back up changed streams
   ansible.builtin.import_playbook: natsops.jetstream.backup
 
-# The cluster state that this saves shows later what a dead server held.
-- name: Look for losses and risks
+# assess saves the cluster state, which lists each server's streams if a server is lost later.
+- name: Check for data loss and risks
   ansible.builtin.import_playbook: natsops.jetstream.assess

@@ -1,3 +1,3 @@
 ---
-- name: Restore all backups into a private server, and compare every message
+- name: Restore the backups into a temporary nats-server and compare every message
   ansible.builtin.import_playbook: natsops.jetstream.drill

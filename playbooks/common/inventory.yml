@@ -1,6 +1,6 @@
 ---
-# Ansible shows a play the variables of the inventory only if another play has run before it.
+# A play can use an inventory variable in "hosts" only after another play has run.
 - name: Read the inventory
-  # With --limit, localhost may be left out. Otherwise other hosts stay untouched: their variables may be in a closed vault.
+  # --limit may exclude localhost. Without --limit, avoid other hosts, whose variables may be in a locked vault.
   hosts: "{{ 'localhost:all' if ansible_limit is defined else 'localhost' }}"
   gather_facts: false

@@ -6,11 +6,11 @@ DOCUMENTATION:
   author:
     - The natsops.jetstream authors (@natsops)
   description:
-    - Finds an account by its name in a list of accounts. Returns its connection options, for module_defaults.
+    - Looks up an account by name and returns its connection options, for use in C(module_defaults).
   positional: name, system, ids
   options:
     _input:
-      description: Accounts, each a dict with C(name) and the connection options of the modules.
+      description: List of accounts, each a dictionary with C(name) and module connection options.
       type: list
       required: true
     name:
@@ -19,14 +19,16 @@ DOCUMENTATION:
       required: true
     system:
       description:
-        - Connection options of the system account. Options that do not log in, such as C(servers) and C(ca_cert),
-          also apply to this account, unless its entry sets them.
+        - >-
+          Connection options for the system account. The account inherits options other than credentials, such as
+          C(servers) and C(ca_cert), unless its entry sets them.
       type: dict
       default: {}
     ids:
       description:
-        - C(account_ids) of M(natsops.jetstream.jetstream_cluster_info). With it, an entry may contain the account's
-          id instead of its name.
+        - >-
+          The C(account_ids) result of M(natsops.jetstream.jetstream_cluster_info). Allows an entry to specify the
+          account ID instead of the name.
       type: dict
       default: {}
 

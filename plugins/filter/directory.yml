@@ -6,23 +6,25 @@ DOCUMENTATION:
   author:
     - The natsops.jetstream authors (@natsops)
   description:
-    - An account may have any name, such as V(App Team/1). If the name is plain, the account's directory in a
-      repository has the same name. Otherwise blanks, and characters that a directory's name must not contain, are
-      written as C(%) and two digits.
-    - A name of more than 220 bytes is cut and ends with C(%~) and a digest. The file of a set contains the full name.
+    - >-
+      Converts an account name, such as V(App Team/1), to its directory name in a repository. A name that contains
+      spaces or characters that are unsafe in directory names is percent-encoded. Plain names are unchanged.
+    - >-
+      A name longer than 220 bytes is truncated and ends with C(%~) and a checksum. The backup set's metadata records
+      the full name.
   positional: _input
   options:
     _input:
-      description: The name of an account, or its id.
+      description: Account name or ID.
       type: str
       required: true
 
 EXAMPLES: |
-  - name: Look at the backups of an account
+  - name: List an account's backups
     natsops.jetstream.jetstream_backup_info:
       path: "/var/backups/nats/{{ 'App Team/1' | natsops.jetstream.directory }}"
 
 RETURN:
   _value:
-    description: The name of the directory, such as V(App%20Team%2F1).
+    description: The directory name, such as V(App%20Team%2F1).
     type: str

@@ -6,8 +6,8 @@ DOCUMENTATION:
   author:
     - The natsops.jetstream authors (@natsops)
   description:
-    - Internal. Only the roles of this collection use it, and it may change with them.
-    - Takes the result of a failed task, with or without a loop, and returns its message.
+    - Internal to this collection's roles, and may change with them.
+    - Extracts the error message from the result of a failed task, with or without a loop.
   options:
     _input:
       description: Result of a task, as in C(ansible_failed_result).
@@ -15,11 +15,11 @@ DOCUMENTATION:
       required: true
 
 EXAMPLES: |
-  - name: Say it in one line
+  - name: Show the error message
     ansible.builtin.debug:
       msg: "{{ ansible_failed_result | natsops.jetstream.runbook_failure }}"
 
 RETURN:
   _value:
-    description: The message.
+    description: The error message.
     type: str

@@ -1,12 +1,12 @@
 ---
 DOCUMENTATION:
   name: runbook_store
-  short_description: Return the object store login of a repository
+  short_description: Return the object store settings for a repository
   version_added: 1.2.0
   author:
     - The natsops.jetstream authors (@natsops)
   description:
-    - Internal. Only the roles of this collection use it, and it may change with them.
+    - Internal to this collection's roles, and may change with them.
   positional: repository
   options:
     _input:
@@ -15,7 +15,7 @@ DOCUMENTATION:
       elements: dict
       required: true
     repository:
-      description: Address of the repository.
+      description: Repository URL.
       type: str
       required: true
 
@@ -27,5 +27,5 @@ EXAMPLES: |
 
 RETURN:
   _value:
-    description: The C(store) of the entry whose C(dest) is the repository; empty if there is none.
+    description: The C(store) value of the entry whose C(dest) is the repository. Empty if no entry matches.
     type: dict

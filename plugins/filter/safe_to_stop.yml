@@ -1,16 +1,16 @@
 ---
 DOCUMENTATION:
   name: safe_to_stop
-  short_description: Say why a server is not safe to stop
+  short_description: Explain why a server is not safe to stop
   version_added: 0.1.0
   author:
     - The natsops.jetstream authors (@natsops)
   description:
-    - Takes a result of M(natsops.jetstream.jetstream_cluster_info) that simulates the loss of the server.
+    - Evaluates a M(natsops.jetstream.jetstream_cluster_info) result that simulates the loss of the server.
   positional: server
   options:
     _input:
-      description: The result.
+      description: The registered module result.
       type: dict
       required: true
     server:
@@ -19,16 +19,16 @@ DOCUMENTATION:
       required: true
 
 EXAMPLES: |
-  - name: Look
+  - name: Simulate the loss of n2
     natsops.jetstream.jetstream_cluster_info:
       simulate_loss: [n2]
     register: cluster
 
-  - name: Check that nothing would be lost
+  - name: Check that n2 is safe to stop
     ansible.builtin.assert:
       that: (cluster | natsops.jetstream.safe_to_stop('n2')) == ''
 
 RETURN:
   _value:
-    description: The reason; empty if the server is safe to stop.
+    description: The reason, or an empty string if the server is safe to stop.
     type: str

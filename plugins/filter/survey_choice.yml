@@ -1,7 +1,7 @@
 ---
 DOCUMENTATION:
   name: survey_choice
-  short_description: Refuse a value that is not one of the choices
+  short_description: Validate a value against a list of choices
   version_added: 1.0.0
   author:
     - The natsops.jetstream authors (@natsops)
@@ -23,7 +23,7 @@ DOCUMENTATION:
       required: true
 
 EXAMPLES: |
-  - name: Refuse the name of a server that is not there
+  - name: Reject an unknown server name
     ansible.builtin.set_fact:
       server: "{{ my_server | natsops.jetstream.survey_choice(['n1', 'n2', 'n3'], 'my_server') }}"
 

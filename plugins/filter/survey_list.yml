@@ -1,20 +1,20 @@
 ---
 DOCUMENTATION:
   name: survey_list
-  short_description: Return an answer to a controller's survey with one entry per line as a list
+  short_description: Convert a multiline AWX survey answer to a list
   version_added: 1.0.0
   author:
     - The natsops.jetstream authors (@natsops)
   description:
-    - Surveys have no field for lists of texts. They ask for one entry per line, and this filter makes the list.
+    - AWX surveys have no field type for lists of strings. This filter splits an answer with one entry per line into a list.
   positional: _input, default
   options:
     _input:
-      description: The answer.
+      description: The survey answer.
       type: raw
       required: true
     default:
-      description: The list to return if there was no answer.
+      description: The list to return if the answer is empty.
       type: list
       elements: str
       default: []
@@ -23,6 +23,6 @@ EXAMPLES: |
   backup_streams: "{{ backup_streams_text | natsops.jetstream.survey_list(['*']) }}"
 RETURN:
   _value:
-    description: The entries, without empty ones.
+    description: The non-empty entries.
     type: list
     elements: str

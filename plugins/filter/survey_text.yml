@@ -1,17 +1,18 @@
 ---
 DOCUMENTATION:
   name: survey_text
-  short_description: Return an answer to a controller's survey as the text that the user typed
+  short_description: Convert an AWX survey answer back to a string
   version_added: 1.0.0
   author:
     - The natsops.jetstream authors (@natsops)
   description:
-    - A controller passes answers on as YAML with the tag C(!unsafe). From ansible-core 2.19 on, an empty answer
-      arrives as nothing, digits as a number, and a moment as a datetime. This filter turns them back into text.
+    - >-
+      AWX passes survey answers as YAML tagged C(!unsafe). Since ansible-core 2.19, an empty answer arrives as null,
+      digits as a number, and a timestamp as a datetime. This filter converts them back to strings.
   positional: _input
   options:
     _input:
-      description: The answer.
+      description: The survey answer.
       type: raw
       required: true
 EXAMPLES: |
@@ -19,5 +20,5 @@ EXAMPLES: |
   restore_before: "{{ restore_before_text | natsops.jetstream.survey_text }}"
 RETURN:
   _value:
-    description: The text; empty if there was no answer.
+    description: The answer as a string. Empty if the question was not answered.
     type: str

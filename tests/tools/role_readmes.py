@@ -26,16 +26,16 @@ PARTS = {"backup": ("act", "copy", "prune")}
 #: The task files of which a plan chooses one, and when it does.
 BRANCHES = {
     "node_loss": {
-        "evacuate": "If the server keeps its place",
-        "remove": "If it is removed",
-        "replace": "If it is a pod on Kubernetes",
-        "restore": "If only the restore is left",
+        "evacuate": "If the server stays a cluster member",
+        "remove": "If the server is removed",
+        "replace": "If the server is a Kubernetes pod",
+        "restore": "If only the restore remains",
     },
     "quorum_loss": {
-        "start": "If the dead servers come back under their old names",
-        "rescue": "If the survivors go on without them",
+        "start": "If the dead servers restart under their original names",
+        "rescue": "If the survivors continue without the dead servers",
         "remove": "If an earlier run has already lowered the quorum",
-        "restore": "If only the restore is left",
+        "restore": "If only the restore remains",
     },
 }
 #: Roles with too many tasks to list, and the file that is their table of contents.
@@ -60,7 +60,7 @@ def default(option: dict[str, Any]) -> str:
 
 def rows(options: dict[str, dict[str, Any]]) -> list[str]:
     """Return the table of a role's variables."""
-    table = ["| variable | type | default | meaning |", "|---|---|---|---|"]
+    table = ["| Variable | Type | Default | Description |", "|---|---|---|---|"]
     for name, option in options.items():
         meaning = words(option["description"])
         if "choices" in option:
@@ -90,7 +90,7 @@ def steps(role: Path, file: str = "main") -> list[str]:
         if shared == "runbook":
             parts = [part for part in PARTS.get(role.name, ["act"]) if (role / "tasks" / f"{part}.yml").is_file()]
             acts = [step for part in parts for step in steps(role, part)]
-            found += ["Look, and make the plan." if acts else "Look.", *acts, "Write the report."]
+            found += [f"Inspect the current state{' and build the plan' if acts else ''}.", *acts, "Write the report."]
         elif shared == "steps":
             found.append(f"{task['name']}. The plan lists each step.")
         elif shared:
@@ -101,7 +101,7 @@ def steps(role: Path, file: str = "main") -> list[str]:
             ways = [
                 f"- {when}:\n{indent(numbered(steps(role, way)), '  ')}" for way, when in BRANCHES[role.name].items()
             ]
-            found.append("Go the way that the plan chose:\n" + indent("\n".join(ways), "   "))
+            found.append("Follow the procedure that the plan selected:\n" + indent("\n".join(ways), "   "))
         elif not {"ansible.builtin.set_fact", "ansible.builtin.include_vars"} & set(task):
             found.append(f"{task['name']}.")
     return found
@@ -119,16 +119,16 @@ def readme(role: Path) -> str:
     lines += [f"- {words(entry)}" for entry in main["description"]]
     if (checkout.ROOT / "playbooks" / f"{role.name}.yml").is_file():
         page = guide(role.name)
-        lines += ["", "A playbook of the collection runs this role:", "", "```sh"]
+        lines += ["", "Run the role with its playbook:", "", "```sh"]
         lines += [command(page.partition("#")[0], role.name), "```", ""]
-        lines += [f"The [guide](../../{page}) says when to use it, and what it does."]
+        lines += [f"See the [guide](../../{page}) for when and how to use it."]
     if role.name != "common":
         every = steps(role)
         lines += ["", "## Steps", "", numbered(every)]
-        lines += ["", "A run leaves out the steps that it does not need."] if len(every) > 2 else []
+        lines += ["", "Steps that are not needed are skipped."] if len(every) > 2 else []
     if main["options"]:
         lines += ["", "## Variables", "", *rows(main["options"])]
-    lines += ["", "<!-- Made from meta/argument_specs.yml and tasks/ by `make generate`. -->"]
+    lines += ["", "<!-- Generated from meta/argument_specs.yml and tasks/ by `make generate`. -->"]
     return "\n".join(lines) + "\n"
 
 

@@ -36,8 +36,8 @@ UPDATES = {
     "fixed": "no",
     "on": "only from `false` to `true`",
     "retention": "between `limits` and `interest`",
-    "remove": "it can only be removed",
-    "birth": "no, it counts for a new stream",
+    "remove": "removal only",
+    "birth": "no, applies at creation",
 }
 
 
@@ -57,12 +57,12 @@ def update(field: Field, kind: str) -> str:
     """Return what an update may do to a field."""
     text = UPDATES[field.update]
     if kind == "consumer" and field.update == "fixed":
-        return "no, the consumer is created again at its position"
+        return "no, the consumer is recreated at its position"
     first = [line for line in LINES if not Line.of(line).never_updates(field.name)]
     if len(first) < len(LINES):
         oldest = min(first, key=lambda line: Line.of(line).version)
         text += f", since {'.'.join(oldest.split('.')[:2])}"
-    return f"{text}; less can delete messages" if field.loses and field.update == "free" else text
+    return f"{text}; lowering can delete messages" if field.loses and field.update == "free" else text
 
 
 def table(fields: Iterable[Field], kind: str) -> str:
@@ -75,7 +75,7 @@ def table(fields: Iterable[Field], kind: str) -> str:
             f"`{field.name}`" + ("" if first == oldest else f" ({first})")
         )
     rows = [f"| {rule} | {', '.join(names)} |" for rule, names in groups.items()]
-    return "\n".join(["| changes in place | fields |", "|---|---|", *rows])
+    return "\n".join(["| Updatable | Fields |", "|---|---|", *rows])
 
 
 def bucket_options(kind: BucketKind) -> str:
@@ -89,7 +89,7 @@ def drawn(text: str) -> str:
     tables = {
         "stream": table(STREAM_FIELDS, "stream"),
         "consumer": table(CONSUMER_FIELDS, "consumer"),
-        "buckets": f"| bucket | options |\n|---|---|\n| key-value | {bucket_options(KV)} |\n"
+        "buckets": f"| Bucket | Options |\n|---|---|\n| key-value | {bucket_options(KV)} |\n"
         f"| object | {bucket_options(OBJECT)} |",
     }
     return _BLOCK.sub(lambda match: f"{match[1]}\n{tables[match[2]]}\n\n{match[3]}", text)

@@ -1,109 +1,114 @@
 ---
 argument_specs:
   main:
-    short_description: Archive the new messages of an account every few seconds
+    short_description: Back up an account continuously
     description:
-      - Follows one account, and writes what is new into the repository after each interval.
-      - The run ends after O(archive_duration), or after a signal. The next run continues without a gap.
+      - Writes one account's new messages to the repository as an incremental backup after each interval.
+      - The run exits after O(archive_duration) or on a signal. The next run resumes without a gap.
     options:
       archive_accounts:
         description:
-          - Accounts, each with C(name) and the connection options of the modules. C(name) is the account's name or its
-            id. It also names the account's directory.
-          - If the list is empty, the connection comes from the environment variables of the C(nats) command line, and
-            the server names the account.
+          - >-
+            Accounts, each with C(name) and module connection options. C(name) is the account name or ID, and determines
+            the account's backup directory.
+          - >-
+            If the list is empty, the role connects with the C(nats) CLI environment variables and gets the account name
+            from the server.
         type: raw
         default: "{{ jetstream_accounts | default([]) }}"
       archive_account:
         description:
-          - Name of the account to follow. Needed if there are several. Each account needs a run of its own.
+          - Account to back up. Required if several accounts are configured. Each account needs a separate run.
         type: str
         default: ""
       archive_path:
         description:
-          - Short way for a first try. Directory of the backups, used for O(archive_repository). The reports go into
-            its directory C(.reports), see O(archive_reports).
+          - >-
+            Shortcut for getting started. Uses this directory as O(archive_repository), and its C(.reports) subdirectory
+            for reports (see O(archive_reports)).
         type: path
         default: ""
       archive_repository:
         description:
-          - Directory of the backups. It contains one directory for each account, with the account's sets.
-          - Or the address of an object store, such as V(s3://bucket/prefix).
+          - Backup repository, with one subdirectory of backup sets per account.
+          - Can be a directory or an object store URL, such as V(s3://bucket/prefix).
         type: path
         default: "{{ archive_path or jetstream_repository | default('/var/backups/nats') }}"
       archive_copies:
         description:
-          - The entry whose C(dest) is O(archive_repository) says how to write there, as for the role C(backup). The other
-            entries are ignored.
+          - >-
+            Destinations, as in the C(backup) role. The entry whose C(dest) is O(archive_repository) provides the
+            settings for writing to it. Other entries are ignored.
         type: raw
         default: "{{ jetstream_copies | default([]) }}"
         version_added: 1.2.0
       archive_store:
         description:
-          - How to reach the object store, if its entry has no C(store).
+          - Object store connection settings, used if the repository's entry in O(archive_copies) has no C(store).
         type: raw
         default: "{{ jetstream_store | default({}) }}"
         version_added: 1.2.0
       archive_identity_file:
         description:
-          - File with a secret key, if the repository is encrypted. A key of its C(metadata_recipients) is enough.
+          - Private key file for an encrypted repository. A key for one of its C(metadata_recipients) is sufficient.
         type: path
         default: "{{ jetstream_identity_file | default('') }}"
         version_added: 1.2.0
       archive_identity_command:
         description:
-          - A command that prints this key.
+          - Command that prints the private key.
         type: str
         default: "{{ jetstream_identity_command | default('') }}"
         version_added: 1.2.0
       archive_streams:
         description:
-          - Names of the streams, or globs.
+          - Streams to include, as names or glob patterns.
         type: list
         elements: str
         default: ["*"]
       archive_exclude:
         description:
-          - Names or globs of streams to leave out.
+          - Streams to exclude, as names or glob patterns.
         type: list
         elements: str
         default: []
       archive_interval:
         description:
-          - Seconds from one increment to the next, from 5 to 3600. A loss costs about that much.
+          - Seconds between incremental backups, from 5 to 3600. This is roughly the recovery point objective (RPO).
         type: raw
         default: 10.0
       archive_duration:
         description:
-          - Seconds after which the run writes the last increment and ends. 0 means that only a signal ends it.
-          - Choose it so that the run ends before the next one starts.
+          - Seconds after which the run writes a final incremental backup and exits. With 0, it runs until it receives a signal.
+          - Choose a value that lets the run exit before the next one starts.
         type: raw
         default: 3540.0
       archive_chain_max:
         description:
-          - The maximum number of increments behind a full backup. Then a new full backup ends the chain. 0 means 10000.
-          - Or their maximum size, with a unit, such as V(2GiB).
+          - Maximum number of incremental backups in a chain before a new full backup is taken. 0 means 10000.
+          - A value with a unit, such as V(2GiB), limits their total size instead.
         type: str
         default: "0"
       archive_metrics:
         description:
-          - File for the node exporter's textfile collector. The run renews the recovery points in it all the time.
+          - Metrics file for the node exporter's textfile collector. The run continuously updates the recovery points in it.
         type: path
         default: "{{ (jetstream_metrics | default({})).dest | default('') }}"
       archive_lock:
         description:
-          - How to prevent two runs for one account. V(file) is enough on one host. V(kv) holds an entry of a key-value
-            bucket in the account.
+          - >-
+            Lock that prevents concurrent runs for an account. V(file) is sufficient on a single host. V(kv) uses a
+            key-value bucket in the account.
         type: str
         choices: [file, kv]
         default: file
       archive_lock_wait:
         description:
-          - Seconds to wait for the end of another run.
+          - Seconds to wait for another run to release the lock.
         type: raw
         default: 60.0
       archive_reports:
         description:
-          - Directory of the reports.
+          - Directory for runbook reports.
         type: path
         default: "{{ jetstream_reports | default(archive_path ~ '/.reports' if archive_path else '/var/log/natsops') }}"

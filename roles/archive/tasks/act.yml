@@ -1,5 +1,5 @@
 ---
-- name: Archive what is new, again and again
+- name: Back up new messages continuously
   natsops.jetstream.jetstream_account_archive:
     path: "{{ __archive_into }}/{{ __common_plan.decision.account | natsops.jetstream.directory }}"
     streams: "{{ archive_streams }}"

@@ -1,5 +1,5 @@
 ---
-- name: Follow an account
+- name: Back up an account continuously
   ansible.builtin.import_role:
     name: natsops.jetstream.common
     tasks_from: runbook

@@ -1,7 +1,7 @@
 ---
 galaxy_info:
   author: The natsops.jetstream authors
-  description: Backs up the JetStream streams of accounts into a repository of sets.
+  description: Backs up JetStream accounts to a repository of backup sets.
   license: GPL-3.0-or-later
   min_ansible_version: "2.16"
   platforms: []

@@ -1,5 +1,5 @@
 ---
-- name: Back up what changed
+- name: Back up changed streams
   natsops.jetstream.jetstream_account_backup:
     path: "{{ __backup_into.0 | regex_replace('/+$', '') }}/{{ __backup_account | natsops.jetstream.directory }}"
     sets: true

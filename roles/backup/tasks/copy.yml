@@ -1,5 +1,5 @@
 ---
-- name: Copy new sets to other places
+- name: Copy new backup sets off-site
   natsops.jetstream.jetstream_backup_copy:
     path: "{{ __common_plan.paths.repository }}"
     accounts: "{{ __common_plan.facts.accounts }}"

@@ -1,5 +1,5 @@
 ---
-- name: Back up the streams of accounts
+- name: Back up JetStream accounts
   ansible.builtin.import_role:
     name: natsops.jetstream.common
     tasks_from: runbook

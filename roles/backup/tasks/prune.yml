@@ -1,5 +1,5 @@
 ---
-- name: Delete old copies
+- name: Prune old off-site copies
   natsops.jetstream.jetstream_backup_prune:
     path: "{{ __backup_old.0 | regex_replace('/+$', '') }}/{{ __backup_old.1 | natsops.jetstream.directory }}"
     store: "{{ __backup_copy.store | default(backup_store, true) }}"
@@ -26,7 +26,7 @@
       {{ __backup_backed.results | rejectattr('error', 'defined') | selectattr('set', 'defined') | selectattr('set')
       | map(attribute='__backup_into') | selectattr(0, 'in', __common_plan.facts.others | default([])) | list }}
 
-- name: Delete old sets
+- name: Prune old backup sets
   natsops.jetstream.jetstream_backup_prune:
     path: "{{ __common_plan.facts.repository | regex_replace('/+$', '') }}/{{ __backup_account | natsops.jetstream.directory }}"
     store: "{{ (__backup_entry.store | default(backup_store, true)) if 'others' in __common_plan.facts else omit }}"

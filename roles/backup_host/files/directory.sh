@@ -70,7 +70,7 @@ fi
 
 if [ "$mode$changed" != checkyes ] && ! is_writable; then
   echo "The user $user cannot write to $directory ($(stat -c '%U:%G, mode %a' "$directory/.")), or cannot enter a" \
-    "directory above it. Give it to that user with chown, choose another directory, or set backup_host_user or" \
+    "parent directory. Change the owner with chown, choose another directory, or set backup_host_user or" \
     "backup_host_groups." >&2
   # Check mode has not added the user to its groups.
   [ "$mode" = check ] && has_mode 7.

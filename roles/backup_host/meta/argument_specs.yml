@@ -3,62 +3,69 @@ argument_specs:
   main:
     short_description: Set up a Linux host for scheduled backups
     description:
-      - Installs a service user, a virtual environment, this collection, the credentials and systemd timers. Then it
-        takes a first backup with the command of the timer. It becomes root.
-      - The jobs get the shared variables and their own ones, such as C(backup_keep), from the inventory.
+      - >-
+        Installs a service user, a virtual environment, this collection, credentials and systemd timers. Then takes a
+        first backup with the timer's command. The role runs as root through C(become).
+      - The jobs get shared variables and runbook variables, such as C(backup_keep), from the inventory.
     options:
       backup_host_state:
-        description: V(absent) removes what the role has installed. Backups, reports, encryption keys and their owner stay.
+        description: >-
+          V(absent) removes what the role installed, but keeps backups, reports, encryption keys and the user that owns
+          them.
         type: str
         choices: [present, absent]
         default: present
       backup_host_backup_schedule:
-        description: When C(backup) runs, as a calendar expression of systemd. An empty schedule removes its timer.
+        description: Schedule for C(backup), as a systemd calendar expression. An empty schedule removes the timer.
         type: str
         default: "*-*-* 02:00"
       backup_host_assess_schedule:
-        description: When C(assess) runs. It needs C(jetstream_system).
+        description: Schedule for C(assess). Requires C(jetstream_system).
         type: str
         default: "*-*-* *:30"
       backup_host_verify_schedule:
-        description: When C(verify) runs. C(assess) and the alert rules expect that every week.
+        description: Schedule for C(verify). C(assess) and the alert rules expect a weekly run.
         type: str
         default: Sat *-*-* 04:00
       backup_host_drill_schedule:
-        description: When C(drill) runs. It needs a nats-server.
+        description: Schedule for C(drill). Requires a nats-server binary.
         type: str
         default: Sun *-*-* 04:00
       backup_host_continuous:
-        description: Names of the accounts that also get a continuous backup.
+        description: Names of accounts to back up continuously, in addition to the scheduled backups.
         type: list
         elements: str
         default: []
       backup_host_server_url:
         description:
-          - Where the host downloads the nats-server for drills, as a release archive or the program itself.
-          - If it is empty, drills use C(jetstream_server_binary), or else the C(nats-server) of the host.
+          - Download URL of the nats-server for drills, either a release archive or a binary.
+          - If empty, drills use C(jetstream_server_binary), or else the host's C(nats-server).
         type: str
         default: ""
       backup_host_server_checksum:
-        description: Checksum of that download, as C(sha256:<digest>). Required with O(backup_host_server_url).
+        description: Checksum of the download, as C(sha256:<digest>). Required with O(backup_host_server_url).
         type: str
         default: ""
       backup_host_files:
-        description: Text files to write for the service user with mode 0600, such as credentials. A dictionary of paths and contents.
+        description: Text files to write for the service user with mode 0600, such as credentials. Maps each path to its content.
         type: raw
         default: {}
       backup_host_environment:
-        description: Environment variables of the jobs, such as C(NATS_URL) or C(AWS_PROFILE). They are stored with mode 0600.
+        description: >-
+          Environment variables for the jobs, such as C(NATS_URL) or C(AWS_PROFILE). They are stored in a file with mode
+          0600.
         type: raw
         default: {}
       backup_host_requirements:
-        description: A list of more lines for pip's requirements file, such as V(numba), V(--no-index) or V(--find-links /srv/wheels).
+        description: >-
+          List of additional lines for the pip requirements file, such as V(numba), V(--no-index) or V(--find-links
+          /srv/wheels).
         type: raw
         default: []
       backup_host_python:
         description:
-          - The Python of the virtual environment, 3.10 or newer.
-          - If it is empty, the role uses one of the system, and installs a package if there is none with C(venv).
+          - Python interpreter for the virtual environment, version 3.10 or later.
+          - If empty, the role uses a system Python, and installs a package if none provides C(venv).
         type: str
         default: ""
       backup_host_user:
@@ -66,19 +73,19 @@ argument_specs:
         type: str
         default: natsops
       backup_host_groups:
-        description: Existing groups that this user joins, for example to write into the directory of the node exporter.
+        description: Existing groups to add the service user to, for example for write access to the node exporter's directory.
         type: list
         elements: str
         default: []
       backup_host_path:
-        description: Directory of the programs.
+        description: Installation directory.
         type: str
         default: /opt/natsops
       backup_host_config_path:
-        description: Directory of the configuration.
+        description: Configuration directory.
         type: str
         default: /etc/natsops-backup
       backup_host_home:
-        description: Working directory of the jobs, and the home of a new user.
+        description: Working directory for the jobs. Also the home directory if the role creates the user.
         type: str
         default: /var/lib/natsops

@@ -1,5 +1,5 @@
 ---
-- name: Find the installed configuration and versions of the collection
+- name: Find installed configuration files and collection versions
   ansible.builtin.find:
     paths: ["{{ __backup_host_paths.config }}", "{{ __backup_host_paths.releases }}"]
     file_type: any
@@ -20,13 +20,13 @@
   changed_when: __backup_host_removed.rc == 0
   failed_when: __backup_host_removed.rc not in [0, 75]
 
-- name: Remove the credentials and programs that no variable names any more
+- name: Remove unused credentials and binaries
   ansible.builtin.file:
     path: "{{ item }}"
     state: absent
   loop: "{{ __backup_host_managed | difference(__backup_host_in_use) }}"
 
-- name: Record what is left
+- name: Record the remaining managed files
   ansible.builtin.copy:
     content: "{{ __backup_host_managed | select('in', __backup_host_in_use) | list | to_nice_json }}\n"
     dest: "{{ __backup_host_record }}"

@@ -1,5 +1,5 @@
 ---
-- name: Write the files of backup_host_files
+- name: Write the files in backup_host_files
   ansible.builtin.copy:
     src: "{{ __backup_host_checked.given[item] }}"
     dest: "{{ item }}"
@@ -11,7 +11,7 @@
   loop: "{{ __backup_host_checked.given | list }}"
   diff: false
 
-- name: See which credentials the service user can read
+- name: Check which credentials the service user can read
   ansible.builtin.command:
     argv: "{{ __backup_host_as_user + ['test', '-r', item] }}"
     expand_argument_vars: false
@@ -22,7 +22,7 @@
   failed_when: false
   when: __backup_host_has_user and (item in __backup_host_existing or not ansible_check_mode)
 
-- name: See whether it can run nats-server
+- name: Check whether the service user can run nats-server
   ansible.builtin.command:
     argv: "{{ (__backup_host_as_user if __backup_host_has_user else []) + [__backup_host_checked.server, '--version'] }}"
     chdir: /
@@ -38,7 +38,7 @@
     has_server: "{{ __backup_host_server.rc | default(0) == 0 }}"
   register: __backup_host_plan
 
-- name: Create the directory for copies of keys
+- name: Create the directory for copied keys
   ansible.builtin.file:
     path: "{{ item }}"
     state: directory
@@ -47,7 +47,7 @@
   loop: "{{ __backup_host_plan.files | selectattr('is_key') | map(attribute='duplicate') | select | map('dirname') | list }}"
   register: __backup_host_keys
 
-- name: Copy the credentials that it cannot read
+- name: Copy credentials that the service user cannot read
   ansible.builtin.copy:
     src: "{{ item.path }}"
     remote_src: true

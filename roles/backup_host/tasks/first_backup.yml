@@ -17,13 +17,13 @@
       changed_when: __backup_host_proven.rc != 0
       failed_when: false
 
-    - name: Forget the last success
+    - name: Clear the marker of the last successful backup
       ansible.builtin.file:
         path: "{{ __backup_host_stamp }}"
         state: absent
       when: __backup_host_due
 
-    - name: Take a backup with the command of the timer
+    - name: Take a backup with the timer's command
       ansible.builtin.command:
         cmd: "{{ 'sh -s natsops-backup.service' if __backup_host_booted else 'env -i ' ~ __backup_host_command ~ ' natsops.jetstream.backup' }}"
         stdin: "{{ lookup('ansible.builtin.file', 'run_unit.sh') if __backup_host_booted else omit }}"
@@ -40,16 +40,17 @@
       loop: "{{ __backup_host_followers }}"
       when: __backup_host_booted and (item in __backup_host_installed_units or not ansible_check_mode)
 
-    - name: Require that the backup has succeeded
+    - name: Fail if the first backup failed
       ansible.builtin.fail:
         msg: >-
-          The jobs are installed, but the first backup failed. Remove the cause, and run this playbook again.
-          {{ __backup_host_output | select('match', 'fatal: ') | list | last | default(__backup_host_output[-15:] | join(' ')) }}
+          The jobs are installed, but the first backup failed. Fix the cause and run this playbook again. {{
+          __backup_host_output | select('match', 'fatal: ') | list | last | default(__backup_host_output[-15:] | join('
+          ')) }}
       vars:
         __backup_host_output: "{{ __backup_host_backup.stdout_lines | default([]) + __backup_host_backup.stderr_lines | default([]) }}"
       when: __backup_host_backup is not skipped and __backup_host_backup.rc | default(1) != 0
 
-    - name: Record the success
+    - name: Record the successful backup
       ansible.builtin.shell:
         cmd: umask 077 && {{ __backup_host_digest }} > {{ __backup_host_stamp }}
         creates: "{{ __backup_host_stamp }}"

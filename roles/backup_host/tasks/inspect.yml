@@ -4,19 +4,19 @@
     path: /run/systemd/system
   register: __backup_host_systemd
 
-- name: Find the units of an earlier run
+- name: Find previously installed systemd units
   ansible.builtin.find:
     paths: "{{ __backup_host_unit_path }}"
     patterns: [natsops-*.service, natsops-*.timer]
     contains: "{{ __backup_host_header | regex_escape }}"
   register: __backup_host_unit_files
 
-- name: Look for the record of an earlier run
+- name: Check for a list of managed files
   ansible.builtin.stat:
     path: "{{ __backup_host_record }}"
   register: __backup_host_record_file
 
-- name: Read what it has created
+- name: Read the list of managed files
   ansible.builtin.slurp:
     src: "{{ __backup_host_record }}"
   register: __backup_host_recorded

@@ -5,7 +5,7 @@
     cmd: umask 022 && {{ __backup_host_python.stdout_lines.0 | default('') | quote }} -Im venv --clear {{ __backup_host_paths.venv }}
     creates: "{{ __backup_host_paths.venv }}/lib/python{{ __backup_host_python.stdout_lines.1 | default('') }}/site-packages/pip-*"
 
-- name: Install the libraries
+- name: Install the Python libraries
   ansible.builtin.shell: >-
     umask 022 && {{ __backup_host_paths.venv }}/bin/python -Im pip install --disable-pip-version-check --no-input --no-cache-dir
     --requirement {{ __backup_host_paths.config }}/requirements.txt
@@ -20,7 +20,7 @@
     state: directory
     mode: "0755"
 
-- name: Copy the collection from the controller
+- name: Copy the collection from the control node
   ansible.builtin.unarchive:
     src: "{{ __backup_host_plan.archive }}"
     dest: "{{ __backup_host_plan.release }}"

@@ -1,5 +1,5 @@
 ---
-- name: Check the variables
+- name: Validate the variables
   natsops.jetstream.runbook_schedule:
   register: __backup_host_checked
 

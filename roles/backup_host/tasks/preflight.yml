@@ -1,5 +1,5 @@
 ---
-- name: Have systemd check the schedules
+- name: Validate the schedules with systemd
   ansible.builtin.command:
     argv: "{{ ['systemd-analyze', 'calendar', '--'] + __backup_host_calendars | default(['daily'], true) }}"
   vars:
@@ -12,18 +12,19 @@
 - name: Require systemd and valid schedules
   ansible.builtin.fail:
     msg: >-
-      The host needs systemd, and each schedule must be a calendar expression with a time in the future, such as "*-*-* 02:00".
-      Nothing was touched. {{ __backup_host_calendar.stderr or __backup_host_calendar.stdout or __backup_host_calendar.msg }}
+      Cannot validate the schedules. The host needs systemd, and each schedule must be a calendar expression that
+      matches a time in the future, such as "*-*-* 02:00". Nothing was changed. {{ __backup_host_calendar.stderr or
+      __backup_host_calendar.stdout or __backup_host_calendar.msg }}
   when: __backup_host_calendar.rc != 0 or 'never' in __backup_host_calendar.stdout
 
-- name: Check the files of the host
+- name: Check for conflicting and missing files
   vars:
     __backup_host_claimed: >-
       {{ __backup_host_paths.values() | list + [__backup_host_unit_path]
          | product(__backup_host_checked.units | map(attribute='name') | reject('in', __backup_host_installed_units)) | map('path_join') | list }}
     __backup_host_foreign: "{{ __backup_host_claimed | intersect(__backup_host_existing) | difference(__backup_host_created) }}"
   block:
-    - name: See which files exist
+    - name: Check which files exist
       ansible.builtin.stat:
         path: "{{ item }}"
         follow: true
@@ -31,21 +32,23 @@
       loop: "{{ __backup_host_claimed | reject('in', __backup_host_created) | list + __backup_host_checked.files | map(attribute='path') | list }}"
       register: __backup_host_stats
 
-    - name: Refuse to replace somebody else's files
+    - name: Refuse to overwrite unmanaged files
       ansible.builtin.fail:
-        msg: This role did not create {{ __backup_host_foreign | sort | join(', ') }}. Move that away. Nothing was touched.
+        msg: >-
+          This role did not create {{ __backup_host_foreign | sort | join(', ') }} and does not overwrite unmanaged
+          files. Move each listed path elsewhere and run the playbook again. Nothing was changed.
       when: __backup_host_foreign is truthy
 
-- name: Require the files that variables name
+- name: Fail if a configured file is missing
   ansible.builtin.fail:
     msg: >-
-      {{ item.variable }} names {{ item.path }}, which {{ inventory_hostname }} does not have. Put it there, or give its content
-      in backup_host_files, from a vault or with lookup('file', ...). Nothing was touched.
+      {{ item.variable }} refers to {{ item.path }}, which does not exist on {{ inventory_hostname }}. Create the file,
+      or set its content in backup_host_files, from a vault or with lookup('file', ...). Nothing was changed.
   loop: "{{ __backup_host_checked.files | rejectattr('path', 'in', __backup_host_existing + __backup_host_checked.given | list) | list }}"
   loop_control:
     label: "{{ item.path }}"
 
-- name: Look for Python
+- name: Find Python
   ansible.builtin.import_tasks: python.yml
 
 - name: Install Python
@@ -62,12 +65,12 @@
       # Without python3-apt, the module fails in check mode.
       when: not ansible_check_mode
 
-    - name: Look for Python again
+    - name: Find the newly installed Python
       ansible.builtin.include_tasks: python.yml
 
 - name: Require Python
   ansible.builtin.fail:
     msg: >-
-      The jobs need Python 3.10 or newer with the modules venv and ensurepip (on Debian, the package python3-venv).
-      Install it, and name it in backup_host_python.
+      The jobs need Python 3.10 or newer with the venv and ensurepip modules (the python3-venv package on Debian).
+      Install it and set backup_host_python to its path.
   when: __backup_host_python.rc != 0 and (backup_host_python is truthy or not ansible_check_mode)

@@ -16,16 +16,16 @@
 - name: Install the libraries and this collection
   ansible.builtin.import_tasks: install.yml
 
-- name: Install the units, and start the timers
+- name: Install the systemd units and start the timers
   ansible.builtin.import_tasks: units.yml
 
-- name: Take a first backup, and start the continuous backups
+- name: Take a first backup and start the continuous backups
   ansible.builtin.import_tasks: first_backup.yml
 
-- name: Remove what is no longer needed
+- name: Remove obsolete files
   ansible.builtin.import_tasks: clean.yml
 
-- name: Say what is scheduled
+- name: Show the scheduled jobs
   ansible.builtin.debug:
     msg: "{{ __backup_host_schedules + __backup_host_followers + __backup_host_plan.notices + ([] if __backup_host_booted else [__backup_host_idle]) }}"
   vars:

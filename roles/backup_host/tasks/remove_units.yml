@@ -1,5 +1,5 @@
 ---
-- name: Stop and disable the units that are not wanted
+- name: Stop and disable obsolete systemd units
   ansible.builtin.systemd_service:
     name: "{{ item }}"
     enabled: false
@@ -7,7 +7,7 @@
   # Each timer before its service.
   loop: "{{ __backup_host_unwanted | sort(reverse=true) }}"
 
-- name: Delete them
+- name: Delete obsolete unit files
   ansible.builtin.file:
     path: "{{ __backup_host_unit_path }}/{{ item }}"
     state: absent
@@ -19,7 +19,7 @@
     daemon_reload: true
   when: __backup_host_booted
 
-- name: Forget their failures
+- name: Reset the failed state of removed units
   ansible.builtin.command:
     # A pattern may match nothing, unlike a name.
     argv: "{{ ['systemctl', 'reset-failed'] + __backup_host_unwanted | map('regex_replace', '$', '*') | list }}"

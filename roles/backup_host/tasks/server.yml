@@ -12,7 +12,7 @@
       changed_when: __backup_host_server_source.stdout != __backup_host_source
       failed_when: false
 
-    - name: Download and unpack it
+    - name: Download and unpack nats-server
       when: __backup_host_server_source.stdout != __backup_host_source and not ansible_check_mode
       block:
         - name: Create the directory for the download
@@ -21,7 +21,7 @@
             state: directory
             mode: "0755"
 
-        - name: Download nats-server, and compare its checksum
+        - name: Download nats-server and verify its checksum
           ansible.builtin.get_url:
             url: "{{ backup_host_server_url }}"
             checksum: "{{ backup_host_server_checksum }}"
@@ -32,7 +32,7 @@
           no_log: true
           failed_when: false
 
-        - name: Require the download
+        - name: Fail if the download failed
           ansible.builtin.fail:
             msg: >-
               The download failed. Check backup_host_server_url and backup_host_server_checksum.
@@ -48,7 +48,7 @@
             mode: "0700"
           when: __backup_host_suffix is truthy
 
-        - name: Require one program named nats-server in it
+        - name: Require exactly one nats-server binary in the download
           ansible.builtin.find:
             paths: "{{ __backup_host_download }}"
             patterns: nats-server
@@ -56,7 +56,7 @@
           register: __backup_host_programs
           failed_when: __backup_host_programs.matched != 1
 
-        - name: Install the program, if it runs on this host
+        - name: Validate and install the nats-server binary
           ansible.builtin.copy:
             src: "{{ __backup_host_programs.files.0.path }}"
             remote_src: true
@@ -64,7 +64,7 @@
             mode: "0755"
             validate: "%s --version"
 
-        - name: Record its source
+        - name: Record the download source
           ansible.builtin.copy:
             content: "{{ __backup_host_source }}"
             dest: "{{ __backup_host_paths.server }}/source"

@@ -1,5 +1,5 @@
 ---
-- name: Write the units
+- name: Write the systemd units
   ansible.builtin.template:
     src: natsops.{{ item.kind }}.j2
     dest: "{{ __backup_host_unit_path }}/{{ item.name }}"
@@ -8,12 +8,12 @@
   loop_control:
     label: "{{ item.name }}"
 
-- name: Remove other units, and reload systemd
+- name: Remove obsolete units and reload systemd
   ansible.builtin.import_tasks: remove_units.yml
   vars:
     __backup_host_unwanted: "{{ __backup_host_installed_units | difference(__backup_host_plan.units | map(attribute='name') | list) }}"
 
-- name: Enable the units, and start the timers
+- name: Enable the units and start the timers
   ansible.builtin.systemd_service:
     name: "{{ item }}"
     enabled: true

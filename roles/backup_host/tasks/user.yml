@@ -1,5 +1,5 @@
 ---
-- name: Look for the service user
+- name: Check whether the service user exists
   ansible.builtin.command:
     argv: [id, "{{ backup_host_user }}"]
   register: __backup_host_id
@@ -7,7 +7,7 @@
   changed_when: false
   failed_when: false
 
-- name: Create its group
+- name: Create the service group
   ansible.builtin.group:
     name: "{{ backup_host_user }}"
     system: true
@@ -34,13 +34,13 @@
     {{ ([__backup_host_paths.launcher, __backup_host_paths.config, __backup_host_paths.work | dirname] + __backup_host_checked.given | list)
        | map('dirname') | unique | list }}
 
-- name: Record what the role creates
+- name: Record the managed files
   ansible.builtin.copy:
     content: "{{ __backup_host_managed | to_nice_json }}\n"
     dest: "{{ __backup_host_record }}"
     mode: "0600"
 
-- name: Create the directories of the jobs
+- name: Create the job directories
   ansible.builtin.file:
     path: "{{ item.path }}"
     state: directory
@@ -53,7 +53,7 @@
   loop_control:
     label: "{{ item.path }}"
 
-- name: Let the service user write backups, reports and metrics
+- name: Grant the service user write access to backups, reports and metrics
   ansible.builtin.command:
     argv: [sh, -s, "{{ 'check' if ansible_check_mode else 'apply' }}", "{{ backup_host_user }}", "{{ item.1 }}", "{{ item.0 }}"]
     stdin: "{{ lookup('ansible.builtin.file', 'directory.sh') }}"

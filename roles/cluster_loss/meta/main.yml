@@ -1,7 +1,7 @@
 ---
 galaxy_info:
   author: The natsops.jetstream authors
-  description: Restores whole JetStream accounts into an empty cluster.
+  description: Restores entire JetStream accounts into an empty cluster.
   license: GPL-3.0-or-later
   min_ansible_version: "2.16"
   platforms: []

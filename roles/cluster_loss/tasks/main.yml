@@ -1,5 +1,5 @@
 ---
-- name: Restore whole accounts into an empty cluster
+- name: Restore entire accounts into an empty cluster
   ansible.builtin.import_role:
     name: natsops.jetstream.common
     tasks_from: runbook

@@ -4,8 +4,8 @@ common_job: ""
 common_job_defaults: {}
 common_recovery_key: ""
 
-# What the credentials of a controller give a job, see roles/controller_content/files/credential_types.yml. Without
-# credentials, the shared variables stay undefined.
+# Variables derived from AWX credentials (see roles/controller_content/files/credential_types.yml). Without credentials,
+# the shared variables stay undefined.
 common_credential_accounts: >-
   {{ [lookup('ansible.builtin.file', jetstream_account_files.account) | from_json]
   + (lookup('ansible.builtin.file', jetstream_account_files.others) | from_yaml | default([], true)) }}

@@ -1,48 +1,48 @@
 ---
 argument_specs:
   main:
-    short_description: Tasks that the runbooks share
+    short_description: Shared runbook tasks
     description:
-      - Private to the collection. The roles use it with tasks_from.
+      - Internal to the collection. Other roles import it with C(tasks_from).
     options: {}
   runbook:
-    short_description: Make the plan, carry it out, and report
+    short_description: Plan, execute and report
     description:
-      - Every runbook is this, with the tasks of its role in C(tasks/act.yml). It reports also after a failure.
+      - Common flow of every runbook. Runs the calling role's C(tasks/act.yml), and writes a report even after a failure.
     options:
       common_verb:
-        description: Name of the role.
+        description: Name of the runbook's role.
         type: str
         required: true
       common_done:
-        description: What the tasks of the role have registered. The report is made from it.
+        description: Registered results of the role's tasks, used to build the report.
         type: dict
         default: {}
       common_job:
-        description: Set by the job templates of controller_content. With V(approved), a run that only plans fails.
+        description: Set by the C(controller_content) job templates. With V(approved), a run fails if it stops after the plan.
         type: str
         choices: ["", routine, approved]
         default: ""
       common_job_defaults:
-        description: Variables that a job template sets unless the inventory does.
+        description: Job template defaults for variables that the inventory does not set.
         type: dict
         default: {}
       common_recovery_key:
-        description: File that the credential with the recovery key injects.
+        description: Key file injected by the recovery key credential.
         type: str
         default: ""
   steps:
-    short_description: Stop, wipe and start servers, as the plan says
+    short_description: Stop, wipe and start servers according to the plan
     description:
       - The result is in C(__common_steps).
     options: {}
   restore:
-    short_description: Restore accounts, or one stream under another name, as the plan says
+    short_description: Restore accounts, or one stream under a new name, according to the plan
     description:
       - The results are in C(__common_restored_accounts) and C(__common_restored_stream).
     options:
       common_system:
-        description: Connection options with credentials of the system account; empty without them.
+        description: Connection options with system account credentials. Empty if none are configured.
         type: dict
         required: true
       common_accounts:
@@ -51,6 +51,6 @@ argument_specs:
         elements: dict
         required: true
       common_place:
-        description: How to read a repository in an object store, with C(store), C(identity_file) and C(identity_command).
+        description: Settings for reading a repository in an object store (C(store), C(identity_file) and C(identity_command)).
         type: dict
         required: true

@@ -1,11 +1,11 @@
 ---
-- name: Run a task file, and name its hook if it fails
+- name: Run a task file hook and record any failure
   vars:
     __common_hook: "{{ __common_plan.hooks[common_step] }}"
     __common_last: "{{ __common_hook.at == 'after_' ~ common_verb }}"
     natsops_hook: "{{ (__common_report if __common_last else __common_plan).known | combine({'NATSOPS_HOOK': __common_hook.at}) }}"
   block:
-    - name: Run the tasks of a hook
+    - name: Run the hook's tasks
       ansible.builtin.include_tasks:
         file: "{{ __common_hook.tasks }}"
         apply:
@@ -14,7 +14,7 @@
 
   rescue:
     # Not the message of the task: with no_log it is a secret, and reports go to people.
-    - name: Keep the name of the hook that failed
+    - name: Record the failed hook
       vars:
         __common_task: "{{ ansible_failed_task.name | default('') or ansible_failed_task.action | default('') }}"
         __common_trouble: The hook {{ __common_hook.name }} ({{ __common_hook.at }}) failed in the task "{{ __common_task }}".

@@ -1,7 +1,7 @@
 ---
 # Survey defaults and extra variables of a job template would override the inventory. So they have other names, and become
 # variables of the runbook here. hostvars has the inventory and the extra variables, but no role defaults.
-- name: Use the defaults of the job template where the inventory has no value
+- name: Apply job template defaults to variables that the inventory does not set
   ansible.builtin.set_fact:
     "{{ common_name }}": "{{ common_job_defaults[common_name] }}" # noqa: var-naming
   loop: "{{ common_job_defaults | reject('in', hostvars[inventory_hostname]) | list }}"
@@ -9,7 +9,7 @@
     loop_var: common_name
 
 # A confirmation counts only if it is in the survey, where the approver reads it.
-- name: Apply the answers to the survey
+- name: Apply the survey answers
   ansible.builtin.set_fact:
     "{{ common_name }}": >- # noqa: var-naming
       {{ __common_answer | natsops.jetstream.survey_list if common_options[common_name].type == 'list'

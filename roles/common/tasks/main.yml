@@ -1,4 +1,4 @@
 ---
-- name: Refuse to run by itself
+- name: Refuse direct use of this role
   ansible.builtin.fail:
-    msg: The role common is private to the collection. Use one of its verbs, such as natsops.jetstream.backup.
+    msg: The common role is internal to the collection. Use a runbook role instead, such as natsops.jetstream.backup.

@@ -19,7 +19,7 @@
   failed_when: false
   diff: false
 
-- name: Restore one stream under another name
+- name: Restore one stream under a new name
   natsops.jetstream.jetstream_stream_restore:
     path: "{{ common_restore.options.path }}"
     system: "{{ common_system or omit }}"

@@ -1,5 +1,5 @@
 ---
-- name: Run it, and report in any case
+- name: Execute the runbook and always report
   vars:
     common_specs: "{{ lookup('ansible.builtin.file', role_path ~ '/../' ~ common_verb ~ '/meta/argument_specs.yml') | from_yaml }}"
     common_options: "{{ common_specs.argument_specs.main.options }}"
@@ -7,10 +7,10 @@
     common_set: "{{ query('ansible.builtin.varnames', '^' ~ common_verb ~ '_') | select('in', common_options) | list }}"
     common_given: "{{ dict(common_set | zip(query('ansible.builtin.vars', *common_set))) }}"
   block:
-    - name: Read the variables of a controller's job
+    - name: Read the AWX job variables
       ansible.builtin.import_tasks: "{{ 'job' if common_job | default('') else 'no_job' }}.yml"
 
-    - name: Make the plan
+    - name: Build the plan
       natsops.jetstream.runbook_plan:
         verb: "{{ common_verb }}"
         given: "{{ common_given }}"
@@ -19,7 +19,7 @@
         kubernetes: "{{ jetstream_kubernetes | default({}) }}"
       register: __common_plan
 
-    - name: Carry out the plan
+    - name: Execute the plan
       ansible.builtin.include_role:
         name: "natsops.jetstream.{{ 'common' if __common_hooks else common_verb }}"
         tasks_from: "{{ 'hook_tasks' if '/' in common_step else 'hooks' if __common_hooks else common_step }}"
@@ -31,7 +31,7 @@
         loop_var: common_step
 
   rescue:
-    - name: Keep the message of the task that failed
+    - name: Record the failed task's error message
       ansible.builtin.set_fact:
         __common_failure:
           run: "{{ __common_plan.run | default('') }}"
@@ -56,7 +56,7 @@
         metrics: "{{ jetstream_metrics | default({}) }}"
       register: __common_report
 
-    - name: Run your tasks after the runbook
+    - name: Run task file hooks after the runbook
       ansible.builtin.include_tasks: hook_tasks.yml
       loop: "{{ __common_plan.hooks | default({}) | select('match', 'after_' ~ common_verb ~ '/') | list }}"
       loop_control:

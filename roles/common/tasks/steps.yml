@@ -1,5 +1,5 @@
 ---
-- name: Take the steps of the plan
+- name: Execute the planned server operations
   natsops.jetstream.runbook_act:
     verb: "{{ common_verb }}"
     given: "{{ common_given }}"

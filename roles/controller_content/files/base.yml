@@ -2,20 +2,20 @@
 controller_labels:
   - name: NATS
     organization: "{{ controller_content_organization }}"
-  # Job templates with this label change a cluster or what is stored in it: a workflow reaches them through an approval only.
+  # Job templates with this label change a cluster or its data. Workflows run them only after an approval.
   - name: NATS destructive
     organization: "{{ controller_content_organization }}"
 
 controller_execution_environments:
   - name: NATS JetStream
-    description: Made from execution-environment.yml of the collection natsops.jetstream
+    description: Built from execution-environment.yml in the natsops.jetstream collection
     organization: "{{ controller_content_organization }}"
     image: "{{ controller_content_image }}"
     pull: missing
 
 controller_projects:
   - name: NATS JetStream
-    description: The playbooks of the collection natsops.jetstream
+    description: Playbooks of the natsops.jetstream collection
     organization: "{{ controller_content_organization }}"
     scm_type: git
     scm_url: "{{ controller_content_project_url }}"
@@ -25,16 +25,16 @@ controller_projects:
 
 controller_inventories:
   - name: NATS JetStream
-    description: The jobs run on localhost, which is the execution node itself
+    description: Jobs run on localhost, which is the execution node
     organization: "{{ controller_content_organization }}"
     variables:
-      # In a container group, the user of a job may not write below /var.
+      # In a container group, the job user cannot write under /var.
       jetstream_fetch_path: /tmp/natsops/fetched
 
 controller_hosts:
   - name: localhost
     inventory: NATS JetStream
-    # Not in the inventory's variables: servers that are added to it need their own connection.
+    # Set per host, because servers added to the inventory need their own connection settings.
     variables:
       ansible_connection: local
       ansible_python_interpreter: !unsafe "{{ ansible_playbook_python }}"

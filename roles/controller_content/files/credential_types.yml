@@ -1,29 +1,31 @@
 ---
-# What is asked for, and how a job gets it. The modules read a context of the `nats` command line: a file of mode 0600,
-# so that no secret is ever a variable. A file that names another one has the longer name: they are made in that order.
-# The controller marks every variable as unsafe, so none can be a template. The role common reads the files.
-# A context sends a password beside a credentials file only if it is in the address.
-# The fields of a type in use cannot change, so an injector needs a default for each field that a release lacked.
+# Credential fields and their injectors. Modules read a `nats` CLI context file with mode 0600, so no secret becomes a
+# variable.
+# AWX creates files in order of name length, so a file that refers to another must have the longer name.
+# AWX marks every variable as unsafe, so none can be a template. The common role reads the files.
+# A context sends a password together with a credentials file only if the password is in the URL.
+# The fields of a type in use cannot change, so injectors need a default for each field that an earlier release did not
+# have.
 controller_credential_types:
   - name: NATS JetStream account
-    description: One account whose streams are backed up and restored
+    description: NATS account whose streams are backed up and restored
     kind: cloud
     inputs:
       fields:
         - id: account
           label: Account
           type: string
-          help_text: Name of the account, which also names its directory in the repository
+          help_text: Account name, which also determines its directory in the repository
         - id: servers
           label: Servers
           type: string
-          help_text: Addresses separated by commas, as in tls://n1.example.net:4222,tls://n2.example.net:4222
+          help_text: Comma-separated server URLs, such as tls://n1.example.net:4222,tls://n2.example.net:4222
         - id: credentials
           label: Credentials file
           type: string
           multiline: true
           secret: true
-          help_text: The content of the .creds file; or give a password or a token; both for an auth callout
+          help_text: Content of the .creds file. Alternatively, set a password or token. For auth callout, set both.
         - id: username
           label: User
           type: string
@@ -36,16 +38,16 @@ controller_credential_types:
           type: string
           secret: true
         - id: ca_cert
-          label: Certificate authorities
+          label: CA certificates
           type: string
           multiline: true
-          help_text: PEM; empty means those of the system
+          help_text: PEM format. Leave empty to use the system trust store.
         - id: client_cert
           label: Client certificate
           type: string
           multiline: true
         - id: client_key
-          label: Key of the client certificate
+          label: Client private key
           type: string
           format: ssh_private_key
           multiline: true
@@ -58,13 +60,13 @@ controller_credential_types:
           type: string
           multiline: true
           secret: true
-          help_text: For runbooks about all accounts; a YAML list, each with name and connection options of the modules
+          help_text: For runbooks that cover all accounts. A YAML list of entries with name and module connection options.
         - id: sites
           label: Second site
           type: string
           multiline: true
           secret: true
-          help_text: For the runbooks about sites; YAML with jetstream_site, jetstream_origin and jetstream_origin_domain
+          help_text: For the site runbooks. YAML that sets jetstream_site, jetstream_origin and jetstream_origin_domain.
         - id: tls_first
           label: TLS handshake first
           type: boolean
@@ -100,20 +102,20 @@ controller_credential_types:
           sites: !unsafe "{{ tower.filename.sites }}"
 
   - name: NATS system account
-    description: The system account of a cluster, to look at its servers and change its membership
+    description: System account, used to inspect servers and change cluster membership
     kind: cloud
     inputs:
       fields:
         - id: servers
           label: Servers
           type: string
-          help_text: Addresses separated by commas
+          help_text: Comma-separated server URLs
         - id: credentials
           label: Credentials file
           type: string
           multiline: true
           secret: true
-          help_text: The content of the .creds file; or give a password or a token; both for an auth callout
+          help_text: Content of the .creds file. Alternatively, set a password or token. For auth callout, set both.
         - id: username
           label: User
           type: string
@@ -126,7 +128,7 @@ controller_credential_types:
           type: string
           secret: true
         - id: ca_cert
-          label: Certificate authorities
+          label: CA certificates
           type: string
           multiline: true
         - id: client_cert
@@ -134,7 +136,7 @@ controller_credential_types:
           type: string
           multiline: true
         - id: client_key
-          label: Key of the client certificate
+          label: Client private key
           type: string
           format: ssh_private_key
           multiline: true
@@ -167,38 +169,38 @@ controller_credential_types:
           context: !unsafe "{{ tower.filename.context }}"
 
   - name: NATS backup repository
-    description: Where the backups and the reports are, and where copies go
+    description: Locations of backups, reports and off-site copies
     kind: cloud
     inputs:
       fields:
         - id: repository
-          label: Directory of the backups
+          label: Backup repository
           type: string
-          help_text: A path that the controller exposes to its jobs, or without such storage s3://bucket/prefix
+          help_text: A directory that the controller exposes to its jobs, or a URL such as s3://bucket/prefix
         - id: reports
-          label: Directory of the reports
+          label: Report directory
           type: string
         - id: places
-          label: Places for copies
+          label: Off-site copy destinations
           type: string
           multiline: true
-          help_text: Addresses such as s3://bucket/prefix, one per line
+          help_text: URLs such as s3://bucket/prefix, one per line
         - id: recipients
-          label: Public keys for the copies
+          label: Public keys for encryption
           type: string
           multiline: true
-          help_text: Keys of age or SSH, one per line; empty means that the copies are not encrypted
+          help_text: age or SSH public keys, one per line. If empty, off-site copies are not encrypted.
         - id: metadata_recipients
-          label: Public keys for the metadata
+          label: Public keys for metadata
           type: string
           multiline: true
-          help_text: One per line; their secret keys can back up, but open no messages
+          help_text: One per line. Their private keys are sufficient for backups, but cannot decrypt messages.
         - id: endpoint
-          label: Address of the S3 server
+          label: S3 endpoint URL
           type: string
-          help_text: Empty means Amazon's
+          help_text: Leave empty for Amazon S3
         - id: region
-          label: Region of the bucket
+          label: S3 region
           type: string
         - id: access_key
           label: Access key
@@ -208,15 +210,15 @@ controller_credential_types:
           type: string
           secret: true
         - id: store_ca
-          label: Certificate authorities of the S3 server
+          label: S3 CA certificates
           type: string
           multiline: true
         - id: identity
-          label: Secret key that opens the copies
+          label: Private key for decryption
           type: string
           multiline: true
           secret: true
-          help_text: Needed if the backups are at an encrypted place
+          help_text: Required if the repository is encrypted
       required: [repository, reports]
     injectors:
       file:
@@ -226,7 +228,7 @@ controller_credential_types:
           {% if access_key | default('') %}[default]
           aws_access_key_id = {{ access_key | default('') }}
           aws_secret_access_key = {{ secret_key | default('') }}{% endif %}
-        # A repository that is a place gets the recipients too.
+        # The recipients also apply to a repository in an object store.
         template.copies: !unsafe |
           {% set keys = (recipients | default('')).splitlines() | map('trim') | select | list -%}
           {% set more = (metadata_recipients | default('')).splitlines() | map('trim') | select | list -%}
@@ -249,16 +251,16 @@ controller_credential_types:
         jetstream_copies_file: !unsafe "{{ tower.filename.copies }}"
 
   - name: NATS recovery key
-    description: The secret key that decrypts messages, for the jobs that verify, drill, restore and repair
+    description: Private key that decrypts messages, for the verify, drill, restore and repair jobs
     kind: cloud
     inputs:
       fields:
         - id: identity
-          label: Secret key
+          label: Private key
           type: string
           multiline: true
           secret: true
-          help_text: An age or SSH key whose public key is among the recipients
+          help_text: An age or SSH private key that matches one of the recipients
       required: [identity]
     injectors:
       file:

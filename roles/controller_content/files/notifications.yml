@@ -1,8 +1,8 @@
 ---
-# The messages print the artifacts: the sentences of the runbooks, worst first to be read at three in the morning.
+# Notifications include the runbook summaries from the job artifacts.
 controller_notifications:
   - name: NATS JetStream
-    description: Failures, waiting approvals, and the results of the runbooks
+    description: Failures, pending approvals and runbook results
     organization: "{{ controller_content_organization }}"
     notification_type: webhook
     notification_configuration:
@@ -27,7 +27,7 @@ controller_notifications:
       workflow_approval:
         running:
           body: !unsafe |
-            {"text": {{ ('An approval is waited for: ' ~ approval_node_name ~ ' ' ~ workflow_url) | tojson }}}
+            {"text": {{ ('Approval required: ' ~ approval_node_name ~ ' ' ~ workflow_url) | tojson }}}
         approved:
           body: !unsafe |
             {"text": {{ (approval_node_name ~ ' was approved ' ~ workflow_url) | tojson }}}
@@ -36,4 +36,4 @@ controller_notifications:
             {"text": {{ (approval_node_name ~ ' was denied ' ~ workflow_url) | tojson }}}
         timed_out:
           body: !unsafe |
-            {"text": {{ (approval_node_name ~ ' got no answer in time, which means no ' ~ workflow_url) | tojson }}}
+            {"text": {{ (approval_node_name ~ ' timed out and was not approved ' ~ workflow_url) | tojson }}}

@@ -1,42 +1,47 @@
 ---
 argument_specs:
   main:
-    short_description: Put the runbooks into a controller
+    short_description: Install the runbooks in AWX or Automation Controller
     description:
-      - Creates everything that the files below C(files) describe, with the modules of awx.awx.
-      - These are the credential types, the execution environment, the project, the inventory, the job templates, the
-        workflows, the schedules, the notification template, and the permissions of the teams.
-      - A later run keeps what users have changed, and sets only what the role owns or what you pass.
-      - Only a superuser can create the credential types. The tag C(credential_types) selects that step.
-      - infra.aap_configuration can read the same files, but overwrites what users have changed.
-      - The address of the controller and the login come from the environment or the configuration of awx.awx.
+      - Creates the objects defined in the role's C(files) directory, using the awx.awx modules.
+      - >-
+        These are credential types, an execution environment, a project, an inventory, job templates, workflows,
+        schedules, a notification template and team permissions.
+      - Later runs preserve user changes, and set only the fields that the role manages or that you specify.
+      - Creating credential types requires a superuser. The C(credential_types) tag selects that step.
+      - infra.aap_configuration can read the same files, but overwrites user changes.
+      - The controller URL and credentials come from the environment or the awx.awx configuration.
     options:
       controller_content_organization:
-        description: Organization that owns everything. It must exist.
+        description: Existing organization that owns the objects.
         type: str
         default: Default
       controller_content_image:
-        description: Image of the execution environment, in your registry. It must be set, because there is no public one.
+        description: Execution environment image in your registry. Required, because there is no public image.
         type: str
         default: ""
       controller_content_project_url:
-        description: Your git repository of this collection. It must be set, because there is no public one.
+        description: URL of your Git repository for this collection. Required, because there is no public repository.
         type: str
         default: ""
       controller_content_project_branch:
-        description: Branch, tag or commit of that repository. If you do not set it, an existing project keeps its branch.
+        description: Git branch, tag or commit. If unset, an existing project keeps its branch.
         type: str
         default: main
       controller_content_notify_url:
-        description: Address for notifications. The controller posts JSON with C(text) there. Without one, no notification template is created.
+        description: >-
+          Webhook URL for notifications. The controller posts JSON with a C(text) field. If empty, no notification
+          template is created.
         type: str
         default: ""
       controller_content_credentials:
         description:
-          - Names of credentials. C(account), C(system), C(repository) and the optional C(recovery) are for the job templates.
-            The optional C(project) and C(registry) are for a private git repository and a private image.
-          - They must exist, unless O(controller_content_inputs) creates them. One that you name replaces the attached
-            credential of its type.
+          - >-
+            Credential names. Job templates use C(account), C(system), C(repository) and optionally C(recovery). The
+            optional C(project) and C(registry) give access to a private Git repository and a private image.
+          - >-
+            The credentials must exist, unless O(controller_content_inputs) creates them. A credential listed here
+            replaces the attached credential of the same type.
         type: dict
         default:
           account: NATS account
@@ -44,8 +49,10 @@ argument_specs:
           repository: NATS backup repository
       controller_content_inputs:
         description:
-          - Creates the credentials, with the same keys. The values are the fields of their types, such as C(servers)
-            and C(credentials). Keep them in a vault. A field that you leave out keeps its value.
+          - >-
+            Credentials to create, with the same keys as O(controller_content_credentials). Each value holds the fields
+            of the credential type, such as C(servers) and C(credentials). Store them in a vault. Omitted fields keep
+            their values.
         type: dict
         default: {}
       controller_content_operators_team:
@@ -57,6 +64,6 @@ argument_specs:
         type: str
         default: NATS approvers
       controller_content_recovery_team:
-        description: Team that may approve the rescue of a lost quorum.
+        description: Team that may approve recovery from quorum loss.
         type: str
         default: NATS recovery

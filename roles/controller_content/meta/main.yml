@@ -1,7 +1,7 @@
 ---
 galaxy_info:
   author: The natsops.jetstream authors
-  description: Puts the job templates and workflows of the runbooks into AWX or Automation Controller
+  description: Installs the runbooks' job templates and workflows in AWX or Automation Controller.
   license: GPL-3.0-or-later
   min_ansible_version: "2.16"
   platforms: []

@@ -1,10 +1,10 @@
 ---
-- name: Check that the image and the repository are given
+- name: Check that the image and project URL are set
   ansible.builtin.assert:
     that: controller_content_item.given | default('', true) | trim | length > 0
     fail_msg: >-
-      {{ controller_content_item.name }} is not set, and the collection has no public one. Set it to
-      {{ controller_content_item.what }}. Nothing was changed.
+      {{ controller_content_item.name }} is not set and has no default. Set it to {{ controller_content_item.what }}.
+      Nothing was changed.
     quiet: true
   loop:
     - name: controller_content_image
@@ -12,19 +12,19 @@
       what: the image that you built from execution-environment.yml
     - name: controller_content_project_url
       given: "{{ controller_content_project_url }}"
-      what: the address of your git repository of this collection
+      what: the URL of your Git repository for this collection
   loop_control:
     loop_var: controller_content_item
     label: "{{ controller_content_item.name }}"
 
-- name: Load the content
+- name: Load the object definitions
   ansible.builtin.include_vars:
     dir: "{{ role_path }}/files"
     extensions: [yml]
   tags: [credential_types]
 
 # Each comparison returns the arguments for the tasks after it: only what has to change, merged with what the user has set.
-- name: Compare the credential types, and check the inputs
+- name: Plan credential type changes and validate the inputs
   natsops.jetstream.controller_plan:
     stage: types
     organization: "{{ controller_content_organization }}"
@@ -35,7 +35,7 @@
   register: __controller_content_plan
   tags: [credential_types]
 
-- name: Make the credential types
+- name: Configure the credential types
   awx.awx.credential_type:
     name: "{{ controller_content_item.name }}"
   module_defaults:
@@ -46,7 +46,7 @@
     label: "{{ controller_content_item.name }}"
   tags: [credential_types]
 
-- name: Compare what the templates need
+- name: Plan changes to the resources that templates depend on
   natsops.jetstream.controller_plan:
     stage: resources
     organization: "{{ controller_content_organization }}"
@@ -60,7 +60,7 @@
       environments: "{{ controller_execution_environments }}"
   register: __controller_content_plan
 
-- name: Make the teams
+- name: Create the teams
   awx.awx.team:
     name: "{{ controller_content_item.name }}"
   module_defaults:
@@ -68,7 +68,7 @@
   loop: "{{ __controller_content_plan.calls.team }}"
   loop_control: *names
 
-- name: Make the labels
+- name: Create the labels
   awx.awx.label:
     name: "{{ controller_content_item.name }}"
   module_defaults:
@@ -76,9 +76,9 @@
   loop: "{{ __controller_content_plan.calls.label }}"
   loop_control: *names
 
-- name: Make the credentials, and say why if that fails
+- name: Configure the credentials and report any error
   block:
-    - name: Make the credentials that are given
+    - name: Configure the credentials in controller_content_inputs
       awx.awx.credential:
         name: "{{ controller_content_item.name }}"
         organization: "{{ controller_content_organization }}"
@@ -91,13 +91,13 @@
 
   rescue:
     # The module masks whole inputs in its message, but AWX also quotes the beginning of a key.
-    - name: Show why the controller refused a credential
+    - name: Show why the controller rejected a credential
       ansible.builtin.fail:
         msg: >-
           {{ __controller_content_written.results | select('failed') | map(attribute='msg')
           | map('regex_replace', '(?s)(?<=certificate or key):.*', '.') | join(' ') }}
 
-- name: Make the inventories
+- name: Configure the inventories
   awx.awx.inventory:
     name: "{{ controller_content_item.name }}"
   module_defaults:
@@ -105,7 +105,7 @@
   loop: "{{ __controller_content_plan.calls.inventory }}"
   loop_control: *names
 
-- name: Make the notification templates
+- name: Configure the notification templates
   awx.awx.notification_template:
     name: "{{ controller_content_item.name }}"
   module_defaults:
@@ -113,7 +113,7 @@
   loop: "{{ __controller_content_plan.calls.notification_template }}"
   loop_control: *names
 
-- name: Make the execution environments
+- name: Configure the execution environments
   awx.awx.execution_environment:
     name: "{{ controller_content_item.name }}"
   module_defaults:
@@ -124,7 +124,7 @@
   failed_when: __controller_content_environments.failed and 'already exists' not in __controller_content_environments.msg
 
 # Their names are unique in a controller, and an administrator does not see those of other organizations.
-- name: Add the organization to a name that is taken
+- name: Append the organization to execution environment names already in use
   awx.awx.execution_environment:
     name: "{{ controller_content_item.name }} ({{ controller_content_organization }})"
   module_defaults:
@@ -132,7 +132,7 @@
   loop: "{{ __controller_content_environments.results | rejectattr('id', 'defined') | map(attribute='controller_content_item') | list }}"
   loop_control: *names
 
-- name: Compare the templates
+- name: Plan the template changes
   natsops.jetstream.controller_plan:
     stage: templates
     organization: "{{ controller_content_organization }}"
@@ -148,7 +148,7 @@
       roles: "{{ controller_roles }}"
   register: __controller_content_plan
 
-- name: Make the projects
+- name: Configure the projects
   awx.awx.project:
     name: "{{ controller_content_item.name }}"
   module_defaults:
@@ -156,7 +156,7 @@
   loop: "{{ __controller_content_plan.calls.project }}"
   loop_control: *names
 
-- name: Make the hosts
+- name: Configure the hosts
   awx.awx.host:
     name: "{{ controller_content_item.name }}"
   module_defaults:
@@ -164,7 +164,7 @@
   loop: "{{ __controller_content_plan.calls.host }}"
   loop_control: *names
 
-- name: Make the job templates
+- name: Configure the job templates
   awx.awx.job_template:
     name: "{{ controller_content_item.name }}"
   module_defaults:
@@ -172,7 +172,7 @@
   loop: "{{ __controller_content_plan.calls.job_template }}"
   loop_control: *names
 
-- name: Make the workflows
+- name: Configure the workflows
   awx.awx.workflow_job_template:
     name: "{{ controller_content_item.name }}"
   module_defaults:
@@ -190,7 +190,7 @@
     loop_var: controller_content_item
     label: "{{ controller_content_item.workflow }}: {{ controller_content_item.identifier }}"
 
-- name: Make the schedules
+- name: Configure the schedules
   awx.awx.schedule:
     name: "{{ controller_content_item.name }}"
   module_defaults:
@@ -198,7 +198,7 @@
   loop: "{{ __controller_content_plan.calls.schedule }}"
   loop_control: *names
 
-- name: Give access
+- name: Grant the team permissions
   awx.awx.role:
     role: "{{ controller_content_item.role }}"
   module_defaults:

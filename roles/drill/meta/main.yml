@@ -1,7 +1,7 @@
 ---
 galaxy_info:
   author: The natsops.jetstream authors
-  description: Rehearses the restore of JetStream backups in a throw-away server.
+  description: Tests JetStream backups by restoring them into a temporary nats-server.
   license: GPL-3.0-or-later
   min_ansible_version: "2.16"
   platforms: []

@@ -1,5 +1,5 @@
 ---
-- name: Restore into a private server, and compare every message
+- name: Restore into a temporary nats-server and compare every message
   natsops.jetstream.jetstream_backup_drill:
     path: "{{ __common_plan.paths.repository }}"
     store: "{{ drill_store or omit }}"
@@ -18,7 +18,7 @@
     verify: "{{ drill_verify }}"
   register: __drill_done
 
-- name: Write the page about the repository
+- name: Write the HTML repository report
   natsops.jetstream.jetstream_backup_report:
     path: "{{ __common_plan.paths.repository }}"
     store: "{{ drill_store or omit }}"

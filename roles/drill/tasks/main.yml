@@ -1,5 +1,5 @@
 ---
-- name: Rehearse the restore of backups
+- name: Run a restore drill
   ansible.builtin.import_role:
     name: natsops.jetstream.common
     tasks_from: runbook

@@ -1,62 +1,68 @@
 ---
 argument_specs:
   main:
-    short_description: Empty a live server before its maintenance
+    short_description: Evacuate a running server before maintenance
     description:
-      - Moves everything off a live server, so that you can stop it. First it checks that the other servers have room,
-        and a quorum without this one. Then the server's leaders step down, and everything moves.
-      - At the end the report says whether you can safely stop the server. Several servers are proven together.
-      - Without O(evacuate_confirm) it only shows the plan.
+      - >-
+        Moves all replicas off a running server so that you can stop it. First checks that the other servers have enough
+        free space and keep quorum without it. Then transfers leadership and moves the replicas.
+      - The report states whether the server is safe to stop. For several servers, it checks that they can be stopped together.
+      - Without O(evacuate_confirm), the role only shows the plan.
     options:
       evacuate_server:
-        description: Name of the server to empty. Several names, with commas or as a list, are emptied together.
+        description: Server to evacuate. To evacuate several servers together, use a list or comma-separated names.
         type: raw
         required: true
       evacuate_confirm:
-        description: The same names again. Without them, the run only shows the plan.
+        description: To confirm, repeat the server names. Otherwise the run only shows the plan.
         type: raw
         default: ""
       evacuate_system:
-        description: Connection options of the modules, with credentials of the system account.
+        description: Module connection options with system account credentials.
         type: raw
         default: "{{ jetstream_system | default({}) }}"
       evacuate_accounts:
         description:
-          - Accounts with JetStream, each with C(name) and connection options. The run needs them for several servers,
-            without a spare server, and before nats-server 2.15.
+          - >-
+            JetStream accounts, each with C(name) and connection options. Required when evacuating several servers, when
+            there is no spare server, and before nats-server 2.15.
         type: raw
         default: "{{ jetstream_accounts | default([]) }}"
       evacuate_wait_timeout:
-        description: Seconds to wait until the server is empty.
+        description: Seconds to wait for the evacuation to finish.
         type: raw
         default: 600.0
       evacuate_repository:
         description:
-          - Directory or object store address of the backups, with one directory for each account. At the end the run compares the streams
-            with them.
+          - >-
+            Backup repository (directory or object store URL), with one subdirectory per account. The run ends by
+            comparing the streams with these backups.
         type: path
         default: "{{ jetstream_repository | default('/var/backups/nats') }}"
       evacuate_store:
-        description: How to reach the object store of O(evacuate_repository), as C(store) of M(natsops.jetstream.jetstream_backup_fetch).
+        description: >-
+          Object store connection settings for O(evacuate_repository). See C(store) in
+          M(natsops.jetstream.jetstream_backup_fetch).
         type: raw
         default: "{{ jetstream_store | default({}) or jetstream_copies | default([]) | natsops.jetstream.runbook_store(evacuate_repository) }}"
       evacuate_identity_file:
-        description: File with a secret key of age or SSH, for an encrypted repository.
+        description: Private key file (age or SSH) for an encrypted repository.
         type: path
         default: "{{ jetstream_identity_file | default('') }}"
       evacuate_identity_command:
-        description: A command that prints this key.
+        description: Command that prints the private key.
         type: str
         default: "{{ jetstream_identity_command | default('') }}"
       evacuate_given_up:
         description:
-          - Streams that were deleted on purpose, or whose loss you accept, each as C(ACCOUNT > STREAM).
-          - The newest backups or the last picture may contain other streams. The run fails if one of these is
-            missing, was recreated, or ends at a lower sequence.
+          - Streams that were deleted intentionally or whose loss you accept, each as C(ACCOUNT > STREAM).
+          - >-
+            The run fails if any other stream in the latest backups or saved cluster state is missing, recreated, or at
+            a lower last sequence.
         type: list
         elements: str
         default: []
       evacuate_reports:
-        description: Directory of the reports.
+        description: Directory for runbook reports.
         type: path
         default: "{{ jetstream_reports | default('/var/log/natsops') }}"

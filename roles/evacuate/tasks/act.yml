@@ -1,11 +1,11 @@
 ---
-- name: Begin the changes
+- name: Initialize the step results
   ansible.builtin.set_fact:
     __evacuate_stepped: {}
     __evacuate_evacuated: {}
     __evacuate_stepped_streams: {}
 
-- name: Let another server lead the meta group
+- name: Transfer meta group leadership
   natsops.jetstream.jetstream_leader_stepdown:
     preferred: "{{ __common_plan.decision.successor or omit }}"
   register: __evacuate_stepped
@@ -28,7 +28,7 @@
   register: __evacuate_evacuated
   when: __common_plan.decision.action == 'evacuate' or __common_plan.decision.moves | default([]) | length > 0
 
-- name: Let other servers lead the streams
+- name: Transfer stream leadership
   natsops.jetstream.jetstream_leader_stepdown:
     stream: "{{ __evacuate_stream.stream }}"
     preferred: "{{ __evacuate_stream.successor | default(omit) }}"

@@ -1,5 +1,5 @@
 ---
-- name: Empty a live server
+- name: Evacuate a running server
   ansible.builtin.import_role:
     name: natsops.jetstream.common
     tasks_from: runbook

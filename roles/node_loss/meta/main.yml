@@ -1,7 +1,7 @@
 ---
 galaxy_info:
   author: The natsops.jetstream authors
-  description: Heals a JetStream cluster that has lost a server.
+  description: Repairs a JetStream cluster that has lost a server.
   license: GPL-3.0-or-later
   min_ansible_version: "2.16"
   platforms: []

@@ -1,5 +1,5 @@
 ---
-- name: Begin the changes
+- name: Initialize the step results
   ansible.builtin.set_fact:
     __node_loss_held: {}
     __node_loss_removed: {}

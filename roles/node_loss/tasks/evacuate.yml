@@ -1,5 +1,5 @@
 ---
-- name: Move the replicated streams to live servers
+- name: Move the replicated streams to running servers
   natsops.jetstream.jetstream_peer_evacuate:
     peer: "{{ __common_plan.decision.server }}"
     accounts: "{{ node_loss_accounts }}"
@@ -16,7 +16,7 @@
     tasks_from: steps
     rolespec_validate: false
 
-- name: Wait until the server is back
+- name: Wait for the server to rejoin
   natsops.jetstream.jetstream_cluster_info:
     streams: false
     sample_interval: 0
@@ -31,7 +31,7 @@
     - __common_plan.decision.wait
     - __common_plan.seconds.wait_return | int > 0
 
-- name: Wait until the server is empty
+- name: Wait for the evacuation to finish
   natsops.jetstream.jetstream_peer_evacuate:
     peer: "{{ __common_plan.decision.server }}"
     wait_timeout: "{{ node_loss_wait_timeout }}"

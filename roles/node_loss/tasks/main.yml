@@ -1,5 +1,5 @@
 ---
-- name: Heal a cluster that has lost a server
+- name: Repair a cluster that has lost a server
   ansible.builtin.import_role:
     name: natsops.jetstream.common
     tasks_from: runbook

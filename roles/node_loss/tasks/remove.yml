@@ -5,7 +5,7 @@
     tasks_from: steps
     rolespec_validate: false
 
-- name: Keep publishers away from streams that need a restore
+- name: Block publishers on streams that need a restore
   natsops.jetstream.jetstream_account_hold:
     path: "{{ __common_plan.paths.repository }}/{{ item | natsops.jetstream.directory }}"
     streams: "{{ __common_plan.decision.streams[item] }}"
@@ -18,7 +18,7 @@
   register: __node_loss_held
   loop: "{{ __common_plan.decision.streams | list }}"
 
-- name: Remove the server, and wait until all streams have their copies
+- name: Remove the server and wait for the streams to replicate
   natsops.jetstream.jetstream_peer_remove:
     peer: "{{ __common_plan.decision.server }}"
     accept_loss_of: "{{ __common_plan.decision.accepted }}"
@@ -30,5 +30,5 @@
     identity_command: "{{ node_loss_identity_command or omit }}"
   register: __node_loss_removed
 
-- name: Restore what only this server held
+- name: Restore streams that existed only on the dead server
   ansible.builtin.import_tasks: restore.yml

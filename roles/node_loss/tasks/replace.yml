@@ -1,9 +1,9 @@
 ---
-- name: Bring the pod back under its old name
+- name: Recreate the pod under its original name
   ansible.builtin.import_role:
     name: natsops.jetstream.common
     tasks_from: steps
     rolespec_validate: false
 
-- name: Restore what only this server held
+- name: Restore streams that existed only on the dead server
   ansible.builtin.import_tasks: restore.yml

@@ -1,5 +1,5 @@
 ---
-- name: Restore the streams that came back empty
+- name: Restore the streams that were recreated empty
   natsops.jetstream.jetstream_account_recover:
     path: "{{ __common_plan.paths.repository }}/{{ item | natsops.jetstream.directory }}"
     placement: "{{ node_loss_placement or omit }}"

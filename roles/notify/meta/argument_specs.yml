@@ -1,24 +1,23 @@
 ---
 argument_specs:
   main:
-    short_description: Send a report or a finding to people
+    short_description: Send a notification about a report or finding
     description:
-      - Sends one message with M(natsops.jetstream.jetstream_notify). If it cannot be sent, the role warns and does not
-        fail.
-      - The runbooks send their reports themselves if C(jetstream_notifications) is set. Use this role for findings, and
-        for reports of earlier runs.
+      - Sends one notification with M(natsops.jetstream.jetstream_notify). If delivery fails, the role warns but does not fail.
+      - >-
+        Runbooks send their own reports if C(jetstream_notifications) is set. Use this role for findings and for reports
+        from earlier runs.
     options:
       notify_to:
         description:
-          - Where to send the message, as options of M(natsops.jetstream.jetstream_notify), such as C(webhook) or
-            C(mail_to).
+          - Notification targets, as options of M(natsops.jetstream.jetstream_notify), such as C(webhook) or C(mail_to).
         type: raw
         default: "{{ jetstream_notifications | default({}) }}"
       notify_report:
-        description: Report of a runbook, a JSON file on the play's host.
+        description: Path of a JSON runbook report on the backup host.
         type: str
         default: ""
       notify_finding:
-        description: Event of the source C(natsops.jetstream.watch), instead of O(notify_report).
+        description: Event from the C(natsops.jetstream.watch) event source. Use instead of O(notify_report).
         type: dict
         default: {}

@@ -1,7 +1,7 @@
 ---
 galaxy_info:
   author: The natsops.jetstream authors
-  description: Sends reports of runbooks, and findings about a cluster, to a webhook, a chat or by mail
+  description: Sends runbook reports and cluster findings by webhook, chat or email.
   license: GPL-3.0-or-later
   min_ansible_version: "2.16"
   platforms: []

@@ -1,5 +1,5 @@
 ---
-- name: Send the message
+- name: Send the notification
   natsops.jetstream.jetstream_notify:
     about: "{{ notify_finding or notify_report }}"
   module_defaults:

@@ -1,7 +1,7 @@
 ---
 galaxy_info:
   author: The natsops.jetstream authors
-  description: Brings a JetStream cluster back that has lost its quorum.
+  description: Recovers a JetStream cluster that has lost quorum.
   license: GPL-3.0-or-later
   min_ansible_version: "2.16"
   platforms: []

@@ -1,5 +1,5 @@
 ---
-- name: Begin the changes
+- name: Initialize the step results
   ansible.builtin.set_fact:
     __quorum_loss_saved: {}
     __common_steps: {}
@@ -8,5 +8,5 @@
     __quorum_loss_removed: {}
     __quorum_loss_recovered: {}
 
-- name: Bring the quorum back
+- name: Recover quorum
   ansible.builtin.include_tasks: "{{ __common_plan.decision.action }}.yml"

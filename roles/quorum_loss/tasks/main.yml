@@ -1,5 +1,5 @@
 ---
-- name: Bring a cluster back that has lost its quorum
+- name: Recover a cluster that has lost quorum
   ansible.builtin.import_role:
     name: natsops.jetstream.common
     tasks_from: runbook

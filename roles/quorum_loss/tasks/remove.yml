@@ -1,12 +1,12 @@
 ---
-- name: Copy the stores of the survivors, and fence the dead servers
+- name: Copy the survivors' store directories and fence the dead servers
   ansible.builtin.import_role:
     name: natsops.jetstream.common
     tasks_from: steps
     rolespec_validate: false
 
 # Servers end a rescue after 5 minutes. So the rescue of an earlier run may be over.
-- name: Let the survivors elect a leader
+- name: Lower the quorum so that the survivors can elect a leader
   natsops.jetstream.jetstream_meta_rescue:
     confirmed_dead: "{{ __common_plan.decision.dead }}"
     last_picture: "{{ quorum_loss_last_picture or omit }}"
@@ -18,7 +18,7 @@
     identity_command: "{{ quorum_loss_identity_command or omit }}"
   register: __quorum_loss_rescued
 
-- name: Keep publishers away from streams that need a restore
+- name: Block publishers on streams that need a restore
   natsops.jetstream.jetstream_account_hold:
     path: "{{ __common_plan.paths.repository }}/{{ item | natsops.jetstream.directory }}"
     placement: "{{ quorum_loss_placement or omit }}"
@@ -48,5 +48,5 @@
   register: __quorum_loss_removed
   loop: "{{ __common_plan.decision.dead }}"
 
-- name: Restore what only they held
+- name: Restore streams that existed only on the dead servers
   ansible.builtin.import_tasks: restore.yml

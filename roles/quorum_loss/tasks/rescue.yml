@@ -1,5 +1,5 @@
 ---
-- name: Save what only the survivors hold
+- name: Save data that exists only on the survivors
   ansible.builtin.import_tasks: save.yml
 
 - name: Remove the dead servers

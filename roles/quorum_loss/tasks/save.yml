@@ -1,5 +1,5 @@
 ---
-- name: Back up the streams that only a survivor holds
+- name: Back up streams that exist only on a survivor
   natsops.jetstream.jetstream_stream_backup:
     stream: "{{ __quorum_loss_stream.stream }}"
     path: "{{ __common_plan.paths.save_path }}/{{ __quorum_loss_stream.account | natsops.jetstream.directory }}/{{ __quorum_loss_name }}"

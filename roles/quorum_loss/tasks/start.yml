@@ -1,12 +1,12 @@
 ---
-- name: Save what only the survivors hold
+- name: Save data that exists only on the survivors
   ansible.builtin.import_tasks: save.yml
 
-- name: Start the dead servers under their old names
+- name: Start the dead servers under their original names
   ansible.builtin.import_role:
     name: natsops.jetstream.common
     tasks_from: steps
     rolespec_validate: false
 
-- name: Restore what only they held
+- name: Restore streams that existed only on the dead servers
   ansible.builtin.import_tasks: restore.yml

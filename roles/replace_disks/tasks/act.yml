@@ -1,5 +1,5 @@
 ---
-- name: Give servers new disks, one after the other
+- name: Replace server disks one at a time
   ansible.builtin.import_role:
     name: natsops.jetstream.common
     tasks_from: steps

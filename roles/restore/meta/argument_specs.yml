@@ -3,15 +3,17 @@ argument_specs:
   main:
     short_description: Restore streams from the repository
     description:
-      - Restores all or some streams of accounts, from the newest set, a named set, or the newest set before a moment.
-        They can go into another account, or get another name.
-      - The run first makes a plan. It refuses what cannot work before it changes anything.
+      - >-
+        Restores all or selected streams from the latest backup set, from a named set, or to a point in time. Streams
+        can be restored into another account or under a new name.
+      - The role builds a plan first, and refuses an impossible restore before changing anything.
     options:
       restore_accounts:
         description:
           - Accounts to restore, each with C(name) and connection options.
-          - If the list is empty, the connection comes from the environment variables of the C(nats) command line, and
-            the server names the account.
+          - >-
+            If the list is empty, the role connects with the C(nats) CLI environment variables and gets the account name
+            from the server.
         type: raw
         default: "{{ jetstream_accounts | default([]) }}"
       restore_account:
@@ -21,138 +23,150 @@ argument_specs:
         default: ""
       restore_into:
         description:
-          - Restore the streams of O(restore_account) into this other account from O(restore_accounts).
+          - Target account for the streams of O(restore_account). Must be listed in O(restore_accounts).
         type: str
         default: ""
       restore_system:
         description:
-          - Connection options with credentials of the system account. With them, the run sees copies that a stream does
-            not follow. It clears such a copy if the backup has its messages, and otherwise refuses.
+          - >-
+            Connection options with system account credentials, used to detect diverged replicas. The run clears a
+            diverged replica if the backup contains its messages, and otherwise refuses the restore.
         type: raw
         default: "{{ jetstream_system | default({}) }}"
         version_added: 1.1.0
       restore_path:
         description:
-          - Short way for a first try. Directory of the backups, used for O(restore_repository). The reports go into
-            its directory C(.reports), see O(restore_reports).
+          - >-
+            Shortcut for getting started. Uses this directory as O(restore_repository), and its C(.reports) subdirectory
+            for reports (see O(restore_reports)).
         type: path
         default: ""
       restore_repository:
         description:
-          - Directory of the backups. It contains one directory for each account, with the account's sets.
-          - It can also be in an object store, such as V(s3://bucket/prefix).
+          - Backup repository, with one subdirectory of backup sets per account.
+          - Can be a directory or an object store URL, such as V(s3://bucket/prefix).
         type: path
         default: "{{ restore_path or jetstream_repository | default('/var/backups/nats') }}"
       restore_set:
         description:
-          - Name of the set to restore, or V(latest). By default the newest.
+          - Backup set to restore, by name or as V(latest). Defaults to the latest set.
         type: str
         default: ""
       restore_before:
         description:
-          - A moment with its zone, as in C(2026-11-22T10:15:00Z). Each stream comes from its last backup before
-            then. Use it instead of O(restore_set).
-          - Increments add their messages up to that moment.
+          - >-
+            Point in time to restore to, with a time zone, such as C(2026-11-22T10:15:00Z). Each stream is restored from
+            its last backup before that time. Use instead of O(restore_set).
+          - Incremental backups are applied up to that time.
         type: str
         default: ""
       restore_streams:
         description:
-          - Names of the streams, or globs.
+          - Streams to include, as names or glob patterns.
         type: list
         elements: str
         default: ["*"]
       restore_exclude:
         description:
-          - Names or globs of streams to leave out.
+          - Streams to exclude, as names or glob patterns.
         type: list
         elements: str
         default: []
       restore_stream_name:
         description:
-          - Another name for the restored stream. Then O(restore_streams) must be one stream of one account.
-          - A bucket that is restored as C(KV_<bucket>) or C(OBJ_<bucket>) can be used beside the original.
+          - New name for the restored stream. O(restore_streams) must then list one stream in one account.
+          - A bucket restored as C(KV_<bucket>) or C(OBJ_<bucket>) can be used alongside the original.
         type: str
         default: ""
       restore_on_conflict:
         description:
-          - What to do if a stream exists and differs from its backup. V(fail) refuses, V(skip) leaves the stream
-            alone.
-          - V(replace) deletes the stream first, and needs O(restore_replace_confirm). V(replace_empty) does the same
-            only for streams that never had a message, and needs no confirmation.
-          - V(merge) returns the messages that the stream lacks, and keeps the live ones. It needs a confirmation only
-            for a work queue or an interest stream, where finished jobs may come again.
+          - >-
+            Action for an existing stream that differs from its backup. V(fail) refuses the restore. V(skip) leaves the
+            stream unchanged.
+          - >-
+            V(replace) deletes the stream first, and requires O(restore_replace_confirm). V(replace_empty) replaces only
+            streams that have never held a message, and needs no confirmation.
+          - >-
+            V(merge) restores missing messages and keeps the live ones. It requires confirmation only for work queue and
+            interest streams, where acknowledged messages may be redelivered.
         type: str
         choices: [fail, skip, replace, replace_empty, merge]
         default: fail
       restore_replace_confirm:
         description:
-          - Names of the streams that the run may delete and replace, or in which a merge may bring finished jobs back.
-            Write each as C(account > stream). The account can be a name or an id.
-          - If a stream needs this and is not named, the run ends after the plan.
+          - >-
+            Streams that the run may delete and replace, or in which a merge may redeliver acknowledged messages. Write
+            each as C(account > stream), using the account name or ID.
+          - If a stream needs confirmation and is not listed, the run stops after the plan.
         type: list
         elements: str
         default: []
       restore_safety_backup:
         description:
-          - Whether to back up a stream before it is replaced. If the restore fails, the run puts the old stream back
-            from this backup. A merge always needs it.
+          - >-
+            Whether to take a safety backup before replacing a stream. If the restore fails, the stream is rolled back
+            from this backup. A merge always requires one.
         type: bool
         default: true
       restore_safety_path:
         description:
-          - Directory for these safety backups. It must be outside of all other backups. Empty means the repository if
-            that is an object store, else the default of M(natsops.jetstream.jetstream_account_restore).
+          - >-
+            Directory for safety backups. Must be outside all other backup directories. If empty, the role uses the
+            repository if it is an object store, or else the default of M(natsops.jetstream.jetstream_account_restore).
         type: str
         default: "{{ jetstream_safety_path | default('') }}"
       restore_critical_warnings:
         description:
-          - Kinds of warnings that count as errors, or V(all), as in M(natsops.jetstream.jetstream_account_restore).
+          - Warning codes to treat as errors, or V(all), as in M(natsops.jetstream.jetstream_account_restore).
         type: list
         elements: str
         default: []
       restore_accept_warnings:
         description:
-          - Kinds of warnings that do not count as errors, with O(restore_critical_warnings=all).
+          - Warning codes to exempt from O(restore_critical_warnings=all).
         type: list
         elements: str
         default: []
       restore_options:
         description:
-          - More options of M(natsops.jetstream.jetstream_account_restore), such as C(replicas),
-            C(placement), C(until), C(subjects) or C(verify). A merge also takes C(redeliver) and C(allow_data_loss).
+          - >-
+            Additional options for M(natsops.jetstream.jetstream_account_restore), such as C(replicas), C(placement),
+            C(until), C(subjects) or C(verify). A merge also accepts C(redeliver) and C(allow_data_loss).
         type: dict
         default: {}
       restore_store:
         description:
-          - How to reach the object store, if O(restore_repository) is an address such as V(s3://bucket/prefix).
-          - The options are those of C(store) in M(natsops.jetstream.jetstream_backup_fetch).
+          - Object store connection settings, used if O(restore_repository) is a URL such as V(s3://bucket/prefix).
+          - Accepts the same keys as C(store) in M(natsops.jetstream.jetstream_backup_fetch).
         type: raw
         default: "{{ jetstream_store | default({}) or jetstream_copies | default([]) | natsops.jetstream.runbook_store(restore_repository) }}"
       restore_identity_file:
         description:
-          - File with a secret key of age or SSH, for encrypted backups in an object store.
+          - Private key file (age or SSH) for encrypted backups in an object store.
         type: path
         default: "{{ jetstream_identity_file | default('') }}"
       restore_identity_command:
         description:
-          - A command that prints this key. It runs on the host that has the backups.
+          - Command that prints the private key. It runs on the backup host.
         type: str
         default: "{{ jetstream_identity_command | default('') }}"
       restore_as_of:
         description:
-          - A moment with its zone, as in V(2026-12-20T12:00:00Z). The run reads the object store as it was then, for
-            example before an attack.
-          - Needs an S3 bucket that keeps versions.
+          - >-
+            Read the object store as it was at this time, for example before an attack. Include the time zone, as in
+            V(2026-12-20T12:00:00Z).
+          - Requires a versioned S3 bucket.
         type: str
         default: ""
       restore_fetch_path:
         description:
-          - Directory for backups from an object store, each while its stream is restored. It needs room for the
-            largest stream and its safety backup.
+          - >-
+            Staging directory that holds each backup from an object store while its stream is restored. Needs free space
+            for the largest stream and its safety backup.
         type: path
         default: "{{ jetstream_fetch_path | default('/var/lib/natsops/fetched') }}"
       restore_reports:
         description:
-          - Directory of the reports.
+          - Directory for runbook reports.
         type: path
         default: "{{ jetstream_reports | default(restore_path ~ '/.reports' if restore_path and '://' not in restore_path else '/var/log/natsops') }}"

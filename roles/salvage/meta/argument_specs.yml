@@ -1,14 +1,14 @@
 ---
 argument_specs:
   main:
-    short_description: Restore what only a dead server held, from its disk
+    short_description: Salvage single-replica streams from a dead server's disk
     description:
-      - Use this role if a server cannot start again, but you can read its disk. A private server on a copy of the
-        disk backs up the streams with one replica. Then the role removes the dead server from the cluster, and
-        restores these streams.
-      - NEVER START THE DEAD SERVER AGAIN IN ITS CLUSTER. After its removal, it empties its disk within two seconds of
-        its start.
-      - Without O(salvage_confirm_dead) it only shows the plan.
+      - >-
+        Use this role if a server cannot be restarted but its disk is readable. The role backs up single-replica streams
+        by running a temporary nats-server on a copy of the disk. It then removes the dead server from the cluster and
+        restores those streams.
+      - NEVER RESTART THE DEAD SERVER IN ITS CLUSTER. Once removed, it erases its JetStream data within two seconds of starting.
+      - Without O(salvage_confirm_dead), the role only shows the plan.
     options:
       salvage_server:
         description: Name of the dead server.
@@ -16,94 +16,105 @@ argument_specs:
         required: true
       salvage_store:
         description:
-          - Store directory of the dead server, mounted or copied to the play's host. C(store_dir) in the server's
-            configuration names it. The run only reads it.
-          - If there is no store, and the server is an inventory host with C(jetstream_store_dir), the run fetches it there.
+          - >-
+            The dead server's store directory (C(store_dir) in its configuration), mounted on or copied to the backup
+            host. The run only reads the store.
+          - >-
+            If this path has no store and the server is an inventory host with C(jetstream_store_dir), the run fetches
+            the store from that host.
         type: path
         required: true
       salvage_confirm_dead:
         description:
-          - The same name again. Set it only if you are sure that the server is off. Without it, the run only shows
-            the plan.
+          - >-
+            To confirm, repeat the server name, but only if you are sure that the server is down. Without it, the run
+            only shows the plan.
         type: str
         default: ""
       salvage_path:
-        description: Directory for the backups from the disk. If it is not set, a repository in an object store takes them.
+        description: Directory for the salvaged backups. If unset and the repository is an object store, they are stored there.
         type: path
         default: "{{ jetstream_salvage_path | default('/var/backups/nats-salvage') }}"
       salvage_server_binary:
-        description: The nats-server program on the play's host, of the same release line as the dead server.
+        description: The nats-server binary on the backup host. Must be from the same release series as the dead server.
         type: str
         default: "{{ jetstream_server_binary | default('nats-server') }}"
       salvage_account_names:
         description:
-          - Names for the directories of accounts in the store, if these directories have ids as names (operator
-            JWTs).
+          - Account names for store subdirectories that are named by account ID (operator mode).
         type: dict
         default: {}
       salvage_encryption_key:
-        description: Key of an encrypted store.
+        description: Encryption key, if the store directory is encrypted.
         type: str
         default: ""
       salvage_cipher:
-        description: Cipher of an encrypted store.
+        description: Cipher, if the store directory is encrypted.
         type: str
         choices: [chachapoly, chacha, aes]
         default: chachapoly
       salvage_commands:
         description:
-          - Commands for each server name, which run on the play's host. Each is a list of words.
-          - A server that is an inventory host needs none. Its command replaces what Ansible would do there.
-          - A command has no terminal, and is killed after O(salvage_wait_timeout), at the earliest after a minute.
-          - C(stop) fences the server. C(fetch) brings a copy of its store to O(salvage_store), such as C([rsync, -a,
-            --delete, "n2:/var/lib/nats/", /var/tmp/n2/]). It gets at least 6 hours.
+          - Commands to run on the backup host, by server name. Each command is a list of arguments.
+          - >-
+            Optional for servers that are inventory hosts. If set, a command replaces the corresponding Ansible action
+            on that host.
+          - Commands run without a terminal and are killed after O(salvage_wait_timeout) or one minute, whichever is longer.
+          - >-
+            C(stop) fences the server. C(fetch) copies its store directory to O(salvage_store), for example C([rsync,
+            -a, --delete, "n2:/var/lib/nats/", /var/tmp/n2/]). The C(fetch) timeout is at least 6 hours.
         type: raw
         default: "{{ jetstream_commands | default({}) }}"
       salvage_wait_timeout:
-        description: Seconds to wait until the streams are whole after the removal.
+        description: Seconds to wait until the streams are fully replicated after the server is removed.
         type: raw
         default: 600.0
       salvage_placement:
         description:
-          - New placement for streams whose own placement (tags, or a cluster) fits only dead servers, as a dictionary
-            with C(cluster), C(tags), or both. Without it, the run leaves these streams as they are, and names them.
+          - >-
+            New placement for streams whose current placement matches only dead servers. A dictionary with C(cluster),
+            C(tags) or both. If unset, the run reports these streams and leaves them unchanged.
         type: dict
         default: {}
       salvage_system:
-        description: Connection options of the modules, with credentials of the system account.
+        description: Module connection options with system account credentials.
         type: raw
         default: "{{ jetstream_system | default({}) }}"
       salvage_accounts:
-        description: All accounts with JetStream, each with C(name) and connection options.
+        description: All JetStream accounts, each with C(name) and connection options.
         type: raw
         default: "{{ jetstream_accounts | default([]) }}"
       salvage_repository:
         description:
-          - Directory or object store address of the backups, with one directory for each account. At the end the run compares the streams
-            with them.
+          - >-
+            Backup repository (directory or object store URL), with one subdirectory per account. The run ends by
+            comparing the streams with these backups.
         type: path
         default: "{{ jetstream_repository | default('/var/backups/nats') }}"
       salvage_repository_store:
-        description: How to reach the object store of O(salvage_repository), as C(store) of M(natsops.jetstream.jetstream_backup_fetch).
+        description: >-
+          Object store connection settings for O(salvage_repository). See C(store) in
+          M(natsops.jetstream.jetstream_backup_fetch).
         type: raw
         default: "{{ jetstream_store | default({}) or jetstream_copies | default([]) | natsops.jetstream.runbook_store(salvage_repository) }}"
       salvage_identity_file:
-        description: File with a secret key of age or SSH, for an encrypted repository.
+        description: Private key file (age or SSH) for an encrypted repository.
         type: path
         default: "{{ jetstream_identity_file | default('') }}"
       salvage_identity_command:
-        description: A command that prints this key.
+        description: Command that prints the private key.
         type: str
         default: "{{ jetstream_identity_command | default('') }}"
       salvage_given_up:
         description:
-          - Streams that were deleted on purpose, or whose loss you accept, each as C(ACCOUNT > STREAM).
-          - The newest backups or the last picture may contain other streams. The run fails if one of these is
-            missing, was recreated, or ends at a lower sequence.
+          - Streams that were deleted intentionally or whose loss you accept, each as C(ACCOUNT > STREAM).
+          - >-
+            The run fails if any other stream in the latest backups or saved cluster state is missing, recreated, or at
+            a lower last sequence.
         type: list
         elements: str
         default: []
       salvage_reports:
-        description: Directory of the reports.
+        description: Directory for runbook reports.
         type: path
         default: "{{ jetstream_reports | default('/var/log/natsops') }}"

@@ -1,5 +1,5 @@
 ---
-- name: Begin the changes
+- name: Initialize the step results
   ansible.builtin.set_fact:
     __common_steps: {}
     __salvage_saved: {}
@@ -13,7 +13,7 @@
     tasks_from: steps
     rolespec_validate: false
 
-- name: Save the streams from the disk
+- name: Back up the streams from the dead server's disk
   natsops.jetstream.jetstream_salvage:
     store_dir: "{{ salvage_store }}"
     path: "{{ __common_plan.facts.path }}"
@@ -26,7 +26,7 @@
     identity_command: "{{ salvage_identity_command or omit }}"
   register: __salvage_saved
 
-- name: Keep publishers away from streams that need a restore
+- name: Block publishers on streams that need a restore
   natsops.jetstream.jetstream_account_hold:
     path: "{{ __common_plan.facts.path }}/{{ item | natsops.jetstream.directory }}"
     placement: "{{ salvage_placement or omit }}"
@@ -42,7 +42,7 @@
   loop: "{{ __common_plan.facts.accounts }}"
   when: __common_plan.decision.action == 'remove'
 
-- name: Remove the server, and wait until all streams have their copies
+- name: Remove the server and wait for the streams to replicate
   natsops.jetstream.jetstream_peer_remove:
     peer: "{{ __common_plan.decision.server }}"
     accept_loss_of: "{{ __common_plan.decision.accepted }}"
@@ -51,7 +51,7 @@
   register: __salvage_removed
   when: __common_plan.decision.action == 'remove'
 
-- name: Restore the saved streams
+- name: Restore the salvaged streams
   natsops.jetstream.jetstream_account_recover:
     path: "{{ __common_plan.facts.path }}/{{ item | natsops.jetstream.directory }}"
     placement: "{{ salvage_placement or omit }}"

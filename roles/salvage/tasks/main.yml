@@ -1,5 +1,5 @@
 ---
-- name: Save what a dead server alone held
+- name: Salvage single-replica streams from a dead server's disk
   ansible.builtin.import_role:
     name: natsops.jetstream.common
     tasks_from: runbook

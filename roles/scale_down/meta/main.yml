@@ -1,7 +1,7 @@
 ---
 galaxy_info:
   author: The natsops.jetstream authors
-  description: Take servers out of a cluster for good
+  description: Remove servers from a cluster permanently
   license: GPL-3.0-or-later
   min_ansible_version: "2.16"
   platforms: []

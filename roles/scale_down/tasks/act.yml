@@ -1,5 +1,5 @@
 ---
-- name: Take servers out of a cluster for good
+- name: Remove servers from a cluster permanently
   ansible.builtin.import_role:
     name: natsops.jetstream.common
     tasks_from: steps

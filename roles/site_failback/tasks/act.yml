@@ -1,5 +1,5 @@
 ---
-- name: Make the old streams mirrors
+- name: Convert the old streams to mirrors
   natsops.jetstream.jetstream_site_rejoin:
     origin: "{{ site_failback_origin }}"
     streams: "{{ __common_plan.decision.rejoin }}"
@@ -17,7 +17,7 @@
   failed_when: false
   diff: false
 
-- name: Switch the streams back
+- name: Switch the streams back to the primary site
   natsops.jetstream.jetstream_site_switch:
     origin: "{{ site_failback_site }}"
     streams: "{{ __common_plan.decision.streams }}"

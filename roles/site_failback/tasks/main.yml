@@ -1,5 +1,5 @@
 ---
-- name: Bring streams back to their own site
+- name: Fail back to the primary site
   ansible.builtin.import_role:
     name: natsops.jetstream.common
     tasks_from: runbook

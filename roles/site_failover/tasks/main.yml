@@ -1,5 +1,5 @@
 ---
-- name: Let the standby site take over from a lost site
+- name: Fail over to the standby site
   ansible.builtin.import_role:
     name: natsops.jetstream.common
     tasks_from: runbook

@@ -1,5 +1,5 @@
 ---
-- name: Mirror the streams of a site on a second one
+- name: Mirror streams to a standby site
   ansible.builtin.import_role:
     name: natsops.jetstream.common
     tasks_from: runbook

@@ -1,53 +1,53 @@
 ---
 argument_specs:
   main:
-    short_description: Prove how far the standby site is behind
+    short_description: Measure the standby site's replication lag
     description:
-      - Compares each mirror with its origin, and says which messages the mirror lacks. It changes nothing.
-      - It also finds mirrors that stalled, and streams that take messages on both sites.
+      - Compares each mirror with its origin stream and reports the missing messages. Changes nothing.
+      - Also detects stalled mirrors, and streams that accept messages on both sites (split brain).
     options:
       site_status_site:
         description:
-          - Connection options of the standby site, in the account of the streams.
+          - Connection options for the standby site, in the account that owns the streams.
         type: raw
         default: "{{ jetstream_site | default({}) }}"
       site_status_origin:
         description:
-          - Connection options of the other site, in the same account. The runbooks need it to distinguish a lost
-            site from an interrupted link.
+          - Connection options for the primary site, in the same account. Needed to distinguish a lost site from a broken link.
         type: raw
         default: "{{ jetstream_origin | default({}) }}"
       site_status_streams:
         description:
-          - Names of the streams at their origin, or globs.
+          - Origin streams to include, as names or glob patterns.
         type: list
         elements: str
         default: ["*"]
       site_status_exclude:
         description:
-          - Names or globs of streams to leave out.
+          - Streams to exclude, as names or glob patterns.
         type: list
         elements: str
         default: []
       site_status_max_lag:
         description:
-          - Age in seconds that a missing message may have. If one is older, or if the lag cannot be proven, the
-            run fails. 0 means no limit.
+          - >-
+            Maximum age of a message that is not yet mirrored, in seconds. The run fails if the lag is higher or cannot
+            be verified. 0 means no limit.
         type: raw
         default: 0.0
       site_status_fail_on:
         description:
-          - Severity of findings at which the run fails.
+          - Lowest finding severity that fails the run.
         type: str
         choices: [none, warning, critical]
         default: none
       site_status_options:
         description:
-          - More options of M(natsops.jetstream.jetstream_site_info), such as C(heard_within).
+          - Additional options for M(natsops.jetstream.jetstream_site_info), such as C(heard_within).
         type: dict
         default: {}
       site_status_reports:
         description:
-          - Directory of the reports.
+          - Directory for runbook reports.
         type: path
         default: "{{ jetstream_reports | default('/var/log/natsops') }}"

@@ -1,7 +1,7 @@
 ---
 galaxy_info:
   author: The natsops.jetstream authors
-  description: Proves how far a second JetStream site is behind.
+  description: Measures the replication lag of a JetStream standby site.
   license: GPL-3.0-or-later
   min_ansible_version: "2.16"
   platforms: []

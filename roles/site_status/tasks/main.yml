@@ -1,5 +1,5 @@
 ---
-- name: Prove how far the standby site is behind
+- name: Measure the standby site's replication lag
   ansible.builtin.import_role:
     name: natsops.jetstream.common
     tasks_from: runbook

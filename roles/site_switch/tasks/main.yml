@@ -1,5 +1,5 @@
 ---
-- name: Switch streams to the standby site without loss
+- name: Switch over to the standby site without data loss
   ansible.builtin.import_role:
     name: natsops.jetstream.common
     tasks_from: runbook

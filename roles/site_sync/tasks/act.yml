@@ -1,5 +1,5 @@
 ---
-- name: Carry the positions of consumers to the standby site
+- name: Sync consumer positions to the standby site
   natsops.jetstream.jetstream_site_sync:
     origin: "{{ site_sync_origin or omit }}"
     streams: "{{ site_sync_streams }}"
@@ -12,7 +12,7 @@
   # The report names the streams that failed.
   failed_when: false
 
-- name: Carry those of promoted streams to the other site, which mirrors them
+- name: Sync consumer positions of promoted streams back to the primary site
   natsops.jetstream.jetstream_site_sync:
     origin: "{{ site_sync_site }}"
     streams: "{{ __common_plan.decision.mirrored_back }}"

@@ -1,5 +1,5 @@
 ---
-- name: Carry the positions of consumers to the standby site
+- name: Sync consumer positions to the standby site
   ansible.builtin.import_role:
     name: natsops.jetstream.common
     tasks_from: runbook

@@ -1,5 +1,5 @@
 ---
-- name: Make the confirmed accounts as declared
+- name: Apply the declared state to the confirmed accounts
   natsops.jetstream.jetstream_account_apply:
     path: "{{ state_apply.options.path }}"
     store: "{{ state_store or omit }}"

@@ -1,5 +1,5 @@
 ---
-- name: Make accounts as declared
+- name: Detect configuration drift and apply the declared state
   ansible.builtin.import_role:
     name: natsops.jetstream.common
     tasks_from: runbook

@@ -1,71 +1,75 @@
 ---
 argument_specs:
   main:
-    short_description: Check the newest backups of accounts and report what is wrong with them
+    short_description: Verify the latest backups and report problems
     description:
-      - Checks the newest set of every account, byte by byte or message by message. It needs no server.
-      - The run fails if a backup is damaged, not complete or missing.
+      - Verifies each account's latest backup set, byte by byte or message by message. No server is needed.
+      - The run fails if a backup is damaged, incomplete or missing.
     options:
       verify_accounts:
         description:
-          - Accounts whose backups to check, each with C(name). The run does not use connection options. If the list
-            is empty, it checks all accounts of the repository.
+          - >-
+            Accounts whose backups to verify, each with C(name). Connection options are ignored. An empty list selects
+            all accounts in the repository.
         type: raw
         default: "{{ jetstream_accounts | default([]) }}"
       verify_path:
         description:
-          - Short way for a first try. Directory of the backups, used for O(verify_repository). The reports go into
-            its directory C(.reports), see O(verify_reports).
+          - >-
+            Shortcut for getting started. Uses this directory as O(verify_repository), and its C(.reports) subdirectory
+            for reports (see O(verify_reports)).
         type: path
         default: ""
       verify_repository:
         description:
-          - Directory of the backups. It contains one directory for each account, with the account's sets.
-          - It can also be in an object store, such as V(s3://bucket/prefix).
+          - Backup repository, with one subdirectory of backup sets per account.
+          - Can be a directory or an object store URL, such as V(s3://bucket/prefix).
         type: path
         default: "{{ verify_path or jetstream_repository | default('/var/backups/nats') }}"
       verify_level:
         description:
-          - How to check the backups, as in M(natsops.jetstream.jetstream_backup_info).
+          - Verification level, as in M(natsops.jetstream.jetstream_backup_info).
         type: str
         choices: [quick, full]
         default: full
       verify_max_duration:
         description:
-          - Seconds for each account after which no further full check begins. Backups that were checked longest ago
-            come first. 0 means no limit.
+          - >-
+            Time limit per account, in seconds, after which no further full verification starts. The least recently
+            verified backups come first. 0 means no limit.
         type: raw
         default: 0.0
       verify_store:
         description:
-          - How to reach the object store, if O(verify_repository) is an address such as V(s3://bucket/prefix).
-          - The options are those of C(store) in M(natsops.jetstream.jetstream_backup_fetch).
+          - Object store connection settings, used if O(verify_repository) is a URL such as V(s3://bucket/prefix).
+          - Accepts the same keys as C(store) in M(natsops.jetstream.jetstream_backup_fetch).
         type: raw
         default: "{{ jetstream_store | default({}) or jetstream_copies | default([]) | natsops.jetstream.runbook_store(verify_repository) }}"
       verify_identity_file:
         description:
-          - File with a secret key of age or SSH, for encrypted backups in an object store.
+          - Private key file (age or SSH) for encrypted backups in an object store.
         type: path
         default: "{{ jetstream_identity_file | default('') }}"
       verify_identity_command:
         description:
-          - A command that prints this key. It runs on the host that has the backups.
+          - Command that prints the private key. It runs on the backup host.
         type: str
         default: "{{ jetstream_identity_command | default('') }}"
       verify_as_of:
         description:
-          - A moment with its zone, as in V(2026-12-20T12:00:00Z). The run reads the object store as it was then, for
-            example before an attack.
-          - Needs an S3 bucket that keeps versions.
+          - >-
+            Read the object store as it was at this time, for example before an attack. Include the time zone, as in
+            V(2026-12-20T12:00:00Z).
+          - Requires a versioned S3 bucket.
         type: str
         default: ""
       verify_fetch_path:
         description:
-          - Not used. Backups in an object store are checked while their data arrives.
+          - Ignored. Backups in an object store are verified as they are downloaded.
         type: path
         default: "{{ jetstream_fetch_path | default('/var/lib/natsops/fetched') }}"
       verify_reports:
         description:
-          - Directory of the reports.
+          - Directory for runbook reports.
         type: path
         default: "{{ jetstream_reports | default(verify_path ~ '/.reports' if verify_path and '://' not in verify_path else '/var/log/natsops') }}"

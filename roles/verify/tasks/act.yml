@@ -1,5 +1,5 @@
 ---
-- name: Check the newest set of each account
+- name: Verify each account's latest backup set
   natsops.jetstream.jetstream_backup_info:
     path: "{{ __common_plan.paths.repository }}/{{ __verify_account | natsops.jetstream.directory }}"
     store: "{{ verify_store or omit }}"

@@ -1,5 +1,5 @@
 ---
-- name: Check the newest backups of accounts
+- name: Verify the latest backups
   ansible.builtin.import_role:
     name: natsops.jetstream.common
     tasks_from: runbook

@@ -28,7 +28,7 @@ from servers.gate import Gate, Message
 
 SOURCES = "ansible_collections/natsops/jetstream/extensions/eda/plugins/event_source"
 CREATED = "$JS.EVENT.ADVISORY.STREAM.CREATED"
-PLAN = "PLAY [Heal a cluster that has lost a server]"
+PLAN = "PLAY [Repair a cluster that has lost a server]"
 RULE = "Plan what to do without the server that is dead"
 PACE = 0.05
 

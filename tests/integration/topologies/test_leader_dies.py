@@ -73,7 +73,7 @@ def scene(make_cluster: Any, apps: list[kit.App], tmp_path: Path) -> Scene:
 
 def test_assess(scene: Scene) -> None:
     scene.back_up()
-    ran = scene.run("assess", "Make the plan")
+    ran = scene.run("assess", "Build the plan")
     found = {one["id"] for one in ran.report["details"]["findings"] if scene.killed in one["objects"]}
     assert "member_dead" in found, ran.output
     assert lost(ran) == {}, "a stream that is electing a leader is not lost"
@@ -82,7 +82,7 @@ def test_assess(scene: Scene) -> None:
 
 
 def test_backup(scene: Scene) -> None:
-    ran = scene.run("backup", "Back up what changed")
+    ran = scene.run("backup", "Back up changed streams")
     if ran.code:
         ran = scene.again("backup")
     taken = rounds.info(scene.runbooks.repository / "APP" / "latest")["backups"]
@@ -183,7 +183,7 @@ def test_an_earlier_rescue_ends_before_the_removals(make_cluster: Any, apps: lis
         assert not kit.run("cluster_info", scene.cluster, sample_interval=0)["meta"]["has_quorum"]
 
     own = {"quorum_loss_dead": dead, "quorum_loss_confirm_dead": dead, "jetstream_save_path": str(tmp_path / "saved")}
-    with hook.before(scene.runbooks, "Let the survivors elect a leader", end_the_rescue):
+    with hook.before(scene.runbooks, "Lower the quorum", end_the_rescue):
         ran = scene.runbooks.run("quorum_loss", **own)
     assert ran.code == 0, ran.output
     assert kit.members(scene.cluster) == ["n1", "n2"]

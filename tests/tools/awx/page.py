@@ -14,7 +14,7 @@ from tools.awx import graph, load
 
 PAGE = checkout.ROOT / "docs" / "automation.md"
 _BLOCK = re.compile(r"(<!-- workflows -->\n).*?(<!-- end -->)", re.DOTALL)
-_WHEN = {"success_nodes": "", "always_nodes": " (in any case)", "failure_nodes": " (after a failure)"}
+_WHEN = {"success_nodes": "", "always_nodes": " (always)", "failure_nodes": " (on failure)"}
 
 
 def steps(workflow: dict[str, Any], templates: dict[str, dict[str, Any]]) -> str:
@@ -34,7 +34,7 @@ def written(text: str, content: dict[str, Any]) -> str:
     """Return the page with its table as it should be."""
     templates = {item["name"]: item for item in content["controller_templates"]}
     rows = "".join(f"| {one['name']} | {steps(one, templates)} |\n" for one in content["controller_workflows"])
-    return _BLOCK.sub(lambda match: f"{match[1]}\n| workflow | steps |\n|---|---|\n{rows}\n{match[2]}", text)
+    return _BLOCK.sub(lambda match: f"{match[1]}\n| Workflow | Steps |\n|---|---|\n{rows}\n{match[2]}", text)
 
 
 def main() -> int:

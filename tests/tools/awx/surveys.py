@@ -81,7 +81,7 @@ def question(name: str, option: dict[str, Any], role: str) -> Question:
     else:
         item |= {"variable": name + TEXT_SUFFIX, "type": "text", "min": int(required), "max": TEXT_MAX}
     if default not in (None, "", []) and "{{" not in str(default):
-        item["question_description"] += f" Unanswered: the inventory's value, or {_typed(default)}."
+        item["question_description"] += f" Defaults to the inventory value, or else {_typed(default)}."
     return Question(item, name)
 
 

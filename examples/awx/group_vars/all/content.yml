@@ -22,10 +22,10 @@ controller_content_inputs:
     recipients: age1-public-key-of-the-recovery-key
     metadata_recipients: age1-public-key-of-the-job-key
     identity: "{{ vault_job_key }}"
-  # Only the jobs that verify, drill, restore and repair get this key.
+  # Only the verify, drill, restore and repair jobs receive this key.
   recovery:
     identity: "{{ vault_recovery_key }}"
-  # Leave this out if the git repository is public.
+  # Omit this credential if the Git repository is public.
   project:
     username: awx
     password: "{{ vault_git_token }}"

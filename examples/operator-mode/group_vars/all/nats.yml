@@ -9,7 +9,7 @@ jetstream_accounts:
     servers: "{{ jetstream_system.servers }}"
     credentials: /etc/nats/app.creds
 
-# The files that backup_host or credentials.yml writes, with their content from the vault.
+# backup_host or credentials.yml writes these files from the vault.
 backup_host_files:
   /etc/nats/sys.creds: "{{ vault_sys_creds }}"
   /etc/nats/app.creds: "{{ vault_app_creds }}"

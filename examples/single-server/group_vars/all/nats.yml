@@ -7,7 +7,7 @@ jetstream_accounts:
     user: app
     password: "{{ vault_app_password }}"
 
-# Keep the last 14 sets, and all sets of the last 31 days.
+# Keep the last 14 backup sets, and all sets from the last 31 days.
 backup_keep:
   last: 14
   days: 31

@@ -1,5 +1,5 @@
 ---
-# n1 and n2 are in the east, n3 is in the west.
+# n1 and n2 are at the east site, and n3 is at the west site.
 jetstream_repository: /var/backups/nats
 jetstream_reports: /var/log/natsops
 jetstream_system:
