@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import typing as t
 
+from .._base.text import count
 from .._nats.answers import placement_obstacle
 from .picture.model import Picture, Server, Stream
 
@@ -23,15 +24,15 @@ def _room(server: Server, stream: Stream) -> bool:
 def _obstacle(server: Server, stream: Stream) -> str:
     """Why the server cannot take a copy of the stream, without regard to other copies; nothing if it can."""
     if not server.alive:
-        return "no answer"
+        return "no response"
     if not server.jetstream:
-        return "JetStream is off"
+        return "JetStream is disabled"
     if not server.member:
         return "not a member of the meta group"
     cluster = stream.placement.get("cluster") or stream.cluster
     if why := placement_obstacle({**stream.placement, "cluster": cluster}, server.cluster, server.tags):
         return why
-    return "" if _room(server, stream) else f"no room for {stream.max_bytes} bytes of {stream.storage} storage"
+    return "" if _room(server, stream) else f"cannot reserve {stream.max_bytes} bytes of {stream.storage} storage"
 
 
 def fits(server: Server, stream: Stream) -> bool:
@@ -62,7 +63,7 @@ def _choose(
         if not why and unique is None:
             why = f"no tag {server.unique_tag}*"
         elif not why and unique in taken:
-            why = f"another copy is in {unique}"
+            why = f"another replica is in {unique}"
         if why:
             others.setdefault(why, []).append(server.label)
             continue
@@ -102,9 +103,9 @@ def why_not(picture: Picture, stream: Stream, gone: t.AbstractSet[str]) -> str:
     """Why there are too few servers for the missing copies, with the reason of each live server."""
     chosen, lacking, others = _choose(picture, stream, gone)
     if not chosen and not others:
-        return "every other live server already has a copy" if picture.usable - gone else "no other server is alive"
+        return "every other live server already has a replica" if picture.usable - gone else "no other server is online"
     reasons = [f"{', '.join(sorted(labels))}: {why}" for why, labels in sorted(others.items())]
     if chosen:
         names = ", ".join(server.label for server in chosen)
-        reasons.insert(0, f"{lacking} copies are needed, and only {names} can take one")
+        reasons.insert(0, f"{count(lacking, 'new replica')} needed, but only {names} can host one")
     return "; ".join(reasons)

@@ -12,9 +12,7 @@ from .._nats.release_lines import Line
 from .picture.model import Consumer, Picture, Stream
 
 # True for all versions. From 2.12 on, four servers with new names elected a leader and had no streams.
-NO_NEW_NAMES = (
-    "Until the quorum is back, add no server with a new name: such servers can elect a second, empty cluster."
-)
+NO_NEW_NAMES = "Do not add servers with new names until quorum is restored: they can form a second, empty cluster."
 
 
 def oldest_line(picture: Picture) -> Line:
@@ -66,8 +64,8 @@ def return_of_removed(line: Line) -> str:
     if line.version >= (2, 15, 0):
         return "about 5 minutes after its removal"
     if line.version >= (2, 12, 0):
-        return "about 3 seconds after its start"
-    return "some seconds after its start"
+        return "about 3 seconds after startup"
+    return "a few seconds after startup"
 
 
 def recovery_without_rescue(line: Line) -> str:
@@ -75,22 +73,23 @@ def recovery_without_rescue(line: Line) -> str:
     name = series(line)
     if line.version < (2, 11, 0):
         return (
-            f"On {name}: keep the survivors running, because empty servers alone elect a leader that has no streams."
-            " Start one of the dead servers again under its old name. Use its disk, or an empty one if the disk is"
-            " lost. Start servers with empty disks one after the other: wait each time until the streams have leaders."
-            f" Then remove the servers that stay dead. {NO_NEW_NAMES}"
+            f"On nats-server {name}, keep the survivors running: on their own, empty servers elect a leader that "
+            "has no streams. Restart one dead server under its original name, with its disk or, if that is lost, "
+            "an empty one. Start servers with empty disks one at a time, and wait for stream leaders after each. "
+            f"Then remove the servers that remain dead. {NO_NEW_NAMES}"
         )
     if line.version < (2, 12, 0):
         return (
-            f"On {name}: start the dead servers again under their old names, with their disks if possible. Start"
-            " servers with empty disks one after the other: wait each time until the streams have leaders. Do not use"
-            " new names: the cluster would then count its members wrongly."
+            f"On nats-server {name}, restart the dead servers under their original names, with their disks if "
+            "possible. Start servers with empty disks one at a time, and wait for stream leaders after each. Do "
+            "not use new names: the cluster would miscount its members."
         )
     return (
-        f"On {name}: start the dead servers again under their OLD names. A server with its old disk counts at once. The"
-        " vote of a server with an empty disk counts only when all members are there. So if the disks are lost, let the"
-        " survivors run alone for 90 seconds, and then start all the others. Otherwise new streams can come back empty."
-        " Do not use new names: four such servers form a second, empty cluster."
+        f"On nats-server {name}, restart the dead servers under their original names. A server with its original "
+        "disk votes immediately. With an empty disk, its vote counts only when all members are online. If the "
+        "disks are lost, run the survivors alone for 90 seconds, then start all other servers. Otherwise, "
+        "recently created streams can come back empty. Do not use new names: four such servers form a second, "
+        "empty cluster."
     )
 
 
@@ -108,9 +107,9 @@ def stalled_by_leader(picture: Picture) -> str:
     if _asks_for_replicas(leader.version) or not newer:
         return ""
     return (
-        f"{leader.label} ({leader.version}) leads the meta group, but {', '.join(newer)} are 2.15 or newer. Streams"
-        " that these newer servers lead get no new replicas until one of them leads the meta group. Run"
-        f" jetstream_leader_stepdown with preferred {newer[0]}."
+        f"The meta leader {leader.label} runs {leader.version}, while 2.15 or newer runs on {', '.join(newer)}. "
+        "Streams led by a newer server get no new replicas until a newer server is meta leader. Run "
+        f"jetstream_leader_stepdown with preferred {newer[0]}."
     )
 
 
@@ -131,14 +130,14 @@ def stalled_by_own_leader(picture: Picture, item: Stream | Consumer) -> str:
     newer = sorted(server.label for server in live if _asks_for_replicas(server.version))
     older = sorted(server.label for server in live if not _asks_for_replicas(server.version))
     why = (
-        f"{leader.label} ({leader.version}) leads it, and cannot add replicas while {first.label} ({first.version})"
-        " leads the meta group."
+        f"The {item.kind} leader {leader.label} ({leader.version}) cannot add replicas while {first.label} "
+        f"({first.version}) is meta leader."
     )
     if not newer:
         return f"{why} Upgrade {' and '.join(older)}."
     what = ["stream", item.name] if isinstance(item, Stream) else ["consumer", item.stream, item.name]
     step = shlex.join(["nats", what[0], "cluster", "step-down", *what[1:], "--preferred", newer[0]])
-    return f"{why} Make {newer[0]} its leader: {step}. Or upgrade {' and '.join(older)}."
+    return f"{why} Make {newer[0]} the {item.kind} leader: {step}. Or upgrade {' and '.join(older)}."
 
 
 def _asks_for_replicas(version: str) -> bool:
@@ -149,15 +148,18 @@ def known_dangers(line: Line) -> tuple[str, ...]:
     """Known defects of a version that can lose data during a recovery."""
     found = []
     if line.snapshot_can_desync:
-        found.append("a snapshot of a replicated stream can desync it (nats-server 7655): upgrade before backups")
+        found.append(
+            "a snapshot can desynchronize a replicated stream (nats-server 7655), so upgrade before taking backups"
+        )
     if line.parallel_restores(clustered=True) == 1:
         found.append("parallel restores can crash the server (nats-server 7503)")
     if line.version < (2, 14, 0) and line.snapshot_can_desync:
         found.append(
-            "a removal without a quorum reports success, and a minority then counts fewer members (nats-server 7581)"
+            "a peer removal without quorum reports success, and a minority of servers then counts fewer members "
+            "(nats-server 7581)"
         )
     if (2, 12, 0) <= line.version < (2, 15, 0):
-        found.append("scaling a stream without quorum down to one replica can delete its only live copy")
+        found.append("scaling a stream without quorum down to one replica can delete its only live replica")
     if line.version < (2, 11, 0):
-        found.append("two removals in a row can leave the removed server in the peer lists of streams")
+        found.append("two consecutive peer removals can leave a removed server in stream peer lists")
     return tuple(found)

@@ -48,11 +48,14 @@ def locate(configured: str, reported: str) -> str:
         candidates = [one for one in candidates if os.path.realpath(one) == os.path.realpath(reported)]
     if not candidates:
         raise ServerStoreError(
-            f"jetstream_store_dir is {configured}, but the server reports its store at {reported}. Correct it."
+            f"jetstream_store_dir is {configured}, but the server reports its store at {reported}. Correct the "
+            "variable."
         )
     for path in filter(is_dir, candidates):
         return os.path.realpath(path)
-    raise ServerStoreError(f"There is no directory {candidates[0]}. Check ansible_host and jetstream_store_dir.")
+    raise ServerStoreError(
+        f"Store directory {candidates[0]} does not exist. Check ansible_host and jetstream_store_dir."
+    )
 
 
 def contents(store: str) -> dict[str, os.stat_result]:
@@ -71,7 +74,9 @@ def require_space(store: str, directory: str) -> None:
     """Raise ServerStoreError unless the data of the store fits into `directory` once more."""
     needed = sum(status.st_size for status in contents(store).values())
     if lacking := lacking_room(directory, int(needed / _USABLE)):
-        raise ServerStoreError(f"{lacking} The data would be on disk twice. Free some space.", error="no_space")
+        raise ServerStoreError(
+            f"{lacking} The disk must hold a second copy of the store. Free some space.", error="no_space"
+        )
 
 
 def move_aside(store: str) -> str:

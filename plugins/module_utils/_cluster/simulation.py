@@ -70,8 +70,8 @@ def select(picture: Picture, selectors: t.Iterable[str]) -> frozenset[str]:
         if not hits:
             tags = sorted({tag for server in picture.servers for tag in server.tags})
             raise UnknownServerError(
-                f"{selector!r} is not a server of this cluster. Servers:"
-                f" {picture.names(s.peer for s in picture.servers)}; tags: {', '.join(tags) or 'none'}."
+                f"{selector!r} matches no server in this cluster. Servers: "
+                f"{picture.names(s.peer for s in picture.servers)}; tags: {', '.join(tags) or 'none'}."
             )
         found |= hits
     return frozenset(found)
@@ -81,15 +81,15 @@ def _effect(picture: Picture, stream: Stream, item: Stream | Consumer, lost: fro
     verdict = fate(item.group, lost)
     if verdict == SURVIVES and not item.group.has_quorum:
         left = any(replica.alive for replica in item.group.replicas)
-        return Effect(item, LOSES_QUORUM if left else LOSES_DATA, why="it has no quorum already now")
+        return Effect(item, LOSES_QUORUM if left else LOSES_DATA, why="it has already lost quorum")
     if verdict == SURVIVES:
         return Effect(item, verdict)
     if verdict == LOSES_DATA:
-        copies = "its only copy is" if len(item.group.replicas) == 1 else "all its copies are"
+        copies = "its only replica is" if len(item.group.replicas) == 1 else "all its replicas are"
         return Effect(item, verdict, needs_backup=True, why=f"{copies} on {picture.names(item.group.peers & lost)}")
     if not meta_ok:
         return Effect(
-            item, verdict, why="the meta group loses its quorum too, so it gets no new copies before a rescue"
+            item, verdict, why="the meta group would also lose quorum, so no replicas could be added until a rescue"
         )
     gone = lost | {replica.peer for replica in stream.group.replicas if not replica.alive}
     onto, lacking = replacements(picture, stream, gone)
@@ -97,7 +97,7 @@ def _effect(picture: Picture, stream: Stream, item: Stream | Consumer, lost: fro
     why = (
         ""
         if heals
-        else f"it needs {count(lacking, 'new replica')}, and {len(onto) or 'none'} of the servers can take one"
+        else f"it needs {count(lacking, 'new replica')}, but the cluster has {count(len(onto), 'eligible server')}"
     )
     return Effect(item, verdict, heals, tuple(server.label for server in onto), why=why)
 
@@ -109,13 +109,16 @@ def _unproven(picture: Picture, lost: frozenset[str], holdings: t.Mapping[str, I
         inventory = holdings.get(server.label)
         if inventory and inventory.unseen:
             alone = some_of(one.label for one in inventory.unseen)
-            yield f"{server.label} does not list its streams. As far as is known, only it has {alone}."
+            yield f"{server.label} returned no stream list. It has the only known replica of {alone}."
         elif inventory is None or inventory.unknown:
-            yield f"{server.label} does not list its streams, and it is not known what only it has."
+            yield f"{server.label} returned no stream list. Cannot determine which streams are stored only there."
         elif inventory.as_of is not None:
             # An earlier picture does not show what was created after it.
             then = moment(inventory.as_of)
-            yield f"{server.label} does not list its streams. It had none alone at {then}. It may have newer ones."
+            yield (
+                f"{server.label} returned no stream list. No stream was stored only there at {then}, but newer "
+                "streams may be."
+            )
 
 
 def simulate(picture: Picture, lost: frozenset[str], holdings: t.Mapping[str, Inventory] | None = None) -> Simulation:

@@ -16,9 +16,9 @@ def warn_of_sources(streams: t.Sequence[str]) -> list[Note]:
     return [
         Note(
             "source_may_skip",
-            "Before nats-server 2.15, a stream with one replica can skip messages that its sources get while it moves."
-            f" The run cannot see that. Stop the publishers of the sources of {label} during the evacuation, or"
-            " compare the streams afterwards.",
+            "Before nats-server 2.15, a single-replica stream can skip messages published to its sources while it "
+            f"moves. The evacuation cannot detect this. Stop publishing to the sources of {label} during the "
+            "evacuation, or compare the streams afterward.",
             **located(label),
         )
         for label in streams

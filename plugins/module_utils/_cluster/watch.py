@@ -49,23 +49,23 @@ def doubts(picture: Picture, *, counting: bool = False) -> tuple[Doubt, ...]:
         return ()
     absent = meta.members - picture.alive
     if absent:
-        found.append(Doubt(f"no answer from {picture.names(absent)}"))
+        found.append(Doubt(f"no response from {picture.names(absent)}"))
     unseen = {server.peer for server in picture.servers if server.unlisted}
     if unseen:
-        found.append(Doubt(f"{picture.names(unseen)} did not list streams"))
+        found.append(Doubt(f"no stream list from {picture.names(unseen)}"))
     if picture.duplicates:
         found.append(Doubt(f"several servers are named {', '.join(picture.duplicates)}"))
     if not meta.leader:
-        found.append(Doubt("no meta leader that a majority knows", long=True))
+        found.append(Doubt("no meta leader confirmed by a majority", long=True))
     elif meta.claims != {meta.leader} or any(view.members != meta.members for view in meta.views):
-        found.append(Doubt("servers differ about the meta group"))
+        found.append(Doubt("servers disagree about the meta group"))
     for item in picture.groups():
         group = item.group
         if not group.leader:
             long = group.has_quorum or not counting
-            found.append(Doubt(f"{item.kind} {item.label} has no leader with a majority", long))
+            found.append(Doubt(f"{item.kind} {item.label} has no leader confirmed by a majority", long))
         elif not group.whole or group.behind:
-            found.append(Doubt(f"{item.kind} {item.label} is not whole"))
+            found.append(Doubt(f"{item.kind} {item.label} is not fully replicated"))
     return tuple(found)
 
 
@@ -149,7 +149,7 @@ class Watch:
         while True:
             watched = self.clock() - started
             found = doubts(picture, counting=counting)
-            meter.wait(f"Watching for some seconds, to be sure: {found[0].why}" if found else "")
+            meter.wait(f"Polling to confirm the cluster state: {found[0].why}" if found else "")
             need = QUORUM_INTERVAL if any(doubt.long for doubt in found) else INTERVAL if found else 0.0
             trusted = watched >= need and not picture.duplicates
             picture = dataclasses.replace(

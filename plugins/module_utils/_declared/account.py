@@ -56,8 +56,8 @@ _TRUTH = {"true": True, "yes": True, "on": True, "false": False, "no": False, "o
 _SUBJECTS = ("subjects", "filter_subjects", "filter_subject", "deliver_subject", "src", "dest")
 #: Here an empty text does not do what `>` does.
 _NEVER_EMPTY = ("subjects", "dest")
-_QUOTE_IT = 'A subject that begins with > or * needs quotes, as in ">".'
-_NO_STREAM = "This consumer does not name its stream. Give the whole output of `nats consumer info --json`."
+_QUOTE_IT = 'Quote a subject that starts with > or *, as in ">".'
+_NO_STREAM = "This consumer has no stream_name. Use the complete output of `nats consumer info --json`."
 #: How much an unknown name has to be like a known one, from 0 to 1.
 _ALIKE = 0.55
 
@@ -130,7 +130,7 @@ def parse_account(documents: t.Sequence[tuple[str, t.Any]]) -> DeclaredAccount:
     for location, content in documents:
         if _is_consumer(content):
             continue
-        if newer := too_new(content, location or "The declared account"):
+        if newer := too_new(content, location or "The account declaration"):
             raise OptionsError(newer, error="newer_version")
         before = len(wrong)
         for stream in _streams({"streams": [content]} if pasted.is_stream(content) else content, wrong):
@@ -166,7 +166,7 @@ def _add_consumer(found: dict[str, DeclaredStream], content: t.Mapping[str, t.An
     """Add a consumer that has a file of its own to its stream."""
     name = str(content.get("stream_name") or "")
     if name not in found:
-        text = f"This is a consumer of the stream {name}, which is not declared. Declare that too."
+        text = f"This consumer belongs to stream {name}, which is not declared. Declare the stream too."
         wrong.append(_Mistake(text if name else _NO_STREAM))
         return
     stream = found[name]
@@ -177,16 +177,18 @@ def _add_consumer(found: dict[str, DeclaredStream], content: t.Mapping[str, t.An
 
 def _streams(content: t.Any, wrong: list[_Mistake]) -> t.Iterator[DeclaredStream]:
     if not isinstance(content, t.Mapping):
-        what = "empty" if content is None else "a list" if isinstance(content, (list, tuple)) else "a text"
-        wrong.append(_Mistake(f"A declared account has {', '.join(LISTS)}. This is {what}."))
+        what = "empty" if content is None else "a list" if isinstance(content, (list, tuple)) else "a string"
+        wrong.append(
+            _Mistake(f"An account declaration must be a mapping (keys: {', '.join(LISTS)}), but this is {what}.")
+        )
         return
     for name, value in content.items():
         if name == "version":
             if str(value) != str(VERSION):
-                wrong.append(_Mistake(f"version is {_short(value)}. It must be {VERSION}, or be left out."))
+                wrong.append(_Mistake(f"version is {_short(value)}. It must be {VERSION} or omitted."))
         elif name not in TOP:
             hint = suggestion(str(name), TOP)
-            wrong.append(_Mistake(f"{name!r} is unknown. A declared account has {', '.join(TOP)}.{hint}"))
+            wrong.append(_Mistake(f"Unknown key {name!r}. An account declaration supports: {', '.join(TOP)}.{hint}"))
     complete = _complete(content, False, "", wrong)
     for name, kind in LISTS.items():
         for label, entry in _entries(content.get(name), name, wrong):
@@ -205,7 +207,9 @@ def _entries(
         if isinstance(entry, t.Mapping):
             yield f"{name}[{index}]", entry
         else:
-            wrong.append(_Mistake(f"{name}[{index}] must have fields such as name, not {entry!r:.60}.", owner))
+            wrong.append(
+                _Mistake(f"{name}[{index}] must be a mapping with fields such as name, not {entry!r:.60}.", owner)
+            )
 
 
 def _complete(entry: t.Mapping[str, t.Any], default: bool, label: str, wrong: list[_Mistake]) -> bool:
@@ -220,10 +224,10 @@ def _options(entry: t.Mapping[str, t.Any], fields: t.Iterable[Field], label: str
     found: Json = {}
     for name, value in entry.items():
         if name in _OF_TASKS:
-            wrong.append(_Mistake(f"{name} is an option of tasks. Remove it here.", label))
+            wrong.append(_Mistake(f"{name} is a task option. Remove it from the declaration.", label))
         elif name not in known:
-            hint = suggestion(str(name), known) or " Fields that only newer servers know belong under config."
-            wrong.append(_Mistake(f"there is no field {name!r}.{hint}", label))
+            hint = suggestion(str(name), known) or " Put fields of newer server versions under config."
+            wrong.append(_Mistake(f"unknown field {name!r}.{hint}", label))
         elif value is not None:
             try:
                 found[name] = checked(known[name], value)
@@ -237,9 +241,9 @@ def _options(entry: t.Mapping[str, t.Any], fields: t.Iterable[Field], label: str
 def _name(entry: t.Mapping[str, t.Any], key: str, location: str) -> str:
     """The name of a stream, bucket or consumer. Raises OptionsError."""
     if entry.get(key) in (None, ""):
-        hint = " If that is null, put it in quotes." if key in entry else ""
+        hint = " If the name is literally null, quote it." if key in entry else ""
         near = next((one for one in entry if one != key and suggestion(str(one), [key])), "")
-        raise OptionsError(f"{location} needs a {key}.{hint or (near and f' It has {near!r}.')}")
+        raise OptionsError(f"{location} requires a {key} field.{hint or (near and f' Found {near!r} instead.')}")
     return _text(entry[key], f"{location}.{key}")
 
 
@@ -295,7 +299,9 @@ def _consumers(
             wrong.append(_Mistake(str(exc), label))
             continue
         if ILLEGAL_IN_NAMES.search(name):
-            wrong.append(_Mistake(f"{location} needs a name without white space, '.', '*', '>', '/' and '\\'.", label))
+            wrong.append(
+                _Mistake(f"The name of {location} must not contain whitespace, '.', '*', '>', '/' or '\\'.", label)
+            )
             continue
         own = f"{prefix} > {name}"
         if name in found:
@@ -345,7 +351,7 @@ def checked(field: Field, value: t.Any, where: str = "") -> t.Any:
         return _list(field, value, name)
     if field.kind == "labels":
         if not isinstance(value, t.Mapping):
-            raise OptionsError(f"{name} must have names with values, not {_short(value)}.")
+            raise OptionsError(f"{name} must be a mapping, not {_short(value)}.")
         return {str(key): _text("" if one is None else one, f"{name}.{key}") for key, one in value.items()}
     if field.kind == "size" and isinstance(value, float):
         whole_number(value, name)  # It refuses what YAML makes of 500.000.
@@ -372,18 +378,18 @@ def _flag(value: t.Any, name: str) -> bool:
 def _number(value: t.Any, name: str) -> int:
     number = None if isinstance(value, (bool, float)) else whole_number(str(value).strip().removeprefix("+"), name)
     if number is None:
-        raise OptionsError(f"{name} is {_short(value)}. It must be a whole number.")
+        raise OptionsError(f"{name} is {_short(value)}. It must be an integer.")
     return number
 
 
 def _text(value: t.Any, name: str, *, fraction: bool = False) -> str:
     """`fraction`: a number such as 1.5 means the same in every spelling."""
     if isinstance(value, bool) or (isinstance(value, float) and not fraction):
-        raise OptionsError(f"{unquoted(value, name)} Put the text in quotes.")
+        raise OptionsError(f"{unquoted(value, name)} Quote the value.")
     if value is None:
-        raise OptionsError(f"{name} is empty. Remove it, or put the text in quotes.")
+        raise OptionsError(f"{name} is empty. Remove it, or quote the value.")
     if isinstance(value, (t.Mapping, list, tuple)):
-        raise OptionsError(f"{name} must be a text, not {_short(value)}. If that is the text, put it in quotes.")
+        raise OptionsError(f"{name} must be a string, not {_short(value)}. If the value is meant literally, quote it.")
     return str(value)
 
 
@@ -391,10 +397,10 @@ def _subject(field: Field, value: t.Any, name: str, *, listed: bool = False) -> 
     """YAML makes an empty text of a `>` without quotes, or a text of the lines below it."""
     text = _text(value, name)
     if not text and (listed or (field.name in _NEVER_EMPTY and not isinstance(value, Typed))):
-        raise OptionsError(f"{name} is empty. {_QUOTE_IT} If you mean none, leave it out.")
+        raise OptionsError(f"{name} is empty. {_QUOTE_IT} For no subject, omit it.")
     # A function of a transform may have spaces, as in {{ wildcard(1) }}.
     if re.search(r"\s", re.sub(r"\{\{[^{}]*\}\}", "", text), re.ASCII):
-        raise OptionsError(f"{name} is {_short(text)}, but a subject has no white space. {_QUOTE_IT}")
+        raise OptionsError(f"{name} is {_short(text)}, but a subject cannot contain whitespace. {_QUOTE_IT}")
     return text
 
 
@@ -403,7 +409,7 @@ def _list(field: Field, value: t.Any, name: str) -> list[t.Any]:
         if value == "" and field.name in _SUBJECTS:
             _subject(field, value, name)
         if field.kind == "texts" and isinstance(value, Typed) and value.bare and value.startswith("-"):
-            raise OptionsError(f"{name} is {_short(value)}. Put a space after the dash, or the text in quotes.")
+            raise OptionsError(f"{name} is {_short(value)}. Add a space after the dash, or quote the value.")
         value = entries(_text(value, name, fraction=field.kind == "durations"))
     if not isinstance(value, (list, tuple)):
         raise OptionsError(f"{name} must be a list, not {_short(value)}.")
@@ -417,7 +423,8 @@ def _list(field: Field, value: t.Any, name: str) -> list[t.Any]:
 
 def _mapping(field: Field, value: t.Any, name: str) -> dict[str, t.Any]:
     if not isinstance(value, t.Mapping):
-        raise OptionsError(f"{name} must have {', '.join(one.name for one in field.fields)}, not {_short(value)}.")
+        names = ", ".join(one.name for one in field.fields)
+        raise OptionsError(f"{name} must be a mapping{f' (fields: {names})' if names else ''}, not {_short(value)}.")
     known = {one.name: one for one in field.fields}
     if not known:
         texts = ("name", "deliver_subject") if field.name == "consumer" else ()
@@ -425,7 +432,7 @@ def _mapping(field: Field, value: t.Any, name: str) -> dict[str, t.Any]:
     unknown = [str(key) for key in value if key not in known]
     if unknown:
         hint = suggestion(unknown[0], known)
-        raise OptionsError(f"{name} has no field {_short(unknown[0])}. It has: {', '.join(known)}.{hint}")
+        raise OptionsError(f"{name} has no field {_short(unknown[0])}. Supported fields: {', '.join(known)}.{hint}")
     return {key: checked(known[key], one, f"{name}.") for key, one in value.items() if one is not None}
 
 

@@ -101,10 +101,7 @@ class BucketKind:
     def stream(self, bucket: str) -> str:
         """The name of a bucket's stream. Raises OptionsError for a name that clients refuse."""
         if not _NAME.fullmatch(bucket):
-            raise OptionsError(
-                f"{bucket!r} cannot be the name of a {self.title}. Use only letters of the English alphabet, digits,"
-                " - and _."
-            )
+            raise OptionsError(f"{bucket!r} is not a valid {self.title} name. Use only ASCII letters, digits, - and _.")
         return self.prefix + bucket
 
     def own_subjects(self, bucket: str) -> list[str]:
@@ -162,11 +159,11 @@ def declared_stream(kind: BucketKind, given: t.Mapping[str, t.Any], live: Json |
 def _check(kind: BucketKind, options: Json) -> None:
     history, marker = options.get("history", 1), options.get("limit_marker_ttl", 0)
     if not 1 <= history <= MOST_HISTORY:
-        raise OptionsError(f"history: a bucket keeps 1 to {MOST_HISTORY} revisions of a key, not {history}.")
+        raise OptionsError(f"history must be 1 to {MOST_HISTORY} revisions per key, not {history}.")
     if 0 < marker < _SECOND:
-        raise OptionsError("limit_marker_ttl: it must be at least 1s.")
+        raise OptionsError("limit_marker_ttl must be at least 1s.")
     if options.get("mirror") and options.get("sources"):
-        raise OptionsError(f"A {kind.title} can have a mirror or sources, not both.")
+        raise OptionsError(f"The {kind.title} can have a mirror or sources, but not both.")
 
 
 def _stream_value(name: str, value: t.Any, bucket: str) -> t.Any:
@@ -205,7 +202,7 @@ def why_no_bucket(kind: BucketKind, config: Json) -> str:
     if not config.get("mirror") and not set(kind.own_subjects(bucket)) <= set(config.get("subjects") or ()):
         return f"its subjects are {', '.join(config.get('subjects') or ()) or 'missing'}"
     if kind is KV and config.get("max_msgs_per_subject", 0) < 1:
-        return "it has no limit for the messages of a subject"
+        return "it has no per-subject message limit"
     return ""
 
 
@@ -268,7 +265,7 @@ def origin(declared: t.Mapping[str, t.Any], into: str) -> Json:
     name, domain = str(found.get("name") or ""), found.pop("domain", None)
     where = "sources" if into else "mirror"
     if not name:
-        raise OptionsError(f"{where}: name is missing. Write the name of the origin's bucket.")
+        raise OptionsError(f"{where}: name is missing. Specify the name of the origin bucket.")
     if domain and found.get("external"):
         raise OptionsError(f"{where} {name}: use domain or external, not both.")
     if not into or not found.get("subject_transforms"):
@@ -277,8 +274,8 @@ def origin(declared: t.Mapping[str, t.Any], into: str) -> Json:
     if into and not found.get("subject_transforms") and not (found.get("external") and bucket == into):
         if found.get("filter_subject"):
             raise OptionsError(
-                f"sources {name}: a server takes no filter_subject here. Use subject_transforms, for example src"
-                f" $KV.{bucket}.orders.> and dest $KV.{into}.orders.>."
+                f"sources {name}: filter_subject is not supported for this bucket source. Use subject_transforms, for "
+                f"example src $KV.{bucket}.orders.> and dest $KV.{into}.orders.>."
             )
         found["subject_transforms"] = [{"src": f"$KV.{bucket}.>", "dest": f"$KV.{into}.>"}]
     if domain:

@@ -26,7 +26,9 @@ def parsed(given: t.Mapping[str, t.Any], fields: t.Sequence[Field]) -> Json:
     names = {field.name for field in fields}
     twice = sorted(name for name in extra if name in names)
     if twice:
-        raise OptionsError(f"config has {', '.join(twice)}, which has an option of its own. Use that option.")
+        raise OptionsError(
+            f"config must not contain fields that have their own option: {', '.join(twice)}. Use the option instead."
+        )
     declared = {field.name: field.parsed(given[field.name]) for field in fields if given.get(field.name) is not None}
     return {**extra, **declared}
 
@@ -88,8 +90,8 @@ def _need_no_contradiction(what: str, declared: Json, alone: Json, together: Jso
         if name == "mirror_direct" or name not in alone or alone[name] == together[name]:
             continue
         raise OptionsError(
-            f"{what}: {name} cannot be {declared[name]!r} together with its other fields. The server would make it"
-            f" {together[name]!r}. Declare that, or change the other fields."
+            f"{what}: {name} {declared[name]!r} conflicts with other fields, and the server would change it to "
+            f"{together[name]!r}. Declare that value, or change the conflicting fields."
         )
 
 

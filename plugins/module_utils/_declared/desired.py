@@ -106,10 +106,12 @@ def _replaced(stream: str, consumer: str, declared: Json, made: Json, fields: t.
     for name, value in as_declared(declared, fields).items():
         if value != made[name] and name not in _REWRITTEN and (value or name not in _FILLED):
             given, kept = known[name].shown(value), known[name].shown(made[name])
-            text = f"{what}: the server makes {name} {kept!r}, not {given!r}, because of other fields or limits."
-            text += f" Leave {name} out, or declare that value."
+            text = (
+                f"{what}: the server stores {name} as {kept!r} instead of {given!r}, because of other fields or limits."
+            )
+            text += f" Omit {name}, or declare the server's value."
             found.append(Note("declaration_ignored", text, cause="value_replaced", stream=stream, consumer=consumer))
     for label in sorted(one for one in declared.get("metadata") or () if one.startswith(NOTES)):
-        text = f"{what}: metadata {label} is not set, because its name is reserved. Choose another name."
+        text = f"{what}: metadata key {label} is reserved and was ignored. Choose another key."
         found.append(Note("declaration_ignored", text, cause="metadata_reserved", stream=stream, consumer=consumer))
     return tuple(found)

@@ -28,23 +28,25 @@ _MOST_REPEATED = 5_000_000
 _BLANK = "\u00a0\u2007\u202f\u3000\u200b\ufeff"
 _CURLY = "\u201c\u201d\u201e\u2018\u2019"
 _FREE = ("description", "metadata")
-_INVISIBLE = "It has a no-break space or another invisible character. Use plain spaces."
-_ARROW = 'YAML takes a > without quotes for the start of a long text. Put it in quotes, as in ">".'
-_STAR = 'YAML takes a * at the start of a value for a reference. Put the value in quotes, as in "*.new".'
-_TEMPLATE = "A file of declarations is not a template. Fill the value in, or put it in quotes if it is meant so."
+_INVISIBLE = "The line contains a non-breaking space or another invisible character. Use plain spaces."
+_ARROW = 'An unquoted > starts a YAML block scalar. Quote it, as in ">".'
+_STAR = 'A leading * starts a YAML alias. Quote the value, as in "*.new".'
+_TEMPLATE = (
+    "Declaration files are not templated. Replace the expression with its value, or quote it if it is meant literally."
+)
 _VALUE = r"(?:^\s*|[-:]\s+|[\[,]\s*)"
 #: What a line that YAML refuses may look like, and the cause and remedy then.
 _CAUSES = (
-    (r"^ *(?:- *)?\t|:\t", "It has a tab. Use spaces."),
+    (r"^ *(?:- *)?\t|:\t", "The line contains a tab. Use spaces."),
     (f"^[ -]*[{_BLANK}]|:[{_BLANK}]", _INVISIBLE),
-    (r"^(?:<{7}|={7}|>{7})", "It is the mark of a conflict in version control. Resolve that."),
-    (r"^```", "It is a line of backticks from Markdown. Remove it."),
+    (r"^(?:<{7}|={7}|>{7})", "The line is a merge conflict marker. Resolve the conflict."),
+    (r"^```", "The line is a Markdown code fence. Remove it."),
     (rf"{_VALUE}\*", _STAR),
     (rf"{_VALUE}>", _ARROW),
     (rf"{_VALUE}\{{[{{%]", _TEMPLATE),
-    (rf"{_VALUE}[@`%|]", "A value that begins with @, `, % or | needs quotes."),
-    (r'"[^"]*\\', "Between double quotes, a backslash must be written twice. Or use single quotes."),
-    (r"^[^\[{#]*: [^\[{\"'#]*:(?: |$)", "A value that has a colon and a space in it needs quotes."),
+    (rf"{_VALUE}[@`%|]", "Quote values that start with @, `, % or |."),
+    (r'"[^"]*\\', "Inside double quotes, write each backslash twice, or use single quotes."),
+    (r"^[^\[{#]*: [^\[{\"'#]*:(?: |$)", "Quote values that contain a colon followed by a space."),
 )
 
 
@@ -89,12 +91,12 @@ def documents(text: str, path: str) -> list[t.Any]:
         return [one for one in _Reader(text, path).documents() if one is not None]
     except OptionsError:
         if named_json:
-            raise OptionsError(f"{path} is {no_json}. Correct it.") from None
+            raise OptionsError(f"{path} is {no_json}. Correct the file.") from None
         raise
 
 
 def _too_deep(path: str) -> OptionsError:
-    return OptionsError(f"{path} is nested more than {MOST_DEPTH} levels deep. Give a declaration.")
+    return OptionsError(f"{path} is nested more than {MOST_DEPTH} levels deep. Check that it is a declaration file.")
 
 
 def _of_json(value: t.Any, path: str, depth: int = 0) -> t.Any:
@@ -107,7 +109,7 @@ def _of_json(value: t.Any, path: str, depth: int = 0) -> t.Any:
         found = {}
         for key, one in value:
             if key in found:
-                raise OptionsError(f"{path}: {key} is there twice. Remove one of them.")
+                raise OptionsError(f"{path}: duplicate key {key}. Remove one occurrence.")
             found[key] = _of_json(one, path, depth + 1)
         return found
     if value is None or isinstance(value, Typed):
@@ -137,7 +139,7 @@ class _Reader:
             raise self._explained(exc.problem_mark, exc.context_mark) from None
         except yaml.reader.ReaderError as exc:
             line = self.text.partition(chr(exc.character))[0].count("\n")
-            raise self._wrong(line, "It has a control character. Remove it.") from None
+            raise self._wrong(line, "The line contains a control character. Remove it.") from None
 
     def _wrong(self, line: int, text: str) -> OptionsError:
         return OptionsError(f"{self.path}, line {line + 1}: {text}")
@@ -150,15 +152,18 @@ class _Reader:
         for line in (problem.line, *([context.line] if context else [])):
             cause = next((text for pattern, text in _CAUSES if re.search(pattern, lines[line])), "")
             if cause and (opening not in ("'", '"') or line == context.line):
-                return self._wrong(line, f"This is not YAML. {cause}")
+                return self._wrong(line, f"Invalid YAML. {cause}")
         # After a colon, such a space joins the line with the next one.
         if problem.line and re.search(f":[{_BLANK}]", lines[problem.line - 1]):
-            return self._wrong(problem.line - 1, f"This is not YAML. {_INVISIBLE}")
+            return self._wrong(problem.line - 1, f"Invalid YAML. {_INVISIBLE}")
         if opening and opening in "\"'[{":
-            cause = f"The {opening} in column {context.column + 1} is not closed, or something in it needs quotes."
-            return self._wrong(context.line, f"This is not YAML. {cause}")
-        cause = "Check the indentation, the space after each colon and dash, and the quotes, also in the line before."
-        return self._wrong(min(problem.line, self.text.rstrip().count("\n")), f"This is not YAML. {cause}")
+            cause = f"The {opening} in column {context.column + 1} is not closed, or a value inside it must be quoted."
+            return self._wrong(context.line, f"Invalid YAML. {cause}")
+        cause = (
+            "Check the indentation, the quotes, and the space after each colon and dash, on this line and the "
+            "previous one."
+        )
+        return self._wrong(min(problem.line, self.text.rstrip().count("\n")), f"Invalid YAML. {cause}")
 
     def _value(self, event: t.Any, depth: int, key: str = "") -> t.Any:
         line, before = event.start_mark.line, self.parts
@@ -167,9 +172,11 @@ class _Reader:
         if depth > MOST_DEPTH:
             raise _too_deep(self.path)
         if event.tag == "!vault":
-            raise self._wrong(line, "Only Ansible opens !vault. Load the file with include_vars, and set declared.")
+            raise self._wrong(
+                line, "Only Ansible can decrypt !vault values. Load the file with include_vars, and set declared."
+            )
         if event.tag not in (None, *_TEXT_TAGS, *_OTHER_TAGS):
-            raise self._wrong(line, "YAML takes a ! at the start of a value for a tag. Put the value in quotes.")
+            raise self._wrong(line, "A leading ! starts a YAML tag. Quote the value.")
         self.parts += 1
         if _is(event, "Scalar"):
             found: t.Any = self._scalar(event, key)
@@ -185,7 +192,7 @@ class _Reader:
         found, parts = self.anchors[name]
         self.parts += parts
         if self.parts > _MOST_REPEATED:
-            raise self._wrong(line, "The references repeat too many values. Use fewer of them.")
+            raise self._wrong(line, "YAML aliases expand to too many values. Use fewer aliases.")
         return found
 
     def _scalar(self, event: t.Any, key: str) -> Typed | None:
@@ -197,7 +204,9 @@ class _Reader:
             raise self._wrong(line, _ARROW)
         # A name or a subject may have these. But people who mean them can use quotes, as the export does.
         if bare and key not in _FREE and text.startswith(tuple(_CURLY)):
-            raise self._wrong(line, f"{text} has typographic quotes, which YAML keeps. Use straight ones.")
+            raise self._wrong(
+                line, f"{text} has typographic quotes, which YAML treats as part of the value. Use straight quotes."
+            )
         if bare and key not in _FREE and text != text.strip(_BLANK):
             raise self._wrong(line, _INVISIBLE)
         return _typed(text, bare=bare)
@@ -207,8 +216,8 @@ class _Reader:
         while not _is(event := next(self.events), "SequenceEnd"):
             found.append(self._value(event, depth + 1))
             if found[-1] is None:
-                remedy = "Put it in quotes if it is a text" if getattr(event, "value", "") else "Fill it in"
-                raise self._wrong(event.start_mark.line, f"An entry of a list is empty. {remedy}, or remove it.")
+                remedy = "Quote it if it is a string" if getattr(event, "value", "") else "Add a value"
+                raise self._wrong(event.start_mark.line, f"A list item is empty. {remedy}, or remove the item.")
         return found
 
     def _mapping(self, depth: int, key: str) -> dict[str, t.Any]:
@@ -224,10 +233,14 @@ class _Reader:
             if name == "<<" and getattr(name, "bare", False):
                 for other in value if isinstance(value, list) else [value]:
                     if not isinstance(other, dict):
-                        raise self._wrong(line, "<< needs a reference to fields, such as *defaults.")
+                        raise self._wrong(
+                            line, "The merge key << requires a mapping or an alias of one, such as *defaults."
+                        )
                     merged = {**other, **merged}
             elif name in found:
-                raise self._wrong(line, f"{name} is there twice. Remove one, or add the dash that begins an entry.")
+                raise self._wrong(
+                    line, f"Duplicate key {name}. Remove one occurrence, or add a dash to start a new list item."
+                )
             else:
                 found[str(name)] = value
         return {**merged, **found}

@@ -38,11 +38,11 @@ def read_account(path: str) -> DeclaredAccount:
             found += own
         else:
             left_out.append(name)
-    rule = "Only declarations in files that end in .yml, .yaml or .json count, no hidden files and no directories."
+    rule = "Only declarations in .yml, .yaml and .json files are read; hidden files and subdirectories are skipped."
     if not found:
-        has = f" It has {listing(left_out)}." if left_out else ""
-        raise OptionsError(f"path {path} has no declaration.{has} {rule} Give a file, or another directory.")
-    text = f"Not read in {path}: {listing(left_out, 20)}. {rule}"
+        has = f" Found: {listing(left_out)}." if left_out else ""
+        raise OptionsError(f"path {path} contains no declaration.{has} {rule} Specify a file or another directory.")
+    text = f"Skipped in {path}: {listing(left_out, 20)}. {rule}"
     warnings = (Note("declaration_ignored", text, cause="file_not_read"),) if left_out else ()
     return dataclasses.replace(parse_account(found), warnings=warnings)
 
@@ -52,7 +52,9 @@ def _documents(path: str) -> list[tuple[str, t.Any]]:
     try:
         found = documents(read_text(path, FILE), path)
     except FileNotFoundError:
-        raise OptionsError(f"path {path} does not exist. Write one with jetstream_account_export.") from None
+        raise OptionsError(
+            f"path {path} does not exist. Correct it, or create a declaration with jetstream_account_export."
+        ) from None
     except OSError as exc:
         raise OptionsError(f"path {path} {unreadable(exc)}") from None
     if len(found) > 1:

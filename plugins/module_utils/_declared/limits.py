@@ -69,7 +69,7 @@ async def _longest_window(js: JetStream) -> int:
 
 async def _too_large(js: JetStream, subject: str, body: Json, field: str) -> bool:
     try:
-        await js.call(subject, body, what=f"check of the limit of {field}")
+        await js.call(subject, body, what=f"probe the {field} limit")
     except PermissionDeniedError:
         return False
     except ApiError as exc:

@@ -88,7 +88,7 @@ def _need_all(found: Listing[t.Any], what: str, wanted: t.Callable[[str], bool])
     if reasons:
         names = [f"{what} {name}{f' ({reason})' if reason else ''}" for name, reason in sorted(reasons.items())]
         raise ApplyError(
-            f"No server answers for {listing(names, 5)}. Without them, the account is not known. Start their servers"
-            " again, or leave them out with exclude.",
+            f"Cannot read the entire account: no response from {listing(names, 5)}. Restart the affected servers, or "
+            "add the affected streams to exclude.",
             error="stream_unreachable",
         )

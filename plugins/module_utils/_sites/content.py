@@ -222,12 +222,12 @@ async def deleted_at(origin: Content, mirror: Content, until: int, *, successor:
     if not extra:
         return Deleted(extra)
     if origin.present and origin.present.last > mirror.last_seq and _replaces(origin.info.config):
-        return Deleted(extra, "newer messages that never came here may have replaced them")
+        return Deleted(extra, "newer messages that were never mirrored may have replaced them")
     try:
         same = successor or await _same_history(origin, mirror, extra.first)
     except (PermissionDeniedError, TooLargeError):
-        return Deleted(extra, "the messages of both streams could not be compared")
-    return Deleted(extra, "" if same else "the origin was created again, and may never have had them")
+        return Deleted(extra, "the messages of the two streams could not be compared")
+    return Deleted(extra, "" if same else "the origin was recreated and may never have stored them")
 
 
 def _replaces(config: Json) -> bool:
@@ -253,11 +253,11 @@ async def delete(mirror: Content, gone: Ranges) -> int:
         return 0
     kept = mirror.present.without(gone)
     front = gone.between(1, kept.first) if kept else gone
-    with meter.waiting(f"Deleting {count(gone.count, 'message')} of {name} that its origin has deleted"):
+    with meter.waiting(f"Deleting {count(gone.count, 'message')} from {name} to match its origin"):
         if front:
             # A purge that empties a stream and ends before its last sequence damages the server's index.
             end = kept.first if kept else mirror.last_seq + 1
-            await js.call(f"STREAM.PURGE.{name}", {"seq": end}, what=f"deleted messages of {name}")
+            await js.call(f"STREAM.PURGE.{name}", {"seq": end}, what=f"purge deleted messages from {name}")
         sequences = gone.without(front).each()
         while some := list(itertools.islice(sequences, _AT_ONCE)):
             for ended in await asyncio.gather(*(_delete(mirror, one) for one in some), return_exceptions=True):

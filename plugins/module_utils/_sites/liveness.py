@@ -60,7 +60,7 @@ def ways_to(origin: Options | None, here: Options, prefixes: t.Iterable[str]) ->
     link = dataclasses.replace(here, domain=None, request_timeout=min(here.request_timeout, _PATIENCE))
     ways += [Way(dataclasses.replace(link, api_prefix=one), True) for one in sorted({*prefixes} - {"", "$JS.API"})]
     if not ways:
-        raise OptionsError("Nothing says how to reach the other site. Give its addresses in origin.")
+        raise OptionsError("No address is known for the other site. Specify its servers in origin.")
     return ways
 
 
@@ -96,8 +96,8 @@ async def _try(way: Way) -> JetStream | None:
 
 def _lives(way: Way, exc: NatsError) -> SiteError:
     return SiteError(
-        f"The other site lives at {way}, but cannot be fenced: {exc} Correct the option origin. Or stop all servers of"
-        " that site, then run again.",
+        f"The other site is reachable through {way}, but cannot be fenced: {exc} Correct the origin option or stop "
+        "all servers of that site, then run this again.",
         error="origin_not_fenced",
     )
 
@@ -149,7 +149,7 @@ class OtherSite:
         Raises SiteError if no way answers although the mirrors still hear their origins.
         """
         began = time.monotonic()
-        with meter.waiting("Watching whether the other site is silent"):
+        with meter.waiting("Checking whether the other site responds"):
             while await self.look() is None:
                 elapsed = time.monotonic() - began
                 if elapsed >= seconds:
@@ -188,9 +188,9 @@ async def _last_heard(here: JetStream, mirrors: t.Sequence[str]) -> tuple[str, f
 
 def _heard(mirror: str, silent: float) -> SiteError:
     return SiteError(
-        f"The mirror {mirror} heard its origin {silent:.0f} s ago. So the other site lives, although none of its"
-        " addresses answers, and it must be fenced first. Give addresses in origin that this host can reach. Or stop"
-        " all servers of that site, then run again.",
+        f"Mirror {mirror} had contact with its origin {silent:.0f} s ago. The other site is still running and must be "
+        "fenced, but none of its addresses responds. Specify reachable addresses in origin or stop all servers of "
+        "that site, then run this again.",
         error="origin_not_fenced",
     )
 

@@ -136,7 +136,7 @@ async def _late(js: JetStream, name: str) -> StreamInfo:
         return await js.stream_info(name)
     except RequestTimeoutError as exc:
         raise SiteError(
-            f"stream {name}: none of its servers answers. Start them again, or add the stream to exclude.",
+            f"stream {name}: none of its servers responds. Restart them, or add the stream to exclude.",
             error="stream_unreachable",
         ) from exc
 
@@ -167,14 +167,15 @@ async def find_members(
     selector = Selector((one.origin_name for one in members), streams, exclude)
     if selector.missing:
         raise OptionsError(
-            f"This site has no mirror of a stream {selector.missing[0]}. It has mirrors of"
-            f" {', '.join(sorted(selector.names)[:20]) or 'none'}. Correct streams.",
+            f"This site has no mirror of stream {selector.missing[0]}. Mirrored streams: "
+            f"{', '.join(sorted(selector.names)[:20]) or 'none'}. Correct the streams option.",
             error="stream_not_found",
         )
     found = [one for one in members if one.origin_name in selector]
     if not found:
         raise OptionsError(
-            "This site has no such mirror. Check that servers names the standby site, and correct streams and exclude.",
+            "No mirror on this site matches the selection. Check that servers points to the standby site, and check "
+            "streams and exclude.",
             error="stream_not_found",
         )
     return found, selector
@@ -205,8 +206,9 @@ class SiteBucket(Bucket):
         value = to_bytes(record)
         if len(value) + 1024 > self.js.connection.max_payload:
             raise SiteError(
-                f"The record of {record.stream} has {len(value)} bytes, and the server takes messages of"
-                f" {self.js.connection.max_payload}. Raise max_payload on the standby site, then run again."
+                f"The site record of stream {record.stream} ({len(value)} bytes plus headers) is too large for "
+                f"max_payload ({self.js.connection.max_payload} bytes). Raise max_payload on the standby site, then "
+                "run this again."
             )
         return await self.put(key_of(record.kind, record.stream), value, revision)
 
@@ -250,7 +252,7 @@ class SiteBucket(Bucket):
         """Return the keys of a kind, deleted ones too."""
         found: list[str] = []
         try:
-            async for page in subject_pages(self.js, self.stream, f"{self.prefix}.{kind}.>", "records of the sites"):
+            async for page in subject_pages(self.js, self.stream, f"{self.prefix}.{kind}.>", "list site records"):
                 found += sorted(subject[len(self.prefix) + 1 :] for subject in page)
         except NatsError as exc:
             if exc.error != "stream_not_found":

@@ -218,7 +218,7 @@ def parse(key: str, value: bytes) -> Record:
     kind = key.partition(".")[0]
     try:
         body = parse_json(value, MOST_ENTRY)
-        require_known(body, f"The entry {key!r:.200} of the bucket about the sites")
+        require_known(body, f"Entry {key!r:.200} in the site state bucket")
         s.check(body, _SHAPES[kind])
         _check_names(body)
         _check_configurations(body)
@@ -227,11 +227,11 @@ def parse(key: str, value: bytes) -> Record:
         body["declared"] = body.get("declared") or {}
         body["queue"] = read_queue(body.get("queue"))
     except KeyError:
-        raise _foreign(key, "its kind is unknown") from None
+        raise _foreign(key, "its record type is unknown") from None
     except ValueError as exc:
         raise _foreign(key, str(exc)) from None
     if body["stream"] != stream_of(key):
-        raise _foreign(key, f"it is about the stream {body['stream']!r:.80}")
+        raise _foreign(key, f"it belongs to stream {body['stream']!r:.80}")
     origin = _fields(Origin, body["origin"])
     if kind == "promoted":
         return t.cast("Promotion", _fields(Promotion, {**body, "origin": origin}))
@@ -249,7 +249,7 @@ def _check_names(body: Json) -> None:
     """Raise ValueError if a name cannot be one. It would be a part of the subject of a request."""
     for one in (body["origin"], *body.get("consumers", ())):
         if re.search(r"[\s.*>]", one["name"]):
-            raise ValueError(f"{one['name']!r:.80} cannot be the name of a stream or consumer")
+            raise ValueError(f"{one['name']!r:.80} is not a valid stream or consumer name")
 
 
 def _check_configurations(body: Json) -> None:
@@ -264,8 +264,8 @@ def _check_configurations(body: Json) -> None:
 
 def _foreign(key: str, why: str) -> SiteRecordError:
     return SiteRecordError(
-        f"The entry {key!r:.200} of the bucket about the sites cannot be used: {why}. Delete this entry, then run"
-        " jetstream_site_sync. If another program uses the bucket, set the option bucket to another name."
+        f"Entry {key!r:.200} in the site state bucket is invalid: {why}. Delete the entry, then run "
+        "jetstream_site_sync. If another application uses the bucket, set bucket to a different name."
     )
 
 
@@ -319,7 +319,7 @@ def read_ranges(pairs: t.Any, name: str) -> Pairs:
     end = 0
     for pair in s.check(pairs, _PAIRS, name):
         if len(pair) != 2 or not end < pair[0] <= pair[1] < 2**64:
-            raise ValueError(f"{name} is not a list of rising ranges")
+            raise ValueError(f"{name} is not a list of ascending ranges")
         end = pair[1]
     return tuple(map(tuple, pairs))
 

@@ -10,7 +10,7 @@ import dataclasses
 import typing as t
 
 from ..._base.notes import Note, located
-from ..._base.text import count, is_or_are
+from ..._base.text import count
 from ..._nats.answers import EXCLUDE
 from ..findings.disks import room_refusals, without_room
 from ..picture.inventory import Inventory, lists_its_streams
@@ -74,7 +74,7 @@ def sources_at_risk(picture: Picture, streams: t.Iterable[Stream]) -> list[str]:
 
 def keep_free(names: str) -> str:
     """How the user keeps the cluster from placing copies on these servers."""
-    return f"Give {names} the server tag {EXCLUDE}, and reload the configuration."
+    return f"Add the server tag {EXCLUDE} to {names}, and reload the configuration."
 
 
 def plan_evacuation(
@@ -103,15 +103,13 @@ def plan_evacuation(
     left = picture.usable - gone
     highest = max([replicas_of(stream) for stream in streams if everything], default=1)
     arithmetic += (
-        f" Without {names}: {count(len(left), 'live server')}; the highest num_replicas on"
-        f" {'them' if len(gone) > 1 else 'it'} is {highest}."
+        f" Without {names}: {count(len(left), 'live server')}; the highest num_replicas to place is {highest}."
     )
     if len(left) < highest:
         why = (
-            f"Some streams have {highest} replicas, but without {names} only {count(len(left), 'live server')}"
-            f" {is_or_are(len(left))} left."
-            f" These streams would silently lose a replica for good. Add {_servers(highest - len(left))}, then run this"
-            " again."
+            f"Some streams need {count(highest, 'replica')}, but without {names} the cluster has "
+            f"{count(len(left), 'live server')}. These streams would permanently lose a replica. Add "
+            f"{_servers(highest - len(left))}, then run this again."
         )
         refusals.append(Refusal("no_spare", why))
     # A stream that an earlier run gave a second copy only loses the one on the server.
@@ -120,9 +118,9 @@ def plan_evacuation(
     stuck = [one for one in streams if one.label not in cramped and _stuck(picture, one, gone, everything)]
     if stuck:
         why = (
-            "These streams fit on no other server, so they would stay:"
-            f" {some_of(f'{stream.label} ({why_not(picture, stream, gone)})' for stream in stuck)}. Add a server that"
-            " fits, or change their placement, then run this again."
+            "No other server is eligible for "
+            f"{some_of(f'{stream.label} ({why_not(picture, stream, gone)})' for stream in stuck)}. Add an "
+            "eligible server or change the stream placement, then run this again."
         )
         refusals.append(Refusal("no_suitable_peers", why))
     elif stepwise:
@@ -131,8 +129,8 @@ def plan_evacuation(
     if headless:
         dead = picture.names({one.peer for stream in headless for one in stream.group.voters if not one.alive})
         why = (
-            f"Streams without a quorum cannot be moved: {some_of(stream.label for stream in headless)}. Start {dead}"
-            f" again with the old disk. If that is impossible: run jetstream_peer_remove for {dead}."
+            f"Cannot move streams that have no quorum: {some_of(stream.label for stream in headless)}. Restart "
+            f"{dead} with the original disk. If that is impossible, run jetstream_peer_remove for {dead}."
         )
         refusals.append(Refusal("stream_without_quorum", why))
     warnings = dict.fromkeys(one for pair in leaving for one in _warnings(picture, *pair, streams))
@@ -150,21 +148,21 @@ def _may_hold_more(picture: Picture, target: Server, inventory: Inventory) -> bo
 
 def _warnings(picture: Picture, target: Server, inventory: Inventory, streams: list[Stream]) -> list[Note]:
     text = (
-        f"{target.label} is still a member. It counts for the quorum, and may get new streams. Remove it soon, or give"
-        " it the server tag !jetstream."
+        f"{target.label} is still a meta group member, so it counts toward the quorum and can receive new streams. "
+        "Remove it soon, or add the server tag !jetstream to it."
     )
     warnings = [*inventory.notes, Note("membership", text, cause="still_member")]
     if target.peer in picture.usable:
         return warnings
     waiting = inventory.unseen
-    for label in [one.label for one in waiting] or (["it is not known which ones"] if inventory.unknown else []):
-        text = f"Streams that only {target.label} has are moved off when it is back ({label})."
+    for label in [one.label for one in waiting] or (["names unknown"] if inventory.unknown else []):
+        text = f"Streams stored only on {target.label} will move when it is back online ({label})."
         warnings.append(Note("membership", text, cause="move_waits", **located(label)))
     blocked = {f"{one.account} > {one.stream}" for one in waiting if one.consumer} & {s.label for s in streams}
     for label in sorted(blocked):
         text = (
-            f"{label} cannot leave {target.label} yet: only {target.label} has some of its consumers."
-            f" Start {target.label} again with its disk, or delete these consumers."
+            f"Cannot move {label} yet: some of its consumers exist only on {target.label}. Restart {target.label} "
+            "with its disk, or delete these consumers."
         )
         warnings.append(Note("membership", text, cause="move_blocked", **located(label)))
     return warnings
@@ -177,10 +175,14 @@ def _step_refusals(
     line, gone = oldest_line(picture), frozenset(one.peer for one in targets)
     off = ", ".join(one.label for one in targets if not lists_its_streams(picture, one.peer))
     if off:
-        unable = "single streams cannot move" if can_evacuate(line) else f"version {series(line)} cannot move streams"
+        unable = (
+            "individual streams cannot be moved"
+            if can_evacuate(line)
+            else f"nats-server {series(line)} cannot move streams"
+        )
         why = (
-            f"JetStream does not run on {off}, and {unable}"
-            " off such a server. Start it, then run this again. If it does not come back, run jetstream_peer_remove."
+            f"JetStream is not running on {off}, and {unable} off an offline server. Start {off}, then run this "
+            "again. If that is impossible, run jetstream_peer_remove."
         )
         return [Refusal("unsupported_by_server", why)]
     lacking = sorted(one for one in by_account(picture, gone, everything=everything) if one not in accounts)
@@ -188,15 +190,15 @@ def _step_refusals(
         return []
     if everything and steered(picture, gone):
         why = (
-            f"The cluster would move streams back and forth between {picture.names(gone)}. To prevent that, they get"
-            f" more replicas for a while: give the credentials of {', '.join(lacking)} in accounts."
+            "Streams need temporary extra replicas, or the cluster would move them back and forth between "
+            f"{picture.names(gone)}. Add credentials for {', '.join(lacking)} to accounts."
         )
         return [Refusal("accounts_needed", why)]
     names = some_of(f"{account} > {stream}" for account, stream in sorted(alone(picture, gone)))
     why = (
-        f"Only {picture.names(gone)} {'have' if len(gone) > 1 else 'has'}"
-        f" {names or 'streams that an earlier run began to move'}. To move them, give the credentials of"
-        f" {', '.join(lacking)} in accounts."
+        f"Only {picture.names(gone)} {'store' if len(gone) > 1 else 'stores'} "
+        f"{names or 'streams that an earlier run started to move'}. The move requires credentials for "
+        f"{', '.join(lacking)}: add them to accounts."
     )
     return [Refusal("accounts_needed", why)]
 
@@ -207,13 +209,14 @@ def _steering_refusals(
     """Streams that would need more replicas than servers allow, until only servers that stay are free."""
     here = (one for one in streams if (one.group.peers & gone if everything else one.group.peers <= gone))
     needs = {one.label: most_copies(picture, one, gone, everything=everything) for one in here}
-    over = [f"{label} ({copies})" for label, copies in needs.items() if copies > MOST_REPLICAS]
+    over = [f"{label} ({copies} replicas)" for label, copies in needs.items() if copies > MOST_REPLICAS]
     if not over:
         return []
     why = (
-        f"The cluster would move streams back and forth between {picture.names(gone)}. To prevent that, these would"
-        f" need more than {MOST_REPLICAS} replicas for a while: {some_of(over)}. {keep_free(picture.names(gone))} Then"
-        " run this again. Or evacuate and remove one server after the other."
+        f"The cluster would move streams back and forth between {picture.names(gone)}. Preventing that would "
+        f"temporarily exceed the limit of {MOST_REPLICAS} replicas for {some_of(over)}. "
+        f"{keep_free(picture.names(gone))} Then run this again. Alternatively, evacuate and remove one server at a "
+        "time."
     )
     return [Refusal("no_suitable_peers", why)]
 
@@ -233,8 +236,8 @@ def held_up(picture: Picture, peer: str) -> dict[str, str]:
     for stream in touched(picture, {peer}):
         if stream.waits_for:
             found[stream.label] = (
-                f"waits for {picture.server(peer).label}, which has the only copy of its consumer {stream.waits_for}:"
-                " start that server, or delete the consumer"
+                f"waiting for {picture.server(peer).label}, which has the only replica of consumer "
+                f"{stream.waits_for}: start that server, or delete the consumer"
             )
     return found
 
@@ -378,7 +381,7 @@ def _of_stream(picture: Picture, stream: Stream, peers: Peers, marks: Marks, eve
     if not (stream.declared or lonely or _only_on(group, peers) or (everything and group.peers & peers)):
         return []
     if _only_on(group, peers) and len(group.peers) == 1 and not stream.declared:
-        return [Step(RAISE, stream, "it has its only copy there", 2)]
+        return [Step(RAISE, stream, "its only replica has not moved yet", 2)]
     lack = _lack(stream.label, group, marks)
     if lack:
         return [Step(WAIT, stream, lack)]
@@ -400,7 +403,7 @@ def _of_raised(picture: Picture, stream: Stream, peers: Peers, marks: Marks, eve
     with the stream forgets which messages wait for an acknowledgement.
     """
     durable, size = [one for one in stream.consumers if one.durable], len(stream.group.peers)
-    steps = [Step(RAISE, one, "it has too few copies", size) for one in durable if one.group.wanted < size]
+    steps = [Step(RAISE, one, "too few replicas", size) for one in durable if one.group.wanted < size]
     lacks = ((one, _lack(one.label, one.group, marks)) for one in durable if one.group.wanted >= size)
     steps += [Step(WAIT, one, lack) for one, lack in lacks if lack]
     if steps:
@@ -409,7 +412,7 @@ def _of_raised(picture: Picture, stream: Stream, peers: Peers, marks: Marks, eve
         return [_onward(picture, stream, peers, marks, everything)]
     items: list[Stream | Consumer] = [stream, *durable]
     steps = [_step_down(one, peers) for one in items if one.group.leader in peers]
-    return steps or [Step(LOWER, stream, f"it is to have {stream.declared} again")]
+    return steps or [Step(LOWER, stream, f"scaling back to {count(stream.declared, 'replica')}")]
 
 
 def _may_lower(stream: Stream, peers: Peers, marks: Marks, everything: bool) -> bool:
@@ -424,17 +427,17 @@ def _may_lower(stream: Stream, peers: Peers, marks: Marks, everything: bool) -> 
 def _onward(picture: Picture, stream: Stream, peers: Peers, marks: Marks, everything: bool) -> Step:
     """The step that gives a stream one more copy on a server that stays, or that prepares this."""
     group, own = stream.group, replicas_of(stream)
-    more = Step(RAISE, stream, "it has no copy on a server that stays", len(group.peers) + 1)
+    more = Step(RAISE, stream, "no replica on a remaining server yet", len(group.peers) + 1)
     if own == 1 or (_only_on(group, peers) and (not everything or _has_lonely(stream))):
         return more
     here = sorted(group.peers & peers, key=lambda peer: (marks.joined[stream.label][peer], peer))
-    moves = [Step(MOVE, stream, "it has a copy there", peer=peer) for peer in here]
+    moves = [Step(MOVE, stream, "a replica has not moved yet", peer=peer) for peer in here]
     if len(group.peers - peers) >= own:
         return moves[0]
     direct = [step for step in moves if not takers(picture, stream, step.peer) & peers]
     if direct or len(group.peers) >= most_copies(picture, stream, peers, everything=everything):
         return (direct or moves)[0]
-    return dataclasses.replace(more, why="it would move to another server that leaves")
+    return dataclasses.replace(more, why="would move to another server that is being evacuated")
 
 
 def _has_lonely(stream: Stream) -> bool:
@@ -445,39 +448,43 @@ def _has_lonely(stream: Stream) -> bool:
 def _of_consumer(consumer: Consumer, peers: Peers, marks: Marks) -> Step:
     group = consumer.group
     if not consumer.declared and group.wanted == 1:
-        return Step(RAISE, consumer, "it has its only copy there", 2)
+        return Step(RAISE, consumer, "its only replica has not moved yet", 2)
     # A consumer that follows its stream does so a moment later on 2.15.
     lack = _lack(consumer.label, group, marks)
     if lack:
         return Step(WAIT, consumer, lack)
     if _only_on(group, peers):
-        return Step(RAISE, consumer, "it has no copy on a server that stays", len(group.peers) + 1)
+        return Step(RAISE, consumer, "no replica on a remaining server yet", len(group.peers) + 1)
     if group.leader in peers:
         return _step_down(consumer, peers)
-    return Step(LOWER, consumer, f"it is to have {consumer.declared} again")
+    return Step(LOWER, consumer, f"scaling back to {count(consumer.declared, 'replica')}")
 
 
 def _step_down(item: Stream | Consumer, peers: Peers) -> Step:
     """A successor is named only if the servers could take one that leaves too."""
     choice = len(item.group.peers & peers) > 1
     successor = min(item.group.peers - peers, default="") if choice else ""
-    return Step(STEP_DOWN, item, "the server leads it", peer=successor)
+    return Step(STEP_DOWN, item, "its leader has not moved yet", peer=successor)
 
 
 def _lack(label: str, group: Group, marks: Marks) -> str:
     """Why the copies may still differ, with their numbers; nothing if they are the same."""
     if not group.leader:
-        return "it has no leader"
+        return "no leader"
     missing = [one.name or one.peer for one in group.replicas if not (one.alive and one.present) or one.pending]
     if missing:
-        return f"a copy is being made on {', '.join(missing)}"
+        return f"replicating to {', '.join(missing)}"
     if len(group.replicas) < group.wanted:
-        return f"it has {len(group.replicas)} of {group.wanted} copies"
+        return f"{len(group.replicas)} of {count(group.wanted, 'replica')}"
     if len(group.replicas) > group.wanted or group.desired:
-        return "it is being moved"
+        return "move in progress"
     last = next(one.last_seq for one in group.replicas if one.peer == group.leader) or 0
     target = marks.sequences.setdefault((label, group.peers), last)
-    late = [f"{one.name} is at {one.last_seq} of {target}" for one in group.replicas if (one.last_seq or 0) < target]
+    late = [
+        f"{one.name} is at sequence {one.last_seq or 0} of {target}"
+        for one in group.replicas
+        if (one.last_seq or 0) < target
+    ]
     return ", ".join(late)
 
 
@@ -508,7 +515,7 @@ def not_proven(had: Had, now: Picture, peers: t.AbstractSet[str]) -> dict[str, s
     found: dict[str, str] = {}
     for key, before in had.items():
         item = there.get(key)
-        why = "no live server lists it any more" if item is None else _why(now, before, item, peers)
+        why = "no longer listed by any live server" if item is None else _why(now, before, item, peers)
         if why:
             found[before.label] = why
     return found
@@ -524,9 +531,9 @@ def _why(now: Picture, before: Stream | Consumer, item: Stream | Consumer, peers
     others = [one.peer for one in item.group.replicas if one.alive and one.present and not one.pending]
     others = [one for one in others if one not in peers]
     if not others:
-        return "no other live server has a copy"
+        return "no replica on another live server"
     if not item.group.leader:
-        return "it has no leader"
+        return "no leader"
     if isinstance(before, Stream) and isinstance(item, Stream):
         lacks = {one: _lacks(before, item, one) for one in others}
         if all(lacks.values()):
@@ -544,7 +551,7 @@ def _lacks(before: Stream, item: Stream, peer: str) -> str:
         return f"ends at sequence {copy.last_seq} of {before.last_seq}"
     least = before.messages - max(copy.first_seq - before.first_seq, 0)
     if before.ordered and item.ordered and copy.messages < least:
-        return f"has {copy.messages} messages of {least}"
+        return f"has {copy.messages:,} of {count(least, 'message')}"
     return ""
 
 
@@ -554,7 +561,7 @@ def _behind(before: Stream | Consumer, item: Stream | Consumer) -> str:
     Only acknowledged messages count for a consumer: it delivers the others again anyway.
     """
     if isinstance(before, Consumer) and isinstance(item, Consumer) and item.ack_floor < before.ack_floor:
-        return f"acknowledged up to {item.ack_floor}, and up to {before.ack_floor} before"
+        return f"ack floor dropped from sequence {before.ack_floor} to {item.ack_floor}"
     if isinstance(before, Stream) and isinstance(item, Stream) and item.last_seq < before.last_seq:
         return f"ends at sequence {item.last_seq} of {before.last_seq}"
     return ""

@@ -96,8 +96,8 @@ class Mover:
                 why = self._late(picture, steps, spent)
                 if silent and not steps:
                     why = (
-                        f"It is not proven that nothing is left on {some_of(silent)}: no list of its streams came."
-                        " Make sure that it runs, then run this again."
+                        f"Cannot confirm the evacuation of {some_of(silent)}: no stream list was received. Make "
+                        "sure that nats-server is running there, then run this again."
                     )
                 if unproven:
                     why = self._not_whole(picture, unproven)
@@ -132,7 +132,7 @@ class Mover:
             request = {"stream_name": stream, "config": _TRIAL_CONFIG, "action": "create"}
             try:
                 api = await self._api(account)
-                await api.call(f"CONSUMER.CREATE.{stream}.{TRIAL}", request, what=f"trial consumer on {stream}")
+                await api.call(f"CONSUMER.CREATE.{stream}.{TRIAL}", request, what=f"create probe consumer on {stream}")
             except (ApiError, RequestTimeoutError) as exc:
                 if exc.err_code in NO_CONSUMER:
                     continue
@@ -143,23 +143,29 @@ class Mover:
         cause = hindrance(picture, picture.alive)
         if not cause and self._without_tier:
             accounts = some_of(sorted(self._without_tier))
-            cause = f"A stream moves by getting more replicas for a while. Give the account {accounts} a tier for that."
+            cause = (
+                "Moving a stream temporarily raises its replica count. Add a tier for that count to the account "
+                f"limits of {accounts}."
+            )
         several = len(self._targets) > 1
         if several and not cause and why.keys() & self._failed.keys():
-            cause = f"If the streams cannot have more replicas for a while: {keep_free(self._label)}"
+            cause = (
+                "If the streams cannot have temporary extra replicas, restrict placement instead. "
+                f"{keep_free(self._label)}"
+            )
         return (
-            f"{self._label} {'are' if several else 'is'} not empty after {spent:.0f} s: {_reasons(why)}. Nothing is"
-            f" lost. Do not stop {self._label} yet, because the copies are still needed."
-            f" {f'{cause} Then run' if cause else 'Run'} this again: it continues from here, and gives each stream its"
-            " old number of replicas."
+            f"The evacuation of {self._label} is incomplete after {spent:.0f} s: {_reasons(why)}. No data was "
+            f"lost. Do not stop {self._label} yet: the replicas there are still needed. "
+            f"{f'{cause} Then run' if cause else 'Run'} this again to resume the evacuation and restore the "
+            "original replica counts."
         )
 
     def _not_whole(self, picture: Picture, unproven: t.Mapping[str, str]) -> str:
         cause = hindrance(picture, picture.alive)
         return (
-            f"These streams were moved off {self._label}, but are not whole on other servers:"
-            f" {_reasons(unproven)}. Keep the disk of {self._label}. {cause + ' ' if cause else ''}If this"
-            " lasts, restore them from a backup."
+            f"Data moved off {self._label} is incomplete on the other servers: {_reasons(unproven)}. Keep the disk "
+            f"of {self._label}. {cause + ' ' if cause else ''}If this persists, restore the affected streams from "
+            "a backup."
         )
 
     async def _take(self, picture: Picture, step: Step) -> None:
@@ -212,13 +218,15 @@ class Mover:
     async def _step_down(self, api: JetStream, picture: Picture, step: Step) -> None:
         named = step.peer and stepdown_takes_placement(oldest_line(picture))
         request = {"placement": {"preferred": picture.server(step.peer).name}} if named else None
-        what = f"step-down of the leader of {step.item.label}"
+        what = f"leader step-down of {step.item.label}"
         await api.call(_subject(step.item, "LEADER.STEPDOWN"), request, what=what)
 
     async def _move(self, picture: Picture, step: Step) -> None:
         item, ids = step.item, {name: account for account, name in picture.accounts.items()}
         subject = f"ACCOUNT.STREAM.MOVE.{ids.get(item.account, item.account)}.{item.name}"
-        await self._watch.system.call(subject, {"server": picture.server(step.peer).name}, what=f"move of {item.label}")
+        await self._watch.system.call(
+            subject, {"server": picture.server(step.peer).name}, what=f"move stream {item.label}"
+        )
 
     async def _config(self, api: JetStream, item: Stream | Consumer) -> Json:
         config: Json = (await api.call(_subject(item, "INFO"), what=item.label))["config"]

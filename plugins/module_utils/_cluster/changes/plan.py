@@ -20,8 +20,8 @@ from ..release_lines import NO_NEW_NAMES, can_evacuate, oldest_line, shows_membe
 
 # What to do about a server that is silent while others have connections to it.
 FENCE = (
-    "Make sure that it is off and stays off, then set fenced. Or set frozen_timeout to 130: the connections to a host"
-    " without power close within 2 minutes."
+    "Make sure that it is stopped and cannot restart, then set fenced. Or set frozen_timeout to 130: connections "
+    "to a powered-off host close within 2 minutes."
 )
 
 
@@ -56,7 +56,7 @@ class Plan:
         """Raise RefusedError with all reasons, if there are any. `values`: results, if not those of the plan."""
         if self.refusals:
             why = " ".join(refusal.why for refusal in self.refusals)
-            text = f"Refused, and nothing was touched: {why} {self.arithmetic}".strip()
+            text = f"Refused, and nothing was changed. {why} {self.arithmetic}".strip()
             raise RefusedError(text, error=self.refusals[0].word, values=values or self.values())
 
     def values(self) -> dict[str, t.Any]:
@@ -81,7 +81,7 @@ def resolve(picture: Picture, wanted: str) -> Server | Refusal | None:
     hits = {server.peer for server in picture.servers if wanted in (server.name, server.peer)}
     hits |= {peer_id(wanted)} & known
     if len(hits) > 1:
-        why = f"{wanted!r} fits more than one server ({picture.names(hits)}). Give the peer id."
+        why = f"{wanted!r} matches more than one server ({picture.names(hits)}). Specify the peer ID."
         return Refusal("ambiguous_server", why)
     for peer in hits:
         server = picture.server(peer)
@@ -94,10 +94,11 @@ def meta_facts(picture: Picture) -> str:
     meta = picture.meta
     if meta is None:
         return ""
-    how = "lowered by a rescue" if meta.rescue else f"half of {meta.size}, rounded down, plus 1"
+    how = "lowered by a rescue" if meta.rescue else f"a majority of {meta.size}"
     return (
-        f"Meta group: {text.count(meta.size, 'member')} ({picture.names(meta.members)}), {len(meta.voters)} of them"
-        f" {text.answer(len(meta.voters))} ({picture.names(meta.voters)}), {text.needed(meta.needed)} ({how})."
+        f"Meta group: {text.count(meta.size, 'member')} ({picture.names(meta.members)}), "
+        f"{text.count(len(meta.voters), 'live voter')} ({picture.names(meta.voters)}), quorum "
+        f"{meta.needed} ({how})."
     )
 
 
@@ -113,15 +114,15 @@ def some_of(labels: t.Iterable[str], most: int = 20) -> str:
 def several_domains(picture: Picture) -> Refusal:
     """More than one meta group answers, and the option domain is not set."""
     others = ", ".join(repr(domain) for domain in picture.other_domains)
-    why = f"Servers of other JetStream domains answer too ({others}). Set the option domain to the one that you mean."
+    why = f"Servers in other JetStream domains also responded ({others}). Set domain to select one."
     return Refusal("several_meta_groups", why)
 
 
 def shared_name(picture: Picture) -> Refusal:
     """Servers with the same name share a peer id, so their votes cannot be counted."""
     why = (
-        f"More than one live server is named {', '.join(picture.duplicates)}, so their votes cannot be counted."
-        " Stop the server that was started by mistake, then run again."
+        f"Cannot count votes: more than one live server is named {', '.join(picture.duplicates)}. Stop the server "
+        "that was started by mistake, then run this again."
     )
     return Refusal("ambiguous_server", why)
 
@@ -138,23 +139,20 @@ def quorum_refusals(picture: Picture) -> list[Refusal]:
         found.append(shared_name(picture))
     if not meta.has_quorum:
         dead = picture.names(meta.members - picture.alive)
-        claim = (
-            f" Some still name {picture.names(meta.claims)} as the leader: that is out of date." if meta.claims else ""
-        )
+        claim = f" Some servers still report a stale leader ({picture.names(meta.claims)})." if meta.claims else ""
         why = (
-            f"The meta group has lost its quorum: it has {text.count(len(meta.voters), 'live voter')} and needs"
-            f" {meta.needed}.{claim}"
-            f" The servers would carry out a change only when {dead} are back, and a removal would then disable them."
-            f" Start the dead servers again, or run jetstream_meta_rescue. {NO_NEW_NAMES}"
+            f"The meta group has lost quorum: it has {text.count(len(meta.voters), 'live voter')} and needs "
+            f"{meta.needed}.{claim} A change would apply only after the dead servers ({dead}) return, and a removal "
+            f"would then disable them. Restart the dead servers, or run jetstream_meta_rescue. {NO_NEW_NAMES}"
         )
         found.append(Refusal("no_quorum", why))
     elif not meta.leader:
-        why = "The meta group is still electing a leader. Run this again in half a minute."
+        why = "The meta group is still electing a leader. Run this again in 30 seconds."
         found.append(Refusal("no_meta_leader", why))
     if meta.changing and shows_membership_changes(oldest_line(picture)):
         why = (
-            f"Another change of the membership is not finished ({picture.names(meta.changing)}). Wait, then run this"
-            " again."
+            f"Another membership change is in progress ({picture.names(meta.changing)}). Wait for it to finish, "
+            "then run this again."
         )
         found.append(Refusal("membership_change_pending", why))
     return found
@@ -165,7 +163,7 @@ def unlisted_refusals(picture: Picture) -> list[Refusal]:
     blind = [server.peer for server in picture.servers if server.unlisted]
     if not blind:
         return []
-    why = f"{picture.names(blind)} did not list its streams. Run this again with a longer request_timeout."
+    why = f"No stream list was received from {picture.names(blind)}. Run this again with a longer request_timeout."
     return [Refusal("incomplete_picture", why)]
 
 
@@ -188,24 +186,25 @@ def alive_refusals(picture: Picture, target: Server, allow_online: bool, fenced:
         return []
     if target.alive and not target.jetstream:
         why = (
-            f"{target.label} is alive, but its JetStream is off. Check its log, configuration and disk, then restart"
-            " it. To remove it anyway, stop it first, or set allow_online."
+            f"{target.label} is online, but its JetStream is disabled. Check its log, configuration and disk, then "
+            "restart it. To remove it anyway, stop it first, or set allow_online."
         )
         return [Refusal("server_online", why)]
     if target.alive:
         why = (
-            f"{target.label} is alive. A removal would switch off its JetStream at once, and streams that only it has"
-            " would be lost. Run jetstream_peer_evacuate, stop the server, then run this again. Or set allow_online."
+            f"{target.label} is online. Removing it would disable its JetStream immediately and lose any streams "
+            "stored only there. Run jetstream_peer_evacuate, stop the server, then run this again. To remove it "
+            "anyway, set allow_online."
         )
         return [Refusal("server_online", why)]
     if target.peer not in picture.absent or not picture.trusted:
-        why = f"{target.label} has not been silent for long enough to count as dead. Run this again."
+        why = f"{target.label} has not been unresponsive long enough to be considered dead. Run this again."
         return [Refusal("server_online", why)]
     routed = connected_to(picture, {target.peer})
     if routed and not fenced:
         why = (
-            f"{target.label} does not answer, but it still has an open connection to {', '.join(routed)}. So it is"
-            f" frozen or cut off, or it lost its power less than 2 minutes ago. {FENCE}"
+            f"{target.label} does not respond, but is still connected to {', '.join(routed)}. It is frozen, "
+            f"partitioned, or lost power less than 2 minutes ago. {FENCE}"
         )
         return [Refusal("server_frozen", why)]
     return []
@@ -221,23 +220,23 @@ def data_refusals(picture: Picture, target: Server, inventory: Inventory, accept
     found = []
     held = [one for one in inventory.held if not one.ephemeral]
     if held:
-        back = " Move them off first: run jetstream_peer_evacuate." if target.alive else ""
+        back = " Run jetstream_peer_evacuate first to move it." if target.alive else ""
         if not target.alive and can_evacuate(oldest_line(picture)):
             back = (
-                " If its disk may return, run jetstream_peer_evacuate for the dead server instead: it moves them to"
-                " other servers when the disk is back. Streams in memory are lost in any case."
+                " If the disk may be recoverable, run jetstream_peer_evacuate for the dead server instead: the "
+                "data then moves when the server returns. Memory streams are lost either way."
             )
         sure = "" if all(one.certain for one in held) else " (or another dead server)"
         why = (
-            f"Only {target.label}{sure} has {some_of(one.text for one in held)}. After the removal, these streams and"
-            f" consumers would be empty or gone.{back} To lose them, set accept_data_loss. Back up first what you can."
+            f"Only {target.label}{sure} stores {some_of(one.text for one in held)}. The removal would lose this "
+            f"data.{back} To accept the loss, back up what you can, then set accept_data_loss."
         )
         found.append(Refusal("data_loss", why))
     if inventory.unknown:
         why = (
-            f"It is not known which streams of the accounts {', '.join(inventory.unknown)} only {target.label} had."
-            " Give the credentials of these accounts in accounts, or an earlier result of jetstream_cluster_info in"
-            " last_picture. Or set accept_data_loss."
+            f"Cannot determine which streams of {', '.join(inventory.unknown)} were stored only on {target.label}. "
+            "Add the account credentials to accounts, or set last_picture to a saved jetstream_cluster_info "
+            "result. To continue anyway, set accept_data_loss."
         )
         found.append(Refusal("unknown_holdings", why))
     return found

@@ -10,7 +10,7 @@ import dataclasses
 import typing as t
 
 from ..._base.notes import Note
-from ..._base.text import count, is_or_are, streams_or_consumers
+from ..._base.text import count, streams_or_consumers
 from ..picture.holdings import Held
 from ..picture.inventory import Inventory
 from ..picture.model import Picture, Server, Stream
@@ -42,8 +42,8 @@ def _no_spare(picture: Picture, unhealed: list[tuple[Stream, str]], required: bo
         return [], [
             Note(
                 "replicas_missing",
-                f"No server can take the missing copies of {one.label} ({why}). It would keep fewer replicas than"
-                " configured. If you add a server that fits after the removal, it gets a copy within seconds.",
+                f"No server is eligible for the missing replicas of {one.label} ({why}). The stream would stay "
+                "under-replicated. An eligible server added after the removal receives a replica within seconds.",
                 cause="no_spare",
                 account=one.account,
                 stream=one.name,
@@ -51,19 +51,21 @@ def _no_spare(picture: Picture, unhealed: list[tuple[Stream, str]], required: bo
             for one, why in unhealed
         ]
     text = (
-        f"No server can take the missing copies of {some_of(f'{one.label} ({why})' for one, why in unhealed)}. These"
-        " streams would keep fewer replicas than configured."
+        "No server is eligible for the missing replicas of "
+        f"{some_of((f'{one.label} ({why})' for one, why in unhealed))}, which would stay under-replicated."
     )
     stopped = [one for one, _why in unhealed if not one.group.has_quorum]
     if stopped:
         dead = {replica.peer for one in stopped for replica in one.group.voters if not replica.alive}
         text += (
-            f" These streams have no quorum and are stopped now: {some_of(one.label for one in stopped)}. The removal"
-            f" of {picture.names(dead)} starts them again, without a new server. Run this again with require_spare"
-            " false."
+            f" Streams currently unavailable without quorum: {some_of(one.label for one in stopped)}. Removing "
+            f"{picture.names(dead)} makes them available without a new server. Run this again with require_spare "
+            "set to false."
         )
     else:
-        text += " Add a server that fits, then run this again. The servers make the new copies only after the removal."
+        text += (
+            " Add an eligible server, then run this again. The cluster creates the new replicas only after the removal."
+        )
     return [Refusal("no_spare", text)], []
 
 
@@ -94,9 +96,9 @@ def plan_removal(
     if target.peer in meta.members:
         votes, needed = meta_after_removal(meta, gone)
         voters = count(votes, "live voter")
-        arithmetic += f" After the removal: {count(meta.size - 1, 'member')}, {voters}, {needed} needed."
+        arithmetic += f" After the removal: {count(meta.size - 1, 'member')}, {voters}, quorum {needed}."
         if votes < needed:
-            why = f"The meta group would lose its quorum: it would have {voters} and need {needed}."
+            why = f"The meta group would lose quorum: it would have {voters} and need {needed}."
             refusals.append(Refusal("quorum_after", f"{why} {_first(picture, meta.members - meta.voters)}"))
     refusals.extend(alive_refusals(picture, target, allow_online, fenced))
     refusals.extend(data_refusals(picture, target, inventory, accept_data_loss))
@@ -112,8 +114,8 @@ def plan_removal(
     ]
     comes_back = return_of_removed(oldest_line(picture))
     text = (
-        f"If {target.label} is started again, it becomes a member again {comes_back} and deletes the streams on its"
-        " disk. Disable its service. If you may still need its data, copy its store directory first."
+        f"If {target.label} is restarted, it rejoins the meta group {comes_back} and deletes the streams on its "
+        "disk. Disable its service. If you may still need its data, copy its store directory first."
     )
     warnings.append(Note("membership", text, cause="may_rejoin"))
     return Plan(
@@ -142,7 +144,7 @@ def only_accepted(plan: Plan, unknown: t.Iterable[str], accepted: t.Collection[s
     if others:
         refusals.append(Refusal("data_loss", f"The removal would lose {some_of(others)}. {again}"))
     if blind:
-        why = f"It is not known which streams of the accounts {', '.join(blind)} only {plan.target.label} had. {again}"
+        why = f"Cannot determine which streams of {', '.join(blind)} were stored only on {plan.target.label}. {again}"
         refusals.append(Refusal("unknown_holdings", why))
     return dataclasses.replace(plan, refusals=tuple(refusals)) if plan.needed else plan
 
@@ -159,8 +161,11 @@ def _unseen_cluster(picture: Picture, target: Server, fenced: bool) -> list[Note
     if target.alive or fenced or not unseen:
         return []
     names = ", ".join(sorted(unseen))
-    text = f"No server of cluster {names} answers. If {target.label} was in it, it may be frozen and not dead."
-    return [Note("membership", f"{text} Make sure that it is off.", cause="may_be_frozen")]
+    text = (
+        f"No server in cluster {names} responds. If {target.label} belongs to that cluster, it may be frozen "
+        "rather than dead."
+    )
+    return [Note("membership", f"{text} Make sure that it is stopped.", cause="may_be_frozen")]
 
 
 def _broken(picture: Picture, gone: frozenset[str]) -> list[Refusal]:
@@ -170,13 +175,13 @@ def _broken(picture: Picture, gone: frozenset[str]) -> list[Refusal]:
     if not broken:
         return []
     dead = {replica.peer for item in broken for replica in item.group.voters if not replica.alive}
-    why = f"{streams_or_consumers(len(broken))} would lose the majority: {some_of(item.label for item in broken)}."
+    why = f"{streams_or_consumers(len(broken))} would lose quorum: {some_of(item.label for item in broken)}."
     return [Refusal("quorum_after", f"{why} {_first(picture, dead)}")]
 
 
 def _first(picture: Picture, dead: t.AbstractSet[str]) -> str:
     """How to get back the votes that the removal of a live server would cost."""
-    return f"First start {picture.names(dead)} again. If that is impossible: remove {picture.names(dead)} first."
+    return f"Restart {picture.names(dead)} first. If that is impossible, remove {picture.names(dead)} first."
 
 
 def plan_stream_removal(
@@ -196,8 +201,8 @@ def plan_stream_removal(
     """
     group, gone = stream.group, frozenset([target.peer])
     arithmetic = (
-        f"{stream.label}: {count(len(group.voters), 'replica')} ({picture.names(group.peers)}), {group.live} on live"
-        f" members, {group.needed} {is_or_are(group.needed)} needed."
+        f"{stream.label}: {count(len(group.voters), 'replica')} ({picture.names(group.peers)}), {group.live} "
+        f"of them online, quorum {group.needed}."
     )
     if target.peer not in group.peers:
         return Plan(target, False, arithmetic=arithmetic)
@@ -206,7 +211,7 @@ def plan_stream_removal(
         return Plan(target, True, tuple(refusals), arithmetic=arithmetic)
     refusals.extend(unlisted_refusals(picture))
     if target.alive and not allow_online:
-        why = f"{target.label} is alive and its copy is good. To remove it anyway, set allow_online."
+        why = f"{target.label} is online. To remove its replica of {stream.label} anyway, set allow_online."
         refusals.append(Refusal("server_online", why))
     elif not target.alive and not any(one.ghost for one in group.replicas if one.peer == target.peer):
         refusals.extend(alive_refusals(picture, target, allow_online, fenced))
@@ -216,14 +221,16 @@ def plan_stream_removal(
         held = (Held(stream.account, stream.name, source="servers", last_seq=stream.last_seq), *held)
     refusals.extend(data_refusals(picture, target, Inventory(held, inventory.unknown), accept_data_loss))
     if group.has_quorum and verdict == LOSES_QUORUM:
-        refusals.append(Refusal("quorum_after", f"{stream.label} would lose its majority."))
+        refusals.append(
+            Refusal("quorum_after", f"{stream.label} would lose quorum. Restart or remove its dead peers first.")
+        )
     healed = group.wanted < 2 or replacements(picture, stream, gone)[0]
     unhealed = [] if healed else [(stream, why_not(picture, stream, gone))]
     refused, warned = _no_spare(picture, unhealed, require_spare)
     refusals.extend(refused)
     warnings = [*_old_leader(picture), *warned]
     if warned:
-        text = "Versions before 2.15 refuse the removal without such a server (10075)."
+        text = "Before 2.15, nats-server rejects the removal if no server is eligible for the replica (10075)."
         warnings.append(Note("membership", text, cause="spare_required"))
     labels = tuple(one.label for one, _why in unhealed)
     return Plan(target, True, tuple(refusals), tuple(warnings), arithmetic, held, labels)

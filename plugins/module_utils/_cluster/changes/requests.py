@@ -25,7 +25,7 @@ ANSWER = 6.0
 # A change that was accepted shows on every live server well within this.
 READ_BACK = 20.0
 NOT_MEMBER, CHANGE_IN_FLIGHT, NOTHING_LEADS = 10044, 10202, 10008
-CHANGED = "The cluster has changed since the first look."
+CHANGED = "The cluster state changed after the plan was made."
 
 
 def is_gone(picture: Picture, peer: str) -> bool:
@@ -61,11 +61,11 @@ class Sent:
 
 
 async def _send(system: System, subject: str, request: Json, what: str) -> tuple[str, int | None]:
-    """Send once. Returns the answer (`success`, `no answer` or the error) and the code of the error."""
+    """Send once. Returns the answer (`success`, `no response` or the error) and the code of the error."""
     try:
         await system.call(subject, request, what=what, timeout=ANSWER)
     except (RequestTimeoutError, ConnectionLostError):
-        return "no answer", None
+        return "no response", None
     except ApiError as exc:
         return exc.message, exc.err_code
     return "success", None
@@ -94,9 +94,9 @@ async def remove_server(watch: Watch, target: Server, *, interval: float = 0.5) 
     meta = picture.meta
     listing = picture.names(view.peer for view in (meta.views if meta else ()) if target.peer in view.members)
     raise NotConfirmedError(
-        f"The removal of {target.label} was requested ({answer}), but {listing} still list it after {READ_BACK:.0f} s."
-        " The servers may still carry it out, so it was not requested again. Run jetstream_cluster_info. When the meta"
-        " group has a leader, run this again.",
+        f"Requested the removal of {target.label} ({answer}), but it is still listed by {listing} after "
+        f"{READ_BACK:.0f} s. The request may still take effect, so it was not repeated. Run this again when "
+        "jetstream_cluster_info shows a meta leader.",
         err_code=code,
         changed=answer == "success",
         values={"sent": True},
@@ -111,8 +111,8 @@ async def evacuate_server(watch: Watch, target: Server) -> Sent:
         raise ClusterError(f"{answer}. Nothing was changed.", error="evacuation_failed", err_code=code)
     if answer != "success":
         raise NotConfirmedError(
-            f"The evacuation of {target.label} was requested, but nobody answered. The meta leader may have changed."
-            " Run this again: to request it twice does no harm.",
+            f"Requested the evacuation of {target.label}, but received no response. The meta leader may have changed. "
+            "Run this again: the request is idempotent.",
             values={"sent": True},
         )
     return Sent(True, answer)
@@ -167,7 +167,7 @@ async def rescue(
         for answer in await ask_rescue(watch.system, quorum, survivors) if ask else ():
             if answer.server not in answers or not answers[answer.server].accepted:
                 answers[answer.server] = answer
-        text = "Waiting until the survivors elect a meta leader"
+        text = "Waiting for the survivors to elect a meta leader"
         picture, done = await watch_until(
             watch, led, timeout=min(5.0, deadline.left), interval=0.5, light=True, waiting=text
         )

@@ -75,12 +75,12 @@ def behind(picture: Picture, known: KnownStates) -> tuple[list[Note], list[Note]
             if have is None and last == 0:
                 continue  # the user set it to 0: it was deleted
             if have is None:
-                text = f"{account} > {name} (was at {last})"
+                text = f"{account} > {name} (last known sequence {last})"
                 absent.append(
                     Note("data_lost", text, cause="no_copy", account=account, stream=name, sequences=(1, last))
                 )
             elif have < last:
-                text = f"{account} > {name} (at {have}, was at {last})"
+                text = f"{account} > {name} (at sequence {have}, previously {last})"
                 stale.append(
                     Note("data_lost", text, cause="old_copy", account=account, stream=name, sequences=(have + 1, last))
                 )
@@ -116,10 +116,10 @@ def plan_rescue(
     if picture.duplicates:
         refusals.append(shared_name(picture))
     if meta.claims:
-        why = f"Some survivors still name a leader ({picture.names(meta.claims)}). Run this again in half a minute."
+        why = f"Some survivors still report a meta leader ({picture.names(meta.claims)}). Run this again in 30 seconds."
         refusals.append(Refusal("leader_known", why))
     if meta.has_quorum:
-        why = "Enough voters are alive. They elect a leader without a rescue: look again in half a minute."
+        why = "Enough voters are online to elect a meta leader without a rescue. Check again in 30 seconds."
         refusals.append(Refusal("quorum_not_lost", why))
     refusals.extend(_dead_refusals(picture, meta, _confirmed(meta, confirmed), fenced))
     refusals.extend(unlisted_refusals(picture) if known else ())
@@ -128,20 +128,24 @@ def plan_rescue(
         refusals.append(
             Refusal(
                 "no_survivor",
-                "No survivor has the data of the meta group. Restore the backups into a new cluster instead.",
+                "No survivor has the meta group's data. Restore the backups into a new cluster instead.",
             )
         )
     quorum = votes if wanted is None else wanted
     if quorum < votes:
         why = (
-            f"quorum_needed {quorum} is less than the {votes} live voters, so two of them could lead at once. Use auto."
+            f"quorum_needed {quorum} is below the number of live voters ({votes}), which could allow two leaders. "
+            "Set it to auto."
         )
         refusals.append(Refusal("quorum_too_low", why))
     elif wanted is not None and wanted > votes:
-        why = f"quorum_needed {quorum} is more than the {votes} live voters, so nobody could be elected. Use auto."
+        why = (
+            f"quorum_needed {quorum} exceeds the number of live voters ({votes}), so no leader could be elected. "
+            "Set it to auto."
+        )
         refusals.append(Refusal("quorum_too_high", why))
     warnings = _known(picture, known, accept_stale, refusals)
-    text = f"{facts} Quorum to ask for: {quorum}; live voters: {votes}."
+    text = f"{facts} Rescue quorum: {quorum}; live voters: {votes}."
     plan = Plan(nobody, True, tuple(refusals), tuple(warnings), text)
     return Rescue(plan, quorum, tuple(sorted(meta.members - picture.alive)))
 
@@ -153,25 +157,31 @@ def _dead_refusals(picture: Picture, meta: Meta, dead: dict[str, str], fenced: b
     non_members = [given for peer, given in dead.items() if peer not in meta.members and peer not in picture.alive]
     if non_members:
         why = (
-            f"confirmed_dead names {', '.join(non_members)}, which is not a member. Members:"
-            f" {picture.names(meta.members)}."
+            f"confirmed_dead lists {', '.join(non_members)}, but the meta group members are "
+            f"{picture.names(meta.members)}. Correct the list."
         )
         refusals.append(Refusal("unknown_server", why))
     talking = [given for given in talking if given not in non_members]
     if talking:
-        why = f"confirmed_dead names {', '.join(talking)}, which is alive. A rescue could give the cluster two leaders."
+        why = (
+            f"confirmed_dead lists {', '.join(talking)}, which still responded. A rescue could create two meta "
+            "leaders. List only stopped servers."
+        )
         refusals.append(Refusal("server_online", why))
     routed = {peer for peer in dead if connected_to(picture, {peer})}
     if routed and not fenced:
         names = ", ".join(dead[peer] for peer in sorted(routed))
         why = (
-            f"confirmed_dead names {names}, but other servers still have open connections to it. So it is frozen or cut"
-            f" off, or it lost its power less than 2 minutes ago. {FENCE}"
+            f"confirmed_dead lists {names}, to which other servers are still connected. Such a server is frozen, "
+            f"partitioned, or lost power less than 2 minutes ago. {FENCE}"
         )
         refusals.append(Refusal("server_frozen", why))
     open_ones = meta.members - picture.alive - dead.keys()
     if open_ones:
-        why = f"{picture.names(open_ones)} do not answer. Make sure that they are off, then add them to confirmed_dead."
+        why = (
+            f"No response from {picture.names(open_ones)}. Make sure that each unresponsive server is stopped, then "
+            "add it to confirmed_dead."
+        )
         refusals.append(Refusal("not_confirmed_dead", why))
     return refusals
 
@@ -180,17 +190,19 @@ def _known(picture: Picture, known: KnownStates | None, accept_stale: bool, refu
     """Refuse if the survivors' data is older than known. Returns warnings."""
     if not known:
         text = (
-            "Without known_states, last_picture or backups, nobody can check how old the survivors' data is. A survivor"
-            " that died before the others silently rolls the cluster back."
+            "Cannot check the survivors for stale data without known_states, last_picture or backups. A survivor "
+            "that went offline before the other servers would silently roll the cluster back."
         )
         return [Note("not_compared", text, cause="no_known_states")]
     stale, absent = behind(picture, known)
     warnings = []
     if stale:
         if accept_stale:
-            warnings += [one.reworded(f"The survivors have old data: {one}. Newer messages are lost.") for one in stale]
+            warnings += [
+                one.reworded(f"The survivors have stale data: {one}. Newer messages are lost.") for one in stale
+            ]
         else:
-            text = f"The survivors have old data: {some_of(stale)}."
+            text = f"The survivors have stale data: {some_of(stale)}."
             more = (
                 "A rescue would roll the cluster back. Start a dead server with its disk instead, or set accept_stale."
             )
@@ -198,14 +210,15 @@ def _known(picture: Picture, known: KnownStates | None, accept_stale: bool, refu
     if absent:
         if accept_stale:
             warnings += [
-                one.reworded(f"No survivor has a copy of {one}. Restore it after the rescue.") for one in absent
+                one.reworded(f"No survivor has a replica of {one}. Restore the stream after the rescue.")
+                for one in absent
             ]
         else:
-            text = f"No survivor has a copy of {some_of(absent)}."
+            text = f"No survivor has a replica of {some_of(absent)}."
             more = (
-                "Either only dead servers had them, or they were deleted, or the survivors have old data. If they were"
-                " deleted, set them to 0 in known_states. To go on without them, set accept_stale, and restore them"
-                " later."
+                "Such streams were stored only on dead servers, were deleted, or are newer than the survivors' "
+                "data. If they were deleted, set them to 0 in known_states. To continue without them, set "
+                "accept_stale, and restore them later."
             )
             refusals.append(Refusal("stale_survivor", f"{text} {more}"))
     return warnings

@@ -46,7 +46,7 @@ def _lagging(group: Group, targets: Targets, label: str) -> str:
     last = next((replica.last_seq for replica in group.replicas if replica.peer == group.leader), None)
     target = targets.setdefault(label, last or 0)
     late = [one for one in group.replicas if one.alive and (one.last_seq is None or one.last_seq < target)]
-    return ", ".join(f"{one.name or one.peer} is at {one.last_seq} of {target}" for one in late)
+    return ", ".join(f"{one.name or one.peer} is at sequence {one.last_seq or 0} of {target}" for one in late)
 
 
 def _why(picture: Picture, stream: Stream, item: Stream | Consumer, peer: str, targets: Targets) -> tuple[str, bool]:
@@ -54,26 +54,26 @@ def _why(picture: Picture, stream: Stream, item: Stream | Consumer, peer: str, t
     group = item.group
     others = [one.peer for one in group.replicas if not one.alive and one.peer != peer]
     if peer in group.peers:
-        return f"still lists {picture.server(peer).label}", False
+        return f"still lists {picture.server(peer).label} as a peer", False
     if not group.leader:
         if others and not group.has_quorum:
-            return f"no majority: {picture.names(others)} must be removed or come back", True
+            return f"no quorum: restart or remove {picture.names(others)}", True
         return "no leader yet", False
     if others:
-        return f"has a copy on {picture.names(others)}, which is dead: remove it or bring it back", True
+        return f"has an offline replica: restart or remove {picture.names(others)}", True
     coming = [one.name or one.peer for one in group.replicas if one.pending or not one.present]
     if coming:
-        return f"a copy is being made on {', '.join(coming)}", False
+        return f"replicating to {', '.join(coming)}", False
     if len(group.replicas) < group.wanted:
         dead = frozenset(server.peer for server in picture.servers if not server.alive) | {peer}
         onto, lacking = replacements(picture, stream, dead)
         text = f"{len(group.replicas)} of {group.wanted} replicas"
         if len(onto) < lacking:
-            return f"{text}: no server for the others", True
+            return f"{text}: too few eligible servers", True
         old = stalled_by_own_leader(picture, item).rstrip(".")
         return (f"{text}: {old}" if old else text), bool(old)
     if group.desired:
-        return (group.desired.get("status") or {}).get("description") or "a move is under way", False
+        return (group.desired.get("status") or {}).get("description") or "move in progress", False
     return (_lagging(group, targets, item.label) if item.kind == "stream" else ""), False
 
 

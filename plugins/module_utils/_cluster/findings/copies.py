@@ -76,24 +76,25 @@ def findings(picture: Picture, differences: t.Iterable[Difference]) -> t.Iterato
         stream, most = one.stream, max(copy.messages for copy in one.copies.values())
         last = max(copy.last_seq for copy in one.copies.values())
         counts = [(picture.server(peer).label, copy.messages) for peer, copy in one.copies.items()]
-        listed = ", ".join(f"{label} {number}" for label, number in sorted(counts))
-        detail = f"Its copies end at sequence {last} and hold different numbers of messages: {listed}."
+        listed = ", ".join(f"{label} has {number}" for label, number in sorted(counts))
+        detail = f"The replicas end at sequence {last}, but their message counts differ: {listed}."
         yield Finding("stream_copies_differ", CRITICAL, (stream.label,), detail, _remedy(picture, one, most))
 
 
 def _remedy(picture: Picture, one: Difference, most: int) -> str:
     stream = one.stream
     if not stream.group.whole:
-        return "Bring its servers back first. Then look again."
+        return "Bring all of the stream's servers back online, then check again."
     name = shlex.quote(stream.name)
     full = sorted(picture.server(peer).label for peer, copy in one.copies.items() if copy.messages == most)
     leader = picture.server(stream.group.leader).label
     lead = ""
     if leader not in full:
         step = f"nats stream cluster step-down {name} --preferred {shlex.quote(full[0])}"
-        lead = f" Make {full[0]} its leader, because it has the most messages: {step}."
+        lead = f" Make {full[0]} the leader, because it has the most messages: {step}."
     edit = f"nats stream edit {name} --force --replicas"
     return (
-        f"Back it up.{lead} Then replace the other copies with the leader's: {edit} 1 && {edit} {stream.group.wanted}."
-        " Between the two commands the stream has only one copy. Its consumers may get acknowledged messages again."
+        f"Back up the stream.{lead} Then rebuild the other replicas from the leader: {edit} 1 && {edit} "
+        f"{stream.group.wanted}. Between the two commands, the stream has only one replica. Acknowledged messages "
+        "may be redelivered."
     )

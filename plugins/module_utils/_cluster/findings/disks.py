@@ -52,18 +52,18 @@ def make_room(server: Server) -> str:
     if ServerText.AT_LIMIT in server.health:
         return f"Raise {_OPTIONS[_over(server) or 'storage']} in the configuration of {server.label}. Then restart it."
     return (
-        f"Make room on the disk of {server.label} first ({_df(server)}). Then restart nats-server there. It does not"
-        " start while the disk is full."
+        f"Free disk space on {server.label} ({_df(server)}), then restart nats-server there. It cannot start while "
+        "the disk is full."
     )
 
 
 def check_disk(server: Server) -> str:
     """What to do if nothing moves and no server reports why: a full disk shows only after a failed write."""
-    return f"If nothing moves, read the log of {server.label}, and see whether its disk is full ({_df(server)})."
+    return f"If there is no progress, check the log and the free disk space on {server.label} ({_df(server)})."
 
 
 def _df(server: Server) -> str:
-    return f"df -h {shlex.quote(server.store_dir)}" if server.store_dir else "df -h, for its store_dir"
+    return f"df -h {shlex.quote(server.store_dir)}" if server.store_dir else "df -h on its store_dir"
 
 
 def writes_stopped(picture: Picture) -> bool:
@@ -74,9 +74,9 @@ def writes_stopped(picture: Picture) -> bool:
 def went_off_meanwhile(server: Server, unproven: str) -> str:
     """The message if JetStream went off on the server that is emptied. `unproven` names what it may still have."""
     return (
-        f"JetStream went off on {server.label} during the evacuation. This happens when the server cannot write to its"
-        f" disk. Some streams may still be only there: {unproven or 'the server does not list what it has'}. Keep its"
-        f" disk. {make_room(server)} Then run this again."
+        f"JetStream shut down on {server.label} during the evacuation, which happens when a disk write fails. Some "
+        f"streams may still exist only there: {unproven or 'names unknown'}. Keep its disk. {make_room(server)} "
+        "Then run this again."
     )
 
 
@@ -89,10 +89,10 @@ def hindrance(picture: Picture, peers: t.Iterable[str]) -> str:
     """What to do if one of `peers` cannot write, because waiting does not help then; else nothing."""
     for server in map(picture.server, sorted(peers)):
         if refuses_writes(server) or (server.member and server.went_off):
-            return f"{server.label} cannot write, so waiting does not help. {make_room(server)}"
+            return f"{server.label} cannot write to its store, so waiting will not help. {make_room(server)}"
         kind = _over(server)
         if kind:
-            reached = f"{server.label} has reached its {_OPTIONS[kind]}, so waiting does not help."
+            reached = f"{server.label} has reached its {_OPTIONS[kind]} limit, so waiting will not help."
             return f"{reached} Raise it in the configuration of {server.label}, then {_take_over(server)} that server."
     return ""
 
@@ -101,21 +101,29 @@ def of_server(server: Server) -> t.Iterator[Finding]:
     """Findings about the room that one live server has."""
     if refuses_writes(server):
         yield Finding(
-            "writes_refused", CRITICAL, (server.label,), f"A write failed there: {server.health}.", make_room(server)
+            "writes_refused",
+            CRITICAL,
+            (server.label,),
+            f"A write failed on this server: {server.health}.",
+            make_room(server),
         )
     for kind, option in _OPTIONS.items():
         limit, used, reserved = int(server.limits.get(kind) or 0), _used(server, kind), _reserved(server, kind)
         more = f"raise {option} in its configuration and {_take_over(server)} it"
         if limit and used >= limit * 0.9:
-            detail = f"{used} of {limit} bytes of {kind} are used ({100 * used // limit} %). At 100 % its streams stop."
-            remedy = f"Delete what is not needed, or {more}."
+            detail = (
+                f"The server uses {used} of {limit} bytes of {kind} ({100 * used // limit}%). At 100%, its "
+                "streams stop accepting messages."
+            )
+            remedy = f"Delete unneeded data from the server, or {more}."
             yield Finding("store_nearly_full", WARNING, (server.label,), detail, remedy)
         if limit and reserved >= limit * 0.9:
             detail = (
-                f"max_bytes of its streams reserve {reserved} of {limit} bytes of {kind} ({100 * reserved // limit} %)."
+                f"Stream max_bytes limits reserve {reserved} of {limit} bytes of {kind} ({100 * reserved // limit}%)."
             )
             remedy = (
-                f"Lower max_bytes of streams, or {more}. Until then it refuses streams that reserve more than is left."
+                f"Lower max_bytes on the server's streams, or {more}. Until then, it rejects streams that "
+                "reserve more than the remaining space."
             )
             yield Finding("store_reserved", WARNING, (server.label,), detail, remedy)
 
@@ -141,7 +149,7 @@ def without_room(picture: Picture, streams: t.Iterable[Stream], gone: frozenset[
         if rooms[chosen[-1]] < _need(stream):
             most = max(rooms[chosen[-1]], 0)
             found[stream.label] = (
-                f"needs {_need(stream)} bytes of {kind}, {picture.server(chosen[-1]).label} has {most}"
+                f"needs {_need(stream)} bytes of {kind}, {picture.server(chosen[-1]).label} has {most} bytes free"
             )
             continue
         for peer in chosen:
@@ -154,18 +162,19 @@ def room_refusals(picture: Picture, target: Server, cramped: t.Mapping[str, str]
     found = []
     for server in picture.servers:
         if server.peer in picture.usable and refuses_writes(server):
-            what = "makes it write, and JetStream goes off" if server == target else "may move copies"
+            what = "would trigger a write and shut down JetStream" if server == target else "could move replicas"
             why = (
-                f"{server.label} refuses writes ({server.health}). An evacuation {what} there. {make_room(server)} Then"
-                " run this again."
+                f"{server.label} rejects writes ({server.health}). An evacuation {what} there. {make_room(server)} "
+                "Then run this again."
             )
             found.append(Refusal("insufficient_resources", why))
     if cramped:
         names = some_of(f"{label} ({why})" for label, why in cramped.items())
         why = (
-            f"No other server has room for {names}. These streams would stop. Raise max_file_store (for streams in"
-            f" memory max_memory_store) in the configuration of the others and {_take_over(target)} them, lower"
-            " max_bytes of streams, or add a server. Then run this again."
+            f"No other server has enough free space for {names}, which would become unavailable. Raise "
+            "max_file_store (max_memory_store for memory streams) on the remaining servers and "
+            f"{_take_over(target)} them. Alternatively, lower stream max_bytes limits or add a server. Then run "
+            "this again."
         )
         found.append(Refusal("insufficient_resources", why))
     return found

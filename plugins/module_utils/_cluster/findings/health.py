@@ -36,9 +36,7 @@ from .disks import hindrance, make_room, of_server, refuses_writes
 from .finding import CRITICAL, INFO, SEVERITIES, WARNING, Finding
 
 Found = t.Iterator[Finding]
-QUORUM_FIRST = (
-    "First bring back the quorum of the meta group: see meta_quorum_lost. Nothing can be changed before that."
-)
+QUORUM_FIRST = "Restore the meta group's quorum first: see meta_quorum_lost. No changes are possible until then."
 # These remedies work without a quorum, or help to get it back.
 _WITHOUT_QUORUM = frozenset(
     {
@@ -61,47 +59,52 @@ def _meta_quorum(picture: Picture) -> Found:
     meta = picture.meta
     if meta is None:
         return
-    count = f"{len(meta.voters)} of {meta.size} members answer and {text.needed(meta.needed)}"
+    count = (
+        f"The meta group has {text.count_of(len(meta.voters), meta.size, 'voter')} online and needs "
+        f"{meta.needed} for quorum"
+    )
     dead = meta.members - picture.alive
     if meta.changing and shows_membership_changes(oldest_line(picture)):
-        detail = "A change of the membership is not finished yet."
-        remedy = "Wait until it is finished. If the quorum is lost, the servers finish it when the quorum is back."
+        detail = "A membership change is in progress."
+        remedy = "Wait for it to finish. If quorum is lost, the change completes once quorum is restored."
         yield Finding("membership_change_pending", WARNING, _labels(picture, meta.changing), detail, remedy)
     if not meta.has_quorum:
         silent = [view for view in meta.views if not view.leader]
-        signs = f"{len(silent)} of {len(meta.views)} live servers know no leader"
+        signs = f"The meta leader is unknown to {text.count_of(len(silent), len(meta.views), 'live server')}"
         line = oldest_line(picture)
-        remedy = "Start the dead servers again with their disks."
+        remedy = "Restart the dead servers with their original disks."
         if can_rescue(line):
             remedy += (
-                " If they are gone for good, run jetstream_meta_rescue, then jetstream_peer_remove for each of them."
-                f" {NO_NEW_NAMES}"
+                " If they are permanently lost, run jetstream_meta_rescue, then jetstream_peer_remove for each "
+                f"of them. {NO_NEW_NAMES}"
             )
         else:
             remedy += f" {recovery_without_rescue(line)}"
-        yield Finding("meta_quorum_lost", CRITICAL, _labels(picture, dead), f"{count}; {signs}.", remedy)
+        yield Finding("meta_quorum_lost", CRITICAL, _labels(picture, dead), f"{count}. {signs}.", remedy)
         return
     if not meta.leader:
-        remedy = "Look again in half a minute. If it lasts, check the routes between the servers, and their logs."
-        yield Finding("meta_no_leader", CRITICAL, (), f"{count}, but they have not agreed on a leader.", remedy)
+        remedy = "Check again in 30 seconds. If this persists, check the cluster routes and the server logs."
+        yield Finding("meta_no_leader", CRITICAL, (), f"{count}, but has not elected a leader.", remedy)
     if meta.tolerated == 0 and meta.size > 1:
         out = meta.members - meta.voters
         names, enough = picture.names(out), len(meta.voters) > majority(meta.size - len(out))
-        add = "" if enough else "add a server, and then "
-        remedy = f"Start {names} again. If that is impossible: {add}run jetstream_peer_remove for {names}."
-        remedy = remedy if out else "Add a server: 3 members survive the loss of one."
-        detail = f"{count}. If one more is lost, no stream can be created or changed."
+        add = "" if enough else "add a server, then "
+        remedy = f"Restart {names}. If that is impossible, {add}run jetstream_peer_remove for {names}."
+        remedy = remedy if out else "Add a server: a meta group of 3 tolerates one server failure."
+        detail = f"{count}. If another server fails, streams cannot be created or updated."
         yield Finding("meta_quorum_at_edge", WARNING, _labels(picture, meta.voters), detail, remedy)
     if meta.size % 2 == 0:
         detail = (
-            f"{meta.size} members need {majority(meta.size)} votes. They survive no more losses than {meta.size - 1}"
-            " members."
+            f"A meta group of {meta.size} servers needs {majority(meta.size)} votes, so it tolerates no more "
+            f"failures than a group of {meta.size - 1}."
         )
-        remedy = "Add a server." if meta.size == 2 else "Add a server, or evacuate one, stop it and remove it."
+        remedy = "Add a server." if meta.size == 2 else "Add a server, or evacuate, stop and remove one."
         yield Finding("meta_even_size", WARNING if meta.size == 2 else INFO, (), detail, remedy)
     if meta.rescue:
-        detail = f"A rescue has lowered the quorum to {meta.needed} of {meta.size} for at most 5 minutes."
-        remedy = "Remove the dead servers now, before it ends."
+        detail = (
+            f"A rescue has lowered the quorum to {text.count_of(meta.needed, meta.size, 'member')} for up to 5 minutes."
+        )
+        remedy = "Remove the dead servers now, before the rescue expires."
         yield Finding("meta_rescue_in_force", WARNING, (), detail, remedy)
 
 
@@ -118,13 +121,14 @@ def _left_out(picture: Picture) -> Found:
     peers = [view.peer for view in old]
     names, new = picture.names(peers), picture.names(meta.members)
     detail = (
-        f"{new} have formed a meta group of {meta.size} without {names}. This happens when servers with empty disks"
-        f" have too few routes. Clients see none of the streams on {names}."
+        f"{new} formed a meta group of {text.count(meta.size, 'member')} without {names}. This happens when "
+        f"servers with empty disks have incomplete routes. Clients cannot see the streams on {names}."
     )
     remedy = (
-        f"Do not restart {names}, and copy its store_dir now. Back up what clients have created since. Then stop {new},"
-        " and empty their disks. List every member in their cluster.routes, also the server itself. Start them again:"
-        f" {names} then leads, with all that it has."
+        f"Do not restart {names}, and copy the store_dir there now. Back up any data that clients have created "
+        f"since. Then stop {new}, and wipe their store directories. List every member in their cluster.routes, "
+        f"including the server itself. Start them again: leadership then returns to {names}, with all data "
+        "stored there."
     )
     yield Finding("survivor_left_out", CRITICAL, _labels(picture, peers), detail, remedy)
 
@@ -135,42 +139,50 @@ def _members(picture: Picture) -> Found:
         return
     for peer in sorted(meta.members - picture.alive):
         detail = (
-            f"It has not answered for {picture.watched:.0f} s ({picture.looks} requests), and still counts as a member."
+            f"The server has not responded for {picture.watched:.0f} s ({text.count(picture.looks, 'request')}), "
+            "but is still a meta group member."
         )
-        remedy = "Start it again under this name. If it is gone for good, run jetstream_peer_remove."
+        remedy = "Restart the server under the same name. If it is permanently lost, run jetstream_peer_remove."
         connected = connected_to(picture, {peer})
         if connected:
-            detail += f" It still has an open connection to {', '.join(connected)}, so it may be frozen."
-            remedy = f"Look at its host. If nats-server hangs there, kill it. {remedy}"
+            detail += f" It is still connected to {', '.join(connected)}, so it may be frozen."
+            remedy = f"Check the host, and kill nats-server if it hangs. {remedy}"
         yield Finding("member_dead", CRITICAL, _labels(picture, {peer}), detail, remedy)
     for server in picture.servers:
         if server.alive and server.jetstream and not server.member:
             detail = (
-                f"It runs JetStream and reports {server.health or 'nothing'}, but it is not a member of the meta group."
+                f"The server runs JetStream (health: {server.health or 'unknown'}), but is not a meta group member."
             )
-            remedy = (
-                "It gets no streams. If you removed it, it becomes a member again in 5 minutes. Otherwise restart it."
-            )
+            remedy = "No streams are placed on it. If you removed it, it rejoins in 5 minutes. Otherwise, restart it."
             yield Finding("zombie_server", WARNING, (server.label,), detail, remedy)
         elif server.alive and server.member and not server.jetstream:
             detail = (
-                "It is a member and answers, but its JetStream is off. It does not vote, and its copies cannot be used."
+                "The server is a meta group member and responds, but its JetStream is disabled. It does not "
+                "vote, and its replicas are unavailable."
             )
-            remedy = "Check its log, its configuration and its disk, then restart it."
+            remedy = "Check the server's log, configuration and disk, then restart it."
             if server.went_off:
-                detail += " It went off while the server ran. This happens when the server cannot write to its disk."
-                remedy = f"Read its log. {make_room(server)}"
+                detail += " JetStream shut down at runtime, which happens when a disk write fails."
+                remedy = f"Check the server log. {make_room(server)}"
             yield Finding("jetstream_disabled", CRITICAL, (server.label,), detail, remedy)
         elif server.alive and server.member and server.health not in ("ok", "") and not refuses_writes(server):
-            remedy = "Look again in half a minute. If it lasts, read its log."
-            yield Finding("server_unhealthy", WARNING, (server.label,), f"It reports: {server.health}.", remedy)
+            remedy = "Check again in 30 seconds. If this persists, read the server log."
+            yield Finding(
+                "server_unhealthy",
+                WARNING,
+                (server.label,),
+                f"The server's health check reports: {server.health}.",
+                remedy,
+            )
     if meta.differing:
-        detail = f"They do not have the same members as the majority: {picture.names(meta.members)}."
-        remedy = "Look again in a minute. If it lasts, these servers have missed a change: restart them."
+        detail = f"The reported meta group membership differs from the majority's ({picture.names(meta.members)})."
+        remedy = (
+            "Check again in a minute. If this persists, restart each affected server: it missed a membership change."
+        )
         yield Finding("meta_members_differ", WARNING, _labels(picture, meta.differing), detail, remedy)
     if len(meta.claims) > 1:
-        remedy = "Look again in half a minute. If it lasts, the servers cannot all reach each other."
-        detail = f"Servers name different meta leaders: {picture.names(meta.claims)}."
+        remedy = "Check again in 30 seconds. If this persists, check for a network partition between the servers."
+        detail = f"Servers report different meta leaders: {picture.names(meta.claims)}."
         yield Finding("meta_leaders_differ", CRITICAL, _labels(picture, meta.claims), detail, remedy)
 
 
@@ -178,28 +190,31 @@ def _servers(picture: Picture) -> Found:
     live = [server for server in picture.servers if server.alive]
     versions = {server.label: server.version for server in live}
     if picture.other_domains:
-        detail = f"Servers of other JetStream domains answer too: {', '.join(map(repr, picture.other_domains))}."
-        remedy = "Set the option domain to the one that you mean."
+        detail = f"Servers in other JetStream domains also responded: {', '.join(map(repr, picture.other_domains))}."
+        remedy = "Set domain to select one."
         severity = WARNING if picture.ambiguous else INFO
         yield Finding("several_meta_groups", severity, (), detail, remedy)
     if picture.duplicates:
         shared = ", ".join(picture.duplicates)
-        detail = f"More than one live server is named {shared}. They share a peer id, so their votes cannot be counted."
-        remedy = "Stop the server that was started by mistake. Give it a name of its own before it starts again."
+        detail = f"More than one live server is named {shared}. They share a peer ID, so their votes cannot be counted."
+        remedy = "Stop the server that was started by mistake. Assign it a unique name before restarting it."
         yield Finding("duplicate_server_name", CRITICAL, picture.duplicates, detail, remedy)
     if len({Line.of(version).version[:2] for version in versions.values()}) > 1:
-        detail = f"{', '.join(f'{name}: {version}' for name, version in sorted(versions.items()))}."
-        remedy = "Finish the upgrade before anything else is changed."
+        detail = (
+            "The servers run different release series "
+            f"({', '.join((f'{name}: {version}' for name, version in sorted(versions.items())))})."
+        )
+        remedy = "Finish the upgrade before making other changes."
         if any(can_evacuate(Line.of(version)) for version in versions.values()):
-            remedy += " While 2.15 runs beside an older version, scaling, moving and evacuating stall."
+            remedy += " Scaling, moves and evacuations stall while 2.15 runs alongside an older version."
         remedy += f" {stalled_by_leader(picture)}" if stalled_by_leader(picture) else ""
         yield Finding("mixed_lines", WARNING, tuple(sorted(versions)), detail, remedy)
     for version in sorted(set(versions.values())):
         dangers = known_dangers(Line.of(version))
         if dangers:
             ones = tuple(sorted(name for name, one in versions.items() if one == version))
-            detail = f"{version}: {'; '.join(dangers)}."
-            remedy = "Upgrade to the newest release of 2.15. Until then, do not do what is named here."
+            detail = f"Known bugs in nats-server {version}: {'; '.join(dangers)}."
+            remedy = "Upgrade to the latest 2.15 release. Until then, avoid the affected operations."
             yield Finding("line_with_data_loss_bugs", INFO, ones, detail, remedy)
     for server in live:
         yield from _server(server)
@@ -208,29 +223,33 @@ def _servers(picture: Picture) -> Found:
 def _server(server: Server) -> Found:
     yield from of_server(server)
     if server.unlisted:
-        detail = "It answers, but did not list its streams in time. Streams that only it has were not looked at."
-        remedy = "Look again, with a longer request_timeout. If it lasts, read its log."
+        detail = (
+            "The server responds, but did not list its streams in time. Streams stored only there were not checked."
+        )
+        remedy = "Check again with a longer request_timeout. If this persists, read the server log."
         yield Finding("streams_not_listed", WARNING, (server.label,), detail, remedy)
     if abs(server.clock_skew) > 2.0:
-        detail = f"Its clock differs by {server.clock_skew:+.1f} s from the clock of the host that looks."
+        detail = f"The server clock differs by {server.clock_skew:+.1f} s from the host running this check."
         yield Finding("clock_skew", WARNING, (server.label,), detail, "Synchronize the clocks (NTP, chrony).")
     if int(server.usage.get("ha_assets") or 0) > 1000:
-        detail = f"It has {server.usage['ha_assets']} raft groups. After a loss, elections take long."
+        detail = (
+            f"The server has {server.usage['ha_assets']} Raft groups, so leader elections after a failure are slow."
+        )
         yield Finding("many_ha_assets", INFO, (server.label,), detail, "Spread the streams over more servers.")
     if server.pending_requests > 100:
-        detail = f"{server.pending_requests} requests to the JetStream API are waiting."
+        detail = f"{server.pending_requests} JetStream API requests are pending."
         yield Finding(
             "api_requests_pending",
             WARNING,
             (server.label,),
             detail,
-            "Let clients send fewer requests to the JetStream API.",
+            "Reduce the rate of JetStream API requests from clients.",
         )
     if any(char.isspace() for char in server.name + server.cluster + server.domain):
-        detail = "There is white space in the name of the server, its cluster or its domain."
+        detail = "The server, cluster or domain name contains whitespace."
         remedy = (
-            "Some tools cannot use such names. A server with another name is a new member. So add a server with a good"
-            " name first. Then evacuate this one, stop it and remove it."
+            "Some tools cannot handle such names. A renamed server counts as a new member, so first add a "
+            "server without whitespace in its names. Then evacuate, stop and remove this one."
         )
         yield Finding("white_space_in_name", INFO, (server.label,), detail, remedy)
 
@@ -247,7 +266,10 @@ def find(picture: Picture, others: t.Iterable[Finding] = ()) -> tuple[Finding, .
     split = list(_left_out(picture))
     if split:
         # The other remedies are for the new group. A restart or a restore would end the chance to go back.
-        found = [*split, *(dataclasses.replace(one, remedy="First see survivor_left_out.", backup="") for one in found)]
+        found = [
+            *split,
+            *(dataclasses.replace(one, remedy="Resolve survivor_left_out first.", backup="") for one in found),
+        ]
     return tuple(sorted(found, key=lambda one: SEVERITIES.index(one.severity)))
 
 
@@ -259,7 +281,7 @@ def _replace(picture: Picture, dead: t.Iterable[str], first: str = "") -> str:
     """What to do about dead replicas. New servers get copies only after the dead ones are removed."""
     names = picture.names(dead)
     return (
-        f"Start {names} again with the old disk. If that is impossible: {first}run jetstream_peer_remove for {names}."
+        f"Restart {names} with the original disk. If that is impossible, {first}run jetstream_peer_remove for {names}."
     )
 
 
@@ -270,9 +292,14 @@ def _make_replicas(picture: Picture, stream: Stream, item: Item) -> str:
     held_up = stalled_by_own_leader(picture, item) or stalled_by_leader(picture)
     if len(onto) < lacking:
         why = why_not(picture, stream, dead)
-        add = f"Add a server that fits: it gets a copy within seconds. No present server can take one ({why})."
+        add = (
+            "Add an eligible server: it receives a replica within seconds. Too few existing servers are eligible "
+            f"({why})."
+        )
         return f"{add} {held_up}".strip()
-    return held_up or "The copy is being made. Look again in half a minute. If it lasts, read the log of its leader."
+    return (
+        held_up or "The replica is being created. Check again in 30 seconds. If this persists, read the leader's log."
+    )
 
 
 def _quorum(picture: Picture, item: Item, alone: dict[str, list[str]]) -> Found:
@@ -283,32 +310,35 @@ def _quorum(picture: Picture, item: Item, alone: dict[str, list[str]]) -> Found:
         if group.live:
             alone.setdefault(f"{item.kind}|{holder}", []).append(item.label)
         if group.live and not group.leader:
-            remedy = f"Look again in half a minute. If it lasts, read the log of {holder}."
+            remedy = f"Check again in 30 seconds. If this persists, read the server log on {holder}."
             remedy = hindrance(picture, group.peers) or remedy
             yield Finding(
                 f"{item.kind}_no_leader",
                 WARNING,
                 label,
-                f"Its only copy is on {holder}, which does not lead it.",
+                f"The only replica, on {holder}, has not become leader.",
                 remedy,
             )
         return
-    count = f"{group.live} of {voters} replicas are on live members and {text.needed(group.needed)}"
+    count = f"The {item.kind} has {group.live} of {voters} replicas online and needs {group.needed} for quorum"
     if not group.has_quorum:
         silent = [replica.peer for replica in group.voters if not replica.alive]
-        detail = f"{count}; dead: {picture.names(silent)}. STREAM.INFO and healthz may say that all is well."
+        detail = f"{count}. Offline: {picture.names(silent)}. STREAM.INFO and healthz may still report it as healthy."
         remedy = (
-            "Start a dead server again with its disk. If they are gone for good, run jetstream_peer_remove for each of"
-            " them: the cluster keeps the live copy and makes new ones from it. Do not change the stream before that."
+            "Restart a dead server with its disk. If the dead servers are permanently lost, run "
+            "jetstream_peer_remove for each. The cluster then rebuilds the replicas from the surviving one. Do "
+            "not update the stream until then."
         )
         yield Finding(f"{item.kind}_quorum_lost", CRITICAL, label, detail, remedy)
         return
     if not group.leader:
-        remedy = "Look again in half a minute. If it lasts, restart the servers with its replicas, one after the other."
+        remedy = (
+            "Check again in 30 seconds. If this persists, restart the servers that host the replicas, one at a time."
+        )
         remedy = hindrance(picture, group.peers) or remedy
-        yield Finding(f"{item.kind}_no_leader", CRITICAL, label, f"{count}, but none of them leads.", remedy)
+        yield Finding(f"{item.kind}_no_leader", CRITICAL, label, f"{count}, but has no leader.", remedy)
     if group.live == group.needed and group.live < voters:
-        detail = f"{count}. If one more is lost, it stops."
+        detail = f"{count}. If another replica fails, it becomes unavailable."
         remedy = _replace(picture, [replica.peer for replica in group.voters if not replica.alive])
         yield Finding(f"{item.kind}_quorum_at_edge", WARNING, label, detail, remedy)
 
@@ -317,43 +347,51 @@ def _copies(picture: Picture, stream: Stream, item: Item) -> Found:
     group, label = item.group, (item.label,)
     ghosts = [replica.peer for replica in group.replicas if replica.ghost]
     if ghosts:
-        detail = f"It lists a replica on {picture.names(ghosts)}, which is not a member of the meta group."
+        detail = f"The {item.kind} lists a replica outside the meta group, on {picture.names(ghosts)}."
         remedy = (
-            "Run jetstream_peer_remove with the option stream. Version 2.10 leaves such entries after two removals."
+            "Run jetstream_peer_remove with the stream option. nats-server 2.10 leaves such entries after two removals."
         )
         if picture.meta and group.leader in picture.meta.differing:
-            remedy = f"{picture.server(group.leader).label} leads it and has missed a change: see meta_members_differ."
+            remedy = (
+                f"The leader, {picture.server(group.leader).label}, missed a membership change: see "
+                "meta_members_differ."
+            )
         yield Finding(f"{item.kind}_ghost_peer", WARNING, label, detail, remedy)
     have = len([replica for replica in group.voters if not replica.ghost])
     if have < group.wanted and group.live:
-        states = "all of them current" if not group.behind else "not all of them current"
-        detail = f"It has {have} of {group.wanted} replicas, {states}."
+        states = "none lagging" if not group.behind else "at least one lagging"
+        detail = f"The {item.kind} has {have} of {group.wanted} replicas, {states}."
         yield Finding(f"{item.kind}_missing_replicas", WARNING, label, detail, _make_replicas(picture, stream, item))
     for replica in group.behind:
         last = next((one.last_seq for one in group.replicas if one.peer == group.leader), 0)
-        detail = f"The copy on {replica.name or replica.peer} is at {replica.last_seq}, the leader's at {last}."
+        detail = (
+            f"The replica on {replica.name or replica.peer} is at sequence {replica.last_seq}, but the leader is "
+            f"at {last}."
+        )
         remedy = (
             hindrance(picture, group.peers)
-            or "Wait until it has caught up. Before that, this copy does not protect you."
+            or "Wait for the replica to catch up. Until then, it provides no redundancy."
         )
         yield Finding(f"{item.kind}_replica_behind", WARNING, label, detail, remedy)
     absent = [one.peer for one in group.replicas if one.alive and not one.present and not one.pending]
     if absent and group.leader and all(picture.server(peer).seen for peer in absent):
-        detail = f"{picture.names(absent)} should have a copy, but does not list one."
-        remedy = hindrance(picture, group.peers) or "Wait a minute. If it lasts, read the log of that server."
+        detail = f"A replica is assigned to {picture.names(absent)}, but is not reported there."
+        remedy = (
+            hindrance(picture, group.peers) or "Check again in a minute. If this persists, read the server log there."
+        )
         yield Finding(f"{item.kind}_replica_absent", WARNING, label, detail, remedy)
     if group.desired:
         status = group.desired.get("status") or {}
-        detail = f"It is being moved or scaled: {status.get('description') or 'no status'}."
+        detail = f"The {item.kind} is being moved or scaled: {status.get('description') or 'no status'}."
         remedy = (
             hindrance(picture, group.peers)
             or stalled_by_own_leader(picture, item)
-            or "Wait until this is finished before you take a server away."
+            or "Wait for this to finish before you stop or remove a server."
         )
         if stream.waits_for:
             remedy = (
-                f"It waits for its consumer {stream.waits_for}, which has its only copy on a dead server. Start that"
-                " server again with its disk. If it is gone for good, delete the consumer."
+                f"The move is blocked by consumer {stream.waits_for}, whose only replica is on a dead server. "
+                "Restart that server with its disk. If it is permanently lost, delete the consumer."
             )
         yield Finding(f"{item.kind}_moving", INFO, label, detail, remedy)
 
@@ -364,8 +402,8 @@ def _placement(picture: Picture, stream: Stream) -> Found:
     if len(onto) < lacking:
         why = why_not(picture, stream, dead)
         takers = f"only {text.count(len(onto), 'server')}" if onto else "no server"
-        detail = f"It has lost {lacking} of its replicas, and {takers} can take a new one: {why}."
-        remedy = _replace(picture, dead, "add a server that fits, or change the placement, and then ")
+        detail = f"The stream is missing {text.count(lacking, 'replica')}, and {takers} can host a new one: {why}."
+        remedy = _replace(picture, dead, "add an eligible server or change the placement, then ")
         yield Finding("placement_cannot_be_met", WARNING, (stream.label,), detail, remedy)
 
 
@@ -373,27 +411,29 @@ def _limits(stream: Stream) -> Found:
     counts = {"max_msgs": stream.messages, "max_bytes": stream.bytes, "max_consumers": len(stream.consumers)}
     for name, limit in stream.limits.items():
         if counts[name] >= limit * 0.95:
-            detail = f"It has nearly reached its {name}: {counts[name]} of {limit}."
-            remedy = (
-                f"Raise {name}, unless this is meant. At the limit, the server deletes the oldest messages (discard"
-                " old) or refuses new ones (discard new)."
-            )
+            detail = f"The stream is at or near its {name} limit: {counts[name]} of {limit}."
+            effect = "deletes the oldest messages (discard old) or rejects new ones (discard new)"
+            effect = "rejects new consumers" if name == "max_consumers" else effect
+            remedy = f"Raise {name} unless this is intended. At the limit, the server {effect}."
             yield Finding("stream_near_limit", INFO, (stream.label,), detail, remedy)
 
 
 def _ahead(stream: Stream, consumer: Consumer) -> Found:
     furthest = max(consumer.delivered, consumer.ack_floor)
     if stream.group.leader and consumer.group.leader and furthest > stream.last_seq:
-        detail = f"It is at sequence {furthest}, but its stream ends at {stream.last_seq}. It skips those between."
-        remedy = "The stream was restored or rolled back. Reset the consumer, or delete it and create it again."
+        detail = (
+            f"The consumer is at sequence {furthest}, but its stream ends at {stream.last_seq}. It will skip new "
+            "messages up to its position."
+        )
+        remedy = "The stream was restored or rolled back. Reset or recreate the consumer."
         yield Finding("consumer_ahead_of_stream", CRITICAL, (consumer.label,), detail, remedy)
 
 
 def _alone(alone: t.Mapping[str, list[str]]) -> Found:
     for key, labels in sorted(alone.items()):
         kind, holder = key.split("|", 1)
-        detail = f"The only copy is on {holder}. If {holder} is lost, this data is lost."
-        remedy = "Give them 3 replicas, or back them up. A backup of a stream contains its consumers."
+        detail = f"The only replica is on {holder}. Losing that server loses this data."
+        remedy = "Scale to 3 replicas, or take backups. A stream backup includes its consumers."
         yield Finding(f"{kind}_single_copy", INFO, tuple(labels), detail, remedy)
 
 
@@ -432,10 +472,10 @@ def _state(picture: Picture, label: str) -> str:
     """Why a server does not list what it has."""
     server = next(one for one in picture.servers if one.label == label)
     if server.alive:
-        return "it runs, and its JetStream is off"
+        return "online, JetStream disabled"
     routed = connected_to(picture, {server.peer})
     if routed:
-        return f"it does not answer, but its connection to {', '.join(routed)} is open"
+        return f"unresponsive, but still connected to {', '.join(routed)}"
     return "dead"
 
 
@@ -444,23 +484,23 @@ def on_silent_servers(picture: Picture, held: Held) -> t.Iterator[Finding]:
     for one, servers in by_item(held):
         names = " or ".join(servers)
         where = " or ".join(f"{label} ({_state(picture, label)})" for label in servers)
-        detail = f"No live server has it. Its only copy is on {where}."
+        detail = f"No live server has a replica. The only one is on {where}."
         if one.source == "backup":
             detail = (
-                f"No live server has it. It was backed up at {moment(one.as_of or 0.0)}. Unless somebody deleted it"
-                f" after that, its only copy is on {where}."
+                f"No live server has a replica, but a backup from {moment(one.as_of or 0.0)} exists. Unless it "
+                f"was deleted since, the only replica is on {where}."
             )
-        backup = f"{one.backup}, of {moment(one.backup_taken)}" if one.backup_taken is not None else "a backup"
+        backup = f"{one.backup} (taken {moment(one.backup_taken)})" if one.backup_taken is not None else "a backup"
         remedy = (
-            f"Start {names} again with the old disk. If that is impossible: run jetstream_peer_remove for {names}, then"
-            f" restore it from {backup}."
+            f"Restart {names} with the original disk. If that is impossible, run jetstream_peer_remove for "
+            f"{names}, then restore from {backup}."
         )
         kind = "consumer" if one.consumer else "stream"
         yield Finding(f"{kind}_only_on_dead_server", CRITICAL, (one.label,), detail, remedy)
     unknown = sorted({account for inventory in held.values() for account in inventory.unknown})
     if unknown:
-        detail = f"It is not known which streams of these accounts only {', '.join(sorted(held))} had."
-        remedy = "Give the credentials of these accounts in accounts, or an earlier result in last_picture."
+        detail = f"Cannot determine which streams of the listed accounts were stored only on {', '.join(sorted(held))}."
+        remedy = "Add the account credentials to accounts, or provide a saved cluster state in last_picture."
         yield Finding("dead_server_holdings_unknown", WARNING, tuple(unknown), detail, remedy)
 
 
@@ -468,7 +508,10 @@ def unasked_accounts(picture: Picture, held: Held, silent: t.Mapping[str, str]) 
     """Accounts whose login or request failed. Without a meta leader none can answer, and that has its own finding."""
     if picture.meta and picture.meta.has_quorum and picture.meta.leader:
         reasons = {**{name: why for one in held.values() for name, why in one.silent.items()}, **silent}
-        remedy = "Correct its credentials and permissions. Until then, streams that no live server has are not found."
+        remedy = (
+            "Correct the account's credentials and permissions. Until then, streams without a live replica "
+            "cannot be detected."
+        )
         for name, why in sorted(reasons.items()):
             yield Finding("account_not_checked", CRITICAL, (name,), why, remedy)
 
@@ -486,12 +529,12 @@ def without_server(streams: t.Collection[Key], losses: t.Iterable[Finding]) -> t
         else:
             yield loss
     for label, stream in labels.items():
-        detail = "Its account lists it, but no server has a copy. All members of the cluster answer."
-        remedy = "Start a server that fits its placement: the stream comes back there, empty."
+        detail = "The account lists the stream, but no server has a replica, although all cluster members respond."
+        remedy = "Start a server that matches the stream's placement: the stream is recreated there, empty."
         if label in lost:
             detail += f" {lost[label].detail}"
             if lost[label].backup:
                 remedy += f" Then restore it: {commands.restore_from({lost[label].backup: ''})[0]}."
         remedy += f" If it is not needed, delete it: nats stream rm --force {shlex.quote(stream)}"
-        remedy += " (The command works, although it ends with a timeout.)"
+        remedy += " (The deletion takes effect even though the command times out.)"
         yield Finding("stream_missing", CRITICAL, (label,), detail, remedy)

@@ -15,7 +15,7 @@ import functools
 import typing as t
 
 from ..._base.paths import is_transient
-from ..._base.text import count
+from ..._base.text import count, sequences
 from ..._snapshot.states import Key, State, gained_older, is_recreated, on_conflict_for
 from .. import commands
 from ..picture.holdings import moment
@@ -42,7 +42,9 @@ class Earlier:
 
     @property
     def source(self) -> str:
-        return f"the backup of {moment(self.taken)}" if self.path else f"the picture of {moment(self.taken)}"
+        return (
+            f"the backup from {moment(self.taken)}" if self.path else f"the cluster state saved at {moment(self.taken)}"
+        )
 
 
 class Older(t.Protocol):
@@ -124,8 +126,8 @@ def find_losses(
 
 
 def _unfinished(key: Key) -> Finding:
-    detail = "A restore or merge of it is running or was interrupted. Publishers can be refused until it is finished."
-    remedy = f"If that run has ended, repeat it on the same host. To only reopen the stream: {commands.finish(*key)}."
+    detail = "A restore or merge of the stream is running or was interrupted. Publishing may fail until it finishes."
+    remedy = f"If that run has exited, repeat it on the same host. To only unblock publishers: {commands.finish(*key)}."
     return Finding("restore_unfinished", CRITICAL, (State(*key).label,), detail, remedy)
 
 
@@ -215,18 +217,18 @@ def _covers(confirmed: Accepted, loss: _Loss, now: State | None) -> bool:
 def _loss(now: State | None, earlier: Earlier) -> _Loss | None:
     before = earlier.state
     if now is None:
-        return _Loss("stream_lost", earlier, before.messages, "No live server has it.")
+        return _Loss("stream_lost", earlier, before.messages, "No live server has the stream.")
     # A queue can have finished all jobs that would show it.
     hidden = earlier.bypassed and now.traits.queue and now.first_seq > before.last_seq
     if hidden or (is_recreated(now, before) and not _may_be_merged(now, earlier)):
         detail = (
-            f"Its messages up to sequence {before.last_seq} are not the ones that it had. It was created again, empty,"
-            " or rolled back, and then used."
+            f"The stream no longer has its original messages up to sequence {before.last_seq}. It was recreated "
+            "or rolled back, and then received new messages."
         )
         return _Loss("stream_recreated", earlier, before.messages, detail)
     if now.last_seq < before.last_seq:
         affected = min(before.messages, before.last_seq - now.last_seq)
-        detail = f"It ends at sequence {now.last_seq}. It ended at {before.last_seq}."
+        detail = f"The stream's last sequence dropped from {before.last_seq} to {now.last_seq}."
         return _Loss("stream_behind", earlier, affected, detail)
     return None
 
@@ -237,26 +239,27 @@ def _finding(
     """One finding for a stream: its most serious loss, where its messages are, and the command that restores them."""
     worst = min(losses, key=lambda one: (_GRAVITY.index(one.word), -one.affected))
     before = worst.earlier.state
-    detail = f"{worst.detail} Lost: {count(worst.affected, 'message')} of {worst.earlier.source}."
+    detail = f"{worst.detail} Lost: {count(worst.affected, 'message')}, compared with {worst.earlier.source}."
     if now is None and unlisted:
-        detail += f" It may be on {unlisted}, which did not list its streams."
+        detail += f" The stream may be on {unlisted}, which returned no stream list."
     end = max(one.earlier.state.last_seq for one in losses)
     confirm = _confirm_command(before, [] if now else [one.earlier for one in losses])
-    give_up = f"If this was done on purpose, confirm it: {confirm}."
+    give_up = f"If this was intentional, accept the loss: {confirm}."
     if backup is None:
-        detail += " None of the backups has these messages." if compared else " No backup was compared."
+        detail += " No backup contains the lost messages." if compared else " No backup was compared."
         return Finding(worst.word, CRITICAL, (before.label,), detail, give_up)
-    detail += f" The backup {backup.path} has it up to sequence {backup.state.last_seq}."
+    detail += f" Backup {backup.path} covers the stream up to sequence {backup.state.last_seq}."
     if end > backup.state.last_seq:
-        detail += f" No backup has sequences {backup.state.last_seq + 1} to {end}, which came after it."
+        detail += f" No backup covers the later {sequences([(backup.state.last_seq + 1, end)])}."
     how, there = "merge" if merges else on_conflict_for(now, backup.state) if now else "", ""
     if now and now.messages:
         there = (
-            f" This {'keeps' if how == 'merge' else 'replaces'} the {count(now.messages, 'message')} that it has now."
+            f" This {'keeps' if how == 'merge' else 'replaces'} the {count(now.messages, 'message')} currently in "
+            "the stream."
         )
     if now and now.traits.queue and how == "merge":
-        there += " Jobs that were finished after the backup come again."
-    remedy = f"Restore it: {commands.restore_from({backup.path: how})[0]}.{there} {give_up}"
+        there += " Messages acknowledged after the backup are redelivered."
+    remedy = f"Restore the stream: {commands.restore_from({backup.path: how})[0]}.{there} {give_up}"
     return Finding(worst.word, CRITICAL, (before.label,), detail, remedy, backup.path, how)
 
 
@@ -273,12 +276,12 @@ def _consumers(now: State, earlier: t.Iterable[Earlier], last_merge: t.Callable[
     for one in earlier:
         for name, floor in one.state.consumers.items():
             if name not in now.consumers:
-                back.setdefault(name, f"{name} is gone; {one.source} has it, acknowledged up to {floor}")
+                back.setdefault(name, f"{name} no longer exists, but had ack floor {floor} in {one.source}")
             elif now.consumers[name] < floor and not (_may_be_merged(now, one) or last_merge(now) > one.taken * 1e9):
-                text = f"{name} has acknowledged up to {now.consumers[name]}; in {one.source} it was {floor}"
+                text = f"{name} has ack floor {now.consumers[name]}, but had {floor} in {one.source}"
                 back.setdefault(name, text)
     if back:
         labels = tuple(f"{now.label} > {name}" for name in sorted(back))
         detail = f"{'; '.join(back[name] for name in sorted(back)[:6])}."
-        remedy = "It gets the messages after that position again. If this was done on purpose, ignore it."
+        remedy = "Expect redelivery of acknowledged messages. If this was intentional, no action is needed."
         yield Finding("consumer_position_lost", WARNING, labels, detail, remedy)

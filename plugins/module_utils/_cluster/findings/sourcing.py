@@ -49,7 +49,9 @@ async def findings(watch: Watch, picture: Picture, interval: float) -> list[Find
 
 def _of_stream(stream: Stream, confirmed: t.Container[tuple[str, str]]) -> t.Iterator[Finding]:
     if names := sorted({one.name for one in stream.silent_origins if (stream.label, one.name) in confirmed}):
-        detail = f"It receives no messages and no heartbeats from {listing(names)}, although the origin is available."
+        detail = (
+            f"The stream receives no messages or heartbeats from {listing(names)}, although the origin is available."
+        )
         yield Finding("stream_sourcing_stalled", WARNING, (stream.label,), detail, _new_leader(stream))
     reasons = {
         f"{one.name} ({one.error or f'no response through {one.api}'})"
@@ -57,7 +59,7 @@ def _of_stream(stream: Stream, confirmed: t.Container[tuple[str, str]]) -> t.Ite
         if one.error or one.api
     }
     if reasons:
-        detail = f"It receives nothing from {listing(sorted(reasons))}."
+        detail = f"The stream receives nothing from {listing(sorted(reasons))}."
         remedy = f"Check the origin and the link to it. If both work, the stream has stalled. {_new_leader(stream)}"
         yield Finding("stream_origin_unreachable", WARNING, (stream.label,), detail, remedy)
 
@@ -68,5 +70,5 @@ def _new_leader(stream: Stream) -> str:
     if len(stream.copies) > 1:
         return f"Elect a new leader: {step_down}."
     if stream.group.wanted > 1:
-        return f"Add servers until it has its replicas, then elect a new leader: {step_down}."
-    return "Restart its server. In a cluster, do that only while the other servers have a quorum."
+        return f"Add servers until the stream is fully replicated, then elect a new leader: {step_down}."
+    return "Restart the stream's server. In a cluster, do so only while the other servers have quorum."

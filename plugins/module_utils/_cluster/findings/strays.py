@@ -27,7 +27,7 @@ AHEAD, LEFT_OVER = "stream_copy_ahead", "stream_left_over"
 _PAUSES = (1.0, 5.0, 5.0)
 #: Their remedies, such as a restart or an older backup, would destroy the stray copy.
 _MISLEADING = ("_no_leader", "_replica_absent", "_replica_behind", "stream_lost", "stream_recreated", "stream_behind")
-_AS_ANOTHER = "{} has its own finding, {}. Follow that one first, then look again."
+_AS_ANOTHER = "{} has a separate finding, {}. Resolve that first, then check again."
 
 
 @dataclasses.dataclass(frozen=True)
@@ -152,30 +152,32 @@ def values(picture: Picture, stray: Stray) -> Json:
 def detail(picture: Picture, stray: Stray) -> str:
     """What each server has."""
     stream = stray.stream
-    held = sorted(f"{picture.server(peer).label} {copy.messages}" for peer, copy in stream.copies.items())
-    servers, counts = picture.names(stray.copies), f"Messages on each server: {', '.join(held)}."
+    held = sorted(f"{picture.server(peer).label} has {copy.messages}" for peer, copy in stream.copies.items())
+    servers, counts = picture.names(stray.copies), f"Message counts: {', '.join(held)}."
     if stray.word == LEFT_OVER:
         if not stray.copies[stray.fullest].raft_group:
-            counts += " The server deletes this copy 30 seconds after its start."
-        which = "an earlier stream of this name" if stray.own else "this stream"
-        return f"{servers} keeps a copy of {which}, which the cluster does not know. {counts}"
+            counts += " The server deletes this replica 30 seconds after startup."
+        which = "an earlier stream with this name" if stray.own else "this stream"
+        return f"An orphaned replica of {which} exists on {servers}, unknown to the cluster. {counts}"
     leader, last = picture.server(stream.group.leader).label, stray.copies[stray.fullest].last_seq
     if stray.own and last > stray.own.last_seq:
-        lacks = f"ends at sequence {last}, but that of its leader {leader} at {stray.own.last_seq}"
+        lacks = f"ends at sequence {last}, but the leader {leader} ends at {stray.own.last_seq}"
     else:
-        lacks = f"has other messages than its leader {leader} at the same sequences"
-    return f"The copy on {servers} {lacks}. Clients get only those of the leader. {counts}"
+        lacks = f"has different messages from the leader {leader} at the same sequences"
+    return f"The replica on {servers} {lacks}. Clients receive only the leader's messages. {counts}"
 
 
 def _remedy(picture: Picture, stray: Stray) -> str:
     server = picture.server(stray.fullest).label
     if stray.stream.storage == "memory":
-        return "The copy is in memory, and cannot be read. Restore a backup with on_conflict replace."
+        return "The replica is in memory and cannot be salvaged. Restore a backup with on_conflict replace."
     there = stray.own.messages if stray.own else 0
-    replaces = f" That takes the {count(there, 'message')} that the stream has now into a safety backup." * bool(there)
+    replaces = f" The restore moves the {count(there, 'message')} currently in the stream to a safety backup." * bool(
+        there
+    )
     return (
-        f"Stop its publishers, and do not restart {server}. Save the copy from the disk of {server} with"
-        f" jetstream_salvage, then restore it.{replaces} The runbook assess prints the commands."
+        f"Stop the stream's publishers, and do not restart {server}. Salvage the replica from that server's disk "
+        f"with jetstream_salvage, then restore it.{replaces} The assess runbook prints the commands."
     )
 
 

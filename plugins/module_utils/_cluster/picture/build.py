@@ -30,8 +30,8 @@ def make_picture(sample: Sample, domain: str = "", *, asked: bool = False) -> Pi
     if not heads:
         others = sorted({str(head.get("domain") or "") for head in sample.heads.values()})
         raise UnknownDomainError(
-            f"No server of the JetStream domain {domain!r} answers. Domains of those that do:"
-            f" {', '.join(map(repr, others))}."
+            f"No server in JetStream domain {domain!r} responded. Set domain to one that did: "
+            f"{', '.join(map(repr, others))}."
         )
     domains = {head.get("domain") or "" for head in sample.heads.values() if head.get("jetstream")} - {domain}
     peers = {server: peer_id(head["name"]) for server, head in heads.items()}

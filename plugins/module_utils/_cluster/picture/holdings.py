@@ -58,7 +58,7 @@ class Held:
         """Its name, and the backup that has it, for a message."""
         if self.backup_taken is None:
             return self.label
-        return f"{self.label} (backup of {moment(self.backup_taken)})"
+        return f"{self.label} (backup from {moment(self.backup_taken)})"
 
 
 @dataclasses.dataclass(frozen=True)
@@ -129,15 +129,15 @@ class LastPicture:
     @classmethod
     def parse(cls, text: str, path: str) -> LastPicture:
         """From the JSON text of the file. Raises LastPictureError."""
-        problem = f"last_picture {path} is not the result of a run of jetstream_cluster_info"
+        problem = f"last_picture {path} is not a jetstream_cluster_info result"
         try:
             raw = parse_json(text, _MOST_PICTURE)
             if newer := too_new(raw, f"last_picture {path}", "schema"):
                 raise LastPictureError(newer, error="newer_version")
             if not isinstance(raw, dict) or not {"servers", "streams", "taken"} <= raw.keys():
                 raise LastPictureError(
-                    f"{problem}: it lacks servers, streams or taken. Save the whole registered result of a task with"
-                    " result_file: none."
+                    f"{problem}: the key servers, streams or taken is missing. Save the entire registered result of a "
+                    "task with result_file: none."
                 )
             shapes.check(raw, _PICTURE)
             copies = {}

@@ -115,14 +115,15 @@ def take_inventory(
     usable = last is not None and peer in last.listed
     if last is not None and not usable:
         text = (
-            "last_picture does not show what this server had, because the server did not list its streams at that time."
+            "The saved cluster state (last_picture) does not include this server's streams: the server did not "
+            "list them at the time."
         )
         notes.append(Note("not_compared", text, cause="picture_incomplete"))
     if last is not None and usable:
         held.update((one.key, one) for one in of_last_picture(picture, last, peer))
         covered |= last.accounts
         age = max(picture.taken - last.taken, 0.0)
-        text = f"last_picture is {age:.0f} s old. It does not show newer streams."
+        text = f"The saved cluster state (last_picture) is {age:.0f} s old and does not include streams created since."
         notes.append(Note("not_compared", text, cause="picture_old"))
     silent = {one.peer for one in picture.servers if one.member and not lists_its_streams(picture, one.peer)}
     asked = {known.account: known for known in names or ()}
@@ -145,7 +146,7 @@ def take_inventory(
 
 async def list_streams(api: Lister, account: str) -> frozenset[str]:
     """The names of all streams that the meta group lists for one account, also of those without a copy."""
-    return await read_names(api, "STREAM.NAMES", "streams", f"names of the streams of {account}")
+    return await read_names(api, "STREAM.NAMES", "streams", f"list stream names of {account}")
 
 
 async def list_names(api: Lister, picture: Picture, account: str, peer: str) -> AccountNames:
@@ -159,7 +160,7 @@ async def list_names(api: Lister, picture: Picture, account: str, peer: str) -> 
     consumers = {}
     for name in touched:
         try:
-            what = f"names of the consumers of {account} > {name}"
+            what = f"list consumer names of {account} > {name}"
             consumers[name] = await read_names(api, f"CONSUMER.NAMES.{name}", "consumers", what)
         except NatsError as exc:
             if exc.error != "stream_not_found":

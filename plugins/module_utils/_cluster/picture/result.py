@@ -9,7 +9,7 @@ from __future__ import annotations
 import dataclasses
 import typing as t
 
-from ..._base.text import needed
+from ..._base.text import count_of
 from ..._base.times import format_ns
 from ..findings.finding import SEVERITIES, Finding
 from ..quorum import SURVIVES, Group, Meta
@@ -197,7 +197,8 @@ def simulation_values(picture: Picture, simulation: Simulation) -> Json:
             "size": size,
             "needed": simulation.needed,
             "live_voters": simulation.voters,
-            "arithmetic": f"{simulation.voters} of {size} voters would be left and {needed(simulation.needed)}.",
+            "arithmetic": f"The meta group would have {count_of(simulation.voters, size, 'voter')} online and need "
+            f"{simulation.needed} for quorum.",
         },
         "counts": counts,
         "effects": [_effect(effect) for effect in simulation.effects],

@@ -115,7 +115,10 @@ class _Planner:
         needed = {origin: name for name, config in wanted.items() for origin in origins(config)}
         for name in surplus:
             if name in needed:
-                text = f"stream {name} is not declared, but {needed[name]} copies from it. Declare both, or none."
+                text = (
+                    f"stream {name} is not declared, but {needed[name]} mirrors or sources it. Declare both "
+                    "streams or neither."
+                )
                 self._refusals.append(BackupError(text, error="stream_in_use"))
         there = {name: self._now[name] for name in surplus}
         levels = sequence(there, {})[0][::-1]

@@ -49,7 +49,10 @@ async def plan_bucket(
         if not absent:
             declared = declared_stream(kind, given, config, complete=rules.complete)
             if declared.get(_MARKERS) and unsupported_stream_fields({_MARKERS: 1}, js.line):
-                text = f"limit_marker_ttl needs nats-server 2.11 or newer, and this one is {js.line}. Leave it out."
+                text = (
+                    f"limit_marker_ttl requires nats-server 2.11 or newer, but the server runs {js.line}. Omit the "
+                    "option."
+                )
                 raise ApplyError(f"{kind.title} {bucket}: {text}", error="unsupported_by_server")
             plan = await plan_stream(js, name, declared, dataclasses.replace(rules, bucket=True), live)
             return dataclasses.replace(plan, warnings=(*plan.warnings, *_hidden(kind, bucket, plan)))
@@ -71,7 +74,7 @@ async def carry_out_bucket(js: JetStream, kind: BucketKind, plan: StreamPlan, ru
 def _need_bucket(kind: BucketKind, bucket: str, config: Json) -> None:
     why = why_no_bucket(kind, config)
     if why:
-        text = f"{kind.title} {bucket}: {config['name']} is not such a bucket, because {why}."
+        text = f"{kind.title} {bucket}: {config['name']} is not a valid bucket, because {why}."
         raise ApplyError(f"{text} Change or delete it with jetstream_stream.", error="not_a_bucket")
 
 
@@ -80,8 +83,8 @@ def _hidden(kind: BucketKind, bucket: str, plan: StreamPlan) -> t.Iterator[Note]
     origin: Json = next((one.before for one in plan.changes if one.name == "mirror" and not one.after), {})
     copied = plan.live.state.messages if plan.live and plan.action == "update" else 0
     if origin and copied and origin.get("name") != plan.name and not origin.get("subject_transforms"):
-        text = f"{kind.title} {bucket}: its clients do not see the keys that it has copied from another bucket."
-        text += " To copy keys under the name of this bucket, use sources instead of a mirror."
+        text = f"{kind.title} {bucket}: clients cannot see the keys that it mirrored from another bucket."
+        text += " To replicate keys under this bucket's name, use sources instead of a mirror."
         yield Note("keys_hidden", text, stream=plan.name, origin=origin["name"], messages=copied)
 
 
@@ -89,8 +92,8 @@ def _need_empty(kind: BucketKind, bucket: str, live: StreamInfo) -> None:
     if not live.state.messages:
         return
     keys = count(live.state.num_subjects, "key")
-    held = f"{keys}, deleted ones included" if kind is KV else f"objects ({size(live.bytes)})"
-    text = f"{kind.title} {bucket} has {held}. To delete it all the same, set force. It is backed up first if"
+    held = f"{keys}, including deleted keys" if kind is KV else f"objects ({size(live.bytes)})"
+    text = f"{kind.title} {bucket} contains {held}. To delete it anyway, set force. It is backed up first if"
     raise ApplyError(f"{text} backup_path is set.", error="stream_not_empty")
 
 

@@ -107,8 +107,10 @@ async def carry_out_consumer(js: JetStream, plan: ConsumerPlan, rules: Rules) ->
         made, looked = await find_consumer(js, stream, name) or made, True
     if kept:
         one = kept[0]
-        text = f"consumer {stream} > {name}: the server made {one.name} {one.shown[1]!r}, not {one.shown[0]!r}."
-        raise ApplyError(f"{text} Declare that, or change the other fields.", changed=True)
+        text = (
+            f"consumer {stream} > {name}: the server stored {one.name} as {one.shown[1]!r} instead of {one.shown[0]!r}."
+        )
+        raise ApplyError(f"{text} Declare the server's value, or change the conflicting fields.", changed=True)
     if has_note(made.config, SETTLING):
         await wait_for_consumer(js, plan.stream, name, rules.wait_timeout)
         made = await js.create_consumer(stream, without_note(made.config, SETTLING))
@@ -138,7 +140,7 @@ async def _send(js: JetStream, plan: ConsumerPlan, wanted: Json) -> ConsumerInfo
         return made
     # An update keeps the pause as it is.
     until = {"pause_until": wanted["pause_until"]} if wanted["pause_until"] else {}
-    await js.call(f"CONSUMER.PAUSE.{stream}.{name}", until, what=f"pause of consumer {stream} > {name}")
+    await js.call(f"CONSUMER.PAUSE.{stream}.{name}", until, what=f"pause consumer {stream} > {name}")
     return await find_consumer(js, stream, name) or made
 
 
@@ -186,14 +188,17 @@ async def plan_step(
     found = None if isinstance(found, Unknown) else found
     record = record_of(stream, name)
     if found and (found.config.get("sourcing") or found.config.get("direct")):
-        text = "a server made it, to copy the messages to another stream. It belongs to that stream."
+        text = (
+            "cannot manage an internal consumer. The server created it for a mirror or sourcing stream: change "
+            "that stream instead."
+        )
         raise refused(stream.name, name, text, error="update_impossible")
     if declared is None:
         return await _plan_absence(js, ConsumerPlan(stream, name, "none", found, None, record=record))
     if found and not found.durable:
         text = (
-            "it is ephemeral. A client made it, and the server deletes it when the client is gone. Choose another name,"
-            " or delete it with state: absent and run again."
+            "an ephemeral consumer has this name until its client disconnects and the server deletes it. Choose "
+            "another name, or delete it with state: absent and run this again."
         )
         raise refused(stream.name, name, text, error="update_impossible")
     return await _plan_presence(js, ConsumerPlan(stream, name, "none", found, None, record=record), declared, rules)
@@ -237,9 +242,9 @@ async def _limited_batch(js: JetStream, plan: ConsumerPlan, declared: Json, want
     """The warning about a new consumer that is declared without a limit for requests, on a server that has one."""
     if plan.live or declared.get("max_batch") != 0 or wanted["deliver_subject"] or not plan.stream.created:
         return ()
-    text = f"consumer {plan.stream.name} > {plan.name}: the server makes max_batch its own limit, not 0."
+    text = f"consumer {plan.stream.name} > {plan.name}: the server replaces max_batch 0 with its own limit."
     limited = await is_highest(js, Doubt(plan.stream.name, "max_batch", _LARGEST))
-    text += " Leave max_batch out."
+    text += " Omit max_batch."
     note = Note("declaration_ignored", text, cause="value_replaced", stream=plan.stream.name, consumer=plan.name)
     return (note,) if limited else ()
 
@@ -261,9 +266,9 @@ async def _plan_again(js: JetStream, plan: ConsumerPlan) -> ConsumerPlan:
     field = bars_updates(stream.config)
     if field and record is None:
         text = (
-            f"it has to be created again, but its stream is sealed and has {field}. Servers refuse every update of such"
-            " a stream, also the note that keeps the consumer's position. Leave the consumer as it is, or declare a new"
-            " one under another name."
+            f"it must be recreated, but its stream is sealed and has {field}. The server rejects all updates to "
+            "such a stream, so the consumer position cannot be recorded. Leave the consumer unchanged, or declare "
+            "a new one under another name."
         )
         raise refused(stream.name, plan.name, text, error="update_impossible")
     interest = stream.config.get("retention") == "interest"
@@ -272,7 +277,7 @@ async def _plan_again(js: JetStream, plan: ConsumerPlan) -> ConsumerPlan:
     if record and (found is None or record.lost(found)):
         start = record.start
     if record is None and interest:
-        why = " It has to take one more for a moment, which keeps the messages meanwhile."
+        why = " Recreating a consumer requires a temporary extra consumer to retain its messages."
         require_room(stream, plan.name, await js.call("INFO", what="JetStream account info"), why=why)
     wanted = plan.wanted or {}
     movable = is_movable(js, wanted) and start >= int(wanted.get("opt_start_seq") or 0)
@@ -296,10 +301,10 @@ def _require_idle(plan: ConsumerPlan) -> None:
     if waiting and is_queue(stream.config):
         many = count(waiting, "message")
         what = {
-            "interest": f"the server deletes {many} that it still needs, if no other consumer needs them",
-            "workqueue": f"nobody takes the {many} that wait for it, until another consumer does",
+            "interest": f"discard up to {many} that it has not acknowledged, unless another consumer has interest",
+            "workqueue": f"leave {many} in the work queue without a consumer",
         }[stream.config["retention"]]
-        text = f"without it, {what}. Set force or allow_data_loss to delete it."
+        text = f"deleting it would {what}. Set force or allow_data_loss to delete it anyway."
         raise refused(stream.name, plan.name, text, error="consumer_has_messages")
 
 
@@ -317,7 +322,9 @@ async def create_again(js: JetStream, plan: ConsumerPlan, wanted: Json) -> tuple
     The old consumer went on since the plan. So it can begin later than the plan says.
     """
     what = f"{plan.stream.name} > {plan.name}"
-    locked = LockedError(f"consumer {what}: another run creates it again too. Wait for it to end, then run again.")
+    locked = LockedError(
+        f"consumer {what}: another run is recreating it. Wait for that run to finish, then run this again."
+    )
     try:
         async with RestoreLock(js, what) as lock:
             if await lock.others(_SAME_MOMENT):
@@ -357,7 +364,9 @@ async def _noted(js: JetStream, stream: StreamInfo, plan: ConsumerPlan) -> Recor
         return record
     old = old or plan.live
     if old is None:
-        raise ApplyError(f"consumer {stream.name} > {plan.name}: somebody else changes it too. Run again.")
+        raise ApplyError(
+            f"consumer {stream.name} > {plan.name}: another client changed it during this run. Run this again."
+        )
     # An earlier run can have left it. A user who may not delete consumers gets the error now, when nothing has changed.
     await remove_consumer(js, stream.name, stand_in_name(plan.name))
     start = 0 if stream.config.get("retention") == "workqueue" else await position(js, stream, old)
@@ -408,10 +417,14 @@ async def _failed(
         except NatsError:
             pass
         else:
-            text = f"{what}: the server refused the new one: {exc.description}. The old one is back at its position."
+            text = (
+                f"{what}: the server rejected the new configuration: {exc.description}. The original consumer was "
+                "restored at its position."
+            )
             return ApplyError(text, error="consumer_refused", err_code=exc.err_code)
     return ApplyError(
-        f"{what} was deleted, and not created again: {exc} Run again. It will continue from sequence {start or 1}.",
+        f"{what} was deleted, but could not be recreated: {exc} Run this again to recreate it at sequence "
+        f"{start or 1}.",
         error="consumer_deleted",
         changed=True,
     )

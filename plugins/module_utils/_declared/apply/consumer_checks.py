@@ -63,7 +63,9 @@ def require_room(stream: StreamInfo, name: str, account: Json, *, why: str = "")
     left = room(stream, account)
     if left is not None and left < 1:
         taken = count(stream.state.consumer_count, "consumer")
-        text = f"the stream has {taken}, and takes no more.{why} Raise max_consumers of the stream or the account."
+        text = (
+            f"the stream has {taken} and has reached its limit.{why} Raise max_consumers on the stream or the account."
+        )
         raise refused(stream.name, name, text, error="maximum_consumers_limit", code=10026)
 
 
@@ -77,8 +79,8 @@ def require_rights(js: JetStream, stream: StreamInfo, name: str, *, stand_in: bo
     for subject in (f"{js.prefix}.{step}" for step in (f"STREAM.UPDATE.{stream.name}", *steps)):
         if not may_publish(js.permissions, subject):
             raise PermissionDeniedError(
-                f"consumer {stream.name} > {name} has to be created again, and this user has no permission to publish"
-                f" to {subject}. Nothing was changed. Grant it (see docs/permissions.md), then run again."
+                f"consumer {stream.name} > {name} must be recreated, but this user has no permission to publish to "
+                f"{subject}. Nothing was changed. Grant the permission (see docs/permissions.md), then run this again."
             )
 
 
@@ -94,7 +96,7 @@ async def check_consumer(
     unknown = [*unsupported_consumer_fields(config, js.line), *unsupported_consumer_values(config, _KNOWN, js.line)]
     if unknown:
         fields = listing(str(UnsupportedField(one.path, one.since)) for one in unknown)
-        text = f"nats-server {js.line} does not know {fields}. Leave it out, or use a newer server."
+        text = f"nats-server {js.line} does not support {fields}. Omit unsupported settings, or upgrade the server."
         raise refused(stream.name, name, text, error="unsupported_by_server")
     if stream.config.get("retention") == "workqueue":
         await _check_queue(js, stream, wanted, partitions=partitions)
@@ -105,10 +107,10 @@ async def check_consumer(
 async def _check_queue(js: JetStream, stream: StreamInfo, wanted: Json, *, partitions: bool) -> None:
     name = wanted["name"]
     if wanted["ack_policy"] not in ("explicit", "flow_control"):
-        text = f"the stream is a work queue, which needs ack_policy explicit, not {wanted['ack_policy']}."
+        text = f"a work queue requires ack_policy explicit, not {wanted['ack_policy']}."
         raise refused(stream.name, name, text, code=10098)
     if wanted["deliver_policy"] != "all":
-        text = f"the stream is a work queue, which needs deliver_policy all, not {wanted['deliver_policy']}."
+        text = f"a work queue requires deliver_policy all, not {wanted['deliver_policy']}."
         raise refused(stream.name, name, text, code=10101)
     mine = wanted["filter_subjects"] or [">"]
     if stream.created and not js.line.copies_share_queues:
@@ -119,7 +121,7 @@ async def _check_queue(js: JetStream, stream: StreamInfo, wanted: Json, *, parti
         theirs = () if other.config.get("sourcing") else filters_of(other.config)
         both = [f"{left} and {right}" for left in mine for right in theirs if overlaps(left, right)]
         if other.name != name and both:
-            text = f"the stream is a work queue, and consumer {other.name} takes the same messages ({both[0]})."
+            text = f"its filter overlaps with consumer {other.name} ({both[0]}), which a work queue does not allow."
             code = 10099 if mine == [">"] else 10100
             raise refused(stream.name, name, f"{text} Choose filter_subjects that do not overlap.", code=code)
 
@@ -134,8 +136,15 @@ async def _require_no_copy(js: JetStream, stream: StreamInfo, name: str, filters
         for entry in entries(other.config) if other.created else ():
             both = any(overlaps(left, right) for left in filters for right in filters_of(entry))
             if both and entry.get("name") == stream.name and not entry.get("external"):
-                text = f"{other.name} copies from this work queue, so nats-server {js.line} refuses the consumer."
-                raise refused(stream.name, name, f"{text} Use 2.14 or newer, or end that copy first.", code=10099)
+                text = (
+                    f"{other.name} mirrors or sources this work queue, so nats-server {js.line} rejects the consumer."
+                )
+                raise refused(
+                    stream.name,
+                    name,
+                    f"{text} Upgrade to 2.14 or newer, or remove that mirror or source first.",
+                    code=10099,
+                )
 
 
 async def _others(js: JetStream, stream: str) -> tuple[ConsumerInfo, ...]:
@@ -157,14 +166,14 @@ async def _ask(js: JetStream, stream: StreamInfo, wanted: Json, left: t.Containe
     body: Json = {"stream_name": stream.name, "config": config, "action": "update"}
     if js.line.strict_json:
         body["pedantic"] = True  # it says then what it would change silently
-    what = f"check of consumer {stream.name} > {name}"
+    what = f"validate consumer {stream.name} > {name}"
     try:
         await js.call(f"CONSUMER.DURABLE.CREATE.{stream.name}.{free}", body, what=what)
     except ApiError as exc:
         if exc.err_code == _MISSING or await _will_change(js, stream):
             return
         word = exc.error if exc.error != "api_error" else "consumer_refused"
-        text = f"the server would refuse it: {exc.description} ({exc.err_code})."
+        text = f"the server would reject the configuration: {exc.description} ({exc.err_code})."
         raise refused(stream.name, name, text, error=word, code=exc.err_code) from exc
     await js.delete_consumer(stream.name, free)
 
@@ -183,8 +192,8 @@ def consumer_warnings(stream: StreamInfo, wanted: Json, live: ConsumerInfo | Non
     found = _unmatched(stream, wanted)
     subject = wanted["deliver_subject"]
     if live and subject and live.config.get("deliver_subject") == subject and not live.push_bound:
-        text = f"consumer {stream.name} > {wanted['name']}: nobody listens on its deliver_subject {subject} now."
-        text += " It delivers nothing until a client does."
+        text = f"consumer {stream.name} > {wanted['name']}: its deliver_subject {subject} has no subscriber."
+        text += " It delivers nothing until a client subscribes."
         found += (Note("consumer_idle", text, cause="no_listener", stream=stream.name, consumer=wanted["name"]),)
     return found
 
@@ -198,8 +207,8 @@ def _unmatched(stream: StreamInfo, wanted: Json) -> tuple[Note, ...]:
     dead = [one for one in wanted["filter_subjects"] if not any(overlaps(one, subject) for subject in subjects)]
     if not dead:
         return ()
-    text = f"consumer {stream.name} > {wanted['name']}: the stream takes no subject that matches {listing(dead)}."
-    text += f" Its subjects: {listing(subjects)}."
+    text = f"consumer {stream.name} > {wanted['name']}: no stream subject matches {listing(dead)}."
+    text += f" Stream subjects: {listing(subjects)}."
     return (Note("consumer_idle", text, cause="filter_unmatched", stream=stream.name, consumer=wanted["name"]),)
 
 
@@ -311,9 +320,9 @@ def _released(plan: ConsumerPlan, found: Count | None) -> Loss | None:
     if plan.stream.config.get("retention") == "workqueue":
         text = f"{_many(found)} would be left in the work queue without a consumer"
     elif field == "max_deliver":
-        text = f"{_many(found)} that it has given up would go, because it is created again"
+        text = f"recreating the consumer would delete {_many(found)} that reached max_deliver"
     else:
-        text = f"{_many(found)} would go, because no consumer would wait for them"
+        text = f"{_many(found)} would be deleted, because no consumer interest would remain"
     return Loss(field, found.messages, found.exact, text if field == "state" else f"{field}: {text}")
 
 
@@ -327,7 +336,7 @@ def _threshold(plan: ConsumerPlan, plans: t.Sequence[ConsumerPlan]) -> bool:
 def _if_idle(found: Count | None) -> Loss | None:
     if found is None:
         return None
-    text = f"up to {count(found.messages, 'message')} would lose their consumer, if no client uses it for that time"
+    text = f"up to {count(found.messages, 'message')} would be left without a consumer if it expires"
     return Loss("inactive_threshold", found.messages, False, f"inactive_threshold: {text}")
 
 
@@ -339,5 +348,5 @@ def _given_up(plan: ConsumerPlan) -> Loss | None:
     waiting = min(plan.live.num_ack_pending, plan.live.num_redelivered) if after > 1 else plan.live.num_ack_pending
     if after <= 0 or 0 < before <= after or not waiting:
         return None
-    text = f"up to {count(waiting, 'message')} under way would never be delivered again"
+    text = f"up to {count(waiting, 'message')} awaiting acknowledgement would never be redelivered"
     return Loss("max_deliver", waiting, False, f"max_deliver: {text}")

@@ -68,7 +68,7 @@ def record_of(stream: StreamInfo, name: str) -> Record | None:
     """The note about a consumer that a killed run left, `None` without one or if it cannot be read."""
     try:
         found = json.loads((stream.config.get("metadata") or {}).get(_NOTE + name) or "null")
-        require_known(found, f"The note {_NOTE}{name} in the metadata of the stream {stream.name}")
+        require_known(found, f"Metadata entry {_NOTE}{name} of stream {stream.name}")
         config = found["config"]
         return Record(str(found["created"]), int(found["start"]), config) if isinstance(config, dict) else None
     except (ValueError, TypeError, KeyError):

@@ -74,7 +74,7 @@ def require_consent(what: str, losses: t.Sequence[Loss], rules: Rules) -> None:
     """Raise ApplyError for losses that the rules do not allow. `what`: the stream or consumer."""
     if losses and not rules.allow_data_loss:
         raise ApplyError(
-            f"{what}: {'; '.join(loss.sentence for loss in losses)}. To accept that, set allow_data_loss.",
+            f"{what}: {'; '.join(loss.sentence for loss in losses)}. To accept the loss, set allow_data_loss.",
             error="would_lose_messages",
             values={"would_lose": [lost_json(loss) for loss in losses]},
         )
@@ -158,8 +158,8 @@ class ConsumerPlan:
             return ()
         note = Note(
             "messages_redelivered",
-            f"consumer {self.stream.name} > {self.name}: it is created again, and delivers up to"
-            f" {count(self.repeats, 'message')} a second time.",
+            f"consumer {self.stream.name} > {self.name}: recreating it redelivers up to "
+            f"{count(self.repeats, 'message')}.",
             cause="recreated",
             stream=self.stream.name,
             consumer=self.name,

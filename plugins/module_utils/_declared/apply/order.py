@@ -65,8 +65,8 @@ def sequence(wanted: Configs, live: Configs) -> tuple[list[list[str]], list[str]
     levels = in_levels({name: origins(config) | givers[name] for name, config in wanted.items()})
     position = {name: number for number, level in enumerate(levels) for name in level}
     wrong = [
-        f"stream {name}: it gets a subject that {giver} has now, and {giver} has to wait for it. Give the subject up in"
-        " one run, and take it in the next."
+        f"stream {name}: it needs a subject that {giver} still uses, but the two updates depend on each other. Remove "
+        "the subject in one run, and add it in the next."
         for name, others in sorted(givers.items())
         for giver in sorted(others)
         if position[giver] >= position[name]

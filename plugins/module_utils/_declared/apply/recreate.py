@@ -84,8 +84,8 @@ async def brings_back(js: JetStream, state: StreamState, wanted: Json, changes: 
     if not last:
         return False
     if "first_seq" in changed:
-        text = "first_seq counts only for a stream that never had a message, and this one had some."
-        raise ApplyError(f"stream {wanted['name']}: {text} Leave first_seq as it is.")
+        text = "cannot change first_seq after the stream has stored a message."
+        raise ApplyError(f"stream {wanted['name']}: {text} Leave first_seq unchanged.")
     mirror = wanted.get("mirror") or {}
     if not mirror or "mirror" not in changed:
         return True
@@ -118,7 +118,7 @@ async def check_recreation(
     checks.require_removable(live, js)
     require_rights(js, live.name, replaces=True, keeps=True)
     if wanted["retention"] == "interest" and live.config.get("retention") == "workqueue" and _waits_for_none(live):
-        text = "it has messages and no consumer. With interest retention, all of them would go."
+        text = "it has no consumer, so interest retention would delete all its messages."
         raise ApplyError(f"stream {live.name}: {text} Create its consumers first.", error="consumers_missing")
     consumers = (await js.consumers(live.name)).items if live.state.consumer_count else ()
     if wanted["retention"] == "workqueue":
@@ -135,8 +135,8 @@ async def check_recreation(
         try:
             await capacity.way_back(live, consumers, config)
         except NoSpaceError as exc:
-            text = f"it could not be restored after its deletion: {exc.refusal.reason}."
-            remedy = f"Raise {exc.refusal.shortage} for the time of this run."
+            text = f"cannot recreate it, because the restore would fail: {exc.refusal.reason}."
+            remedy = f"Raise {exc.refusal.shortage} for the duration of this run."
             raise refused(live.name, f"{text} {remedy}", error=exc.error) from exc
 
 
@@ -146,7 +146,7 @@ async def recreate(js: JetStream, plan: StreamPlan, rules: Rules) -> Applied:
     Limits that delete messages are still the old ones afterwards. So the stream can be compared with its backup.
     """
     if plan.wanted is None:
-        raise ApplyError(f"stream {plan.name}: a stream that is to be absent cannot be created again.")
+        raise ApplyError(f"stream {plan.name}: cannot recreate a stream that is declared absent.")
     if plan.live is not None and not plan.live.state.last_seq:
         await _replace_empty(js, plan.live, request(plan.wanted))
         return Applied(None)
@@ -215,7 +215,7 @@ async def _replace_empty(js: JetStream, live: StreamInfo, config: Json) -> None:
     async with RestoreLock(js, live.name):
         now = await js.find_stream(live.name)
         if now is None or now.created != live.created or now.state.last_seq:
-            text = "it changed meanwhile. Nothing was changed. Run again."
+            text = "another client modified it during this run. Nothing was changed. Run this again."
             raise ApplyError(f"stream {live.name}: {text}", error="changed_meanwhile")
         await js.delete_stream(live.name)
         try:
@@ -257,9 +257,9 @@ async def check_removal(js: JetStream, live: StreamInfo, rules: Rules) -> tuple[
         _need_empty(live)
         copies = await _copies(js, live.name)
         if copies:
-            text = f"{listing(copies)} copy from it. Delete them first, or set force."
+            text = f"it is mirrored or sourced by {listing(copies)}. Delete each dependent stream first, or set force."
             raise refused(live.name, text, error="stream_in_use")
-    held = f"{count(messages, 'message')} and {count(consumers, 'consumer')} would go with the stream"
+    held = f"{count(messages, 'message')} and {count(consumers, 'consumer')} would be deleted with the stream"
     return (Loss("state", messages, exact=True, sentence=held),) if messages or consumers else ()
 
 
@@ -267,7 +267,7 @@ def _need_empty(live: StreamInfo) -> None:
     messages, consumers = live.state.messages, live.state.consumer_count
     if messages or consumers:
         has = [count(messages, "message")] * bool(messages) + [count(consumers, "consumer")] * bool(consumers)
-        text = f"it has {' and '.join(has)}. To delete it all the same, set force. It is backed up first if"
+        text = f"it has {' and '.join(has)}. To delete it anyway, set force. It is backed up first if"
         raise refused(live.name, f"{text} backup_path is set.", error="stream_not_empty")
 
 
@@ -305,7 +305,7 @@ async def remove_stream(js: JetStream, live: StreamInfo, rules: Rules) -> str:
 def _same(live: StreamInfo, now: StreamInfo | None) -> StreamInfo:
     """The stream as it is `now`. Raises ApplyError if it is another one than `live`."""
     if now is None or now.created != live.created:
-        text = "somebody else deleted it or created it again meanwhile. Nothing was changed. Run again."
+        text = "another client deleted or recreated it during this run. Nothing was changed. Run this again."
         raise refused(live.name, text, error="changed_meanwhile")
     return now
 
@@ -369,7 +369,7 @@ async def back_up_and_delete(session: Session, live: StreamInfo, root: SafetyRoo
             if look + 1 < _LOOKS:
                 backup = await _back_up(session, now, directory)
             elif not fenced and live.config.get("subjects"):
-                text = "messages arrive faster than it can be backed up. Stop its publishers, then run again."
+                text = "messages arrive faster than they can be backed up. Stop the publishers, then run this again."
                 raise refused(live.name, text, error="stream_busy")
             # Otherwise it copies from its origins, which still have these messages.
         lost: Json = {"messages": now.state.messages, "last_seq": now.last_seq}
@@ -416,7 +416,7 @@ async def _back_up(session: Session, live: StreamInfo, directory: SafetyDirector
     except (NatsError, FormatError, OSError) as exc:
         message = getattr(exc, "message", str(exc))
         raise ApplyError(
-            f"stream {live.name} is not deleted, because its backup failed: {message} The stream is untouched.",
+            f"stream {live.name} was not deleted, because its safety backup failed: {message} The stream is unchanged.",
             error=getattr(exc, "error", "backup_failed"),
             err_code=getattr(exc, "err_code", None),
         ) from exc

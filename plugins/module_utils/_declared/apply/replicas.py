@@ -34,12 +34,12 @@ async def wait_for_stream(js: JetStream, stream: StreamInfo, timeout: float, *, 
         now = await js.stream_info(stream.name)
         found = why_not_replicated(now)
         if not found and time.monotonic() < sure_at:
-            return "its new replicas may not have asked for their data yet"
+            return "its new replicas may not have started to catch up"
         return found or await _of_consumers(js, now)
 
     await _wait(f"stream {stream.name}", missing, timeout)
     if copies and (left := await resume_copying(js, stream)):
-        raise ApplyError(f"stream {stream.name} was changed, but {left}", error="not_whole", changed=True)
+        raise ApplyError(f"stream {stream.name} was updated, but {left}", error="not_whole", changed=True)
 
 
 async def wait_for_consumer(js: JetStream, stream: StreamInfo, name: str, timeout: float) -> None:
@@ -57,10 +57,10 @@ async def _of_consumers(js: JetStream, stream: StreamInfo) -> str:
         with contextlib.suppress(PermissionDeniedError):
             found = await js.consumers(stream.name)
             for name in (*found.missing, *found.offline):
-                return f"its consumer {name} does not answer"
+                return f"consumer {name} does not respond"
             for one in found.items:
                 if one.durable and not one.config.get("sourcing") and (why := why_not_replicated(stream, one)):
-                    return f"its consumer {one.name}: {why}"
+                    return f"consumer {one.name} is not ready ({why})"
     return ""
 
 
@@ -69,14 +69,15 @@ async def _wait(what: str, missing: t.Callable[[], t.Awaitable[str]], timeout: f
         try:
             found = await missing()
         except (ApiError, RequestTimeoutError) as exc:  # its group elects a leader
-            found = f"it does not answer ({exc})"
+            found = f"it does not respond ({exc})"
         meter.wait(f"Waiting for {what}: {found}" if found else "")
         return found
 
     if left := await until(look, lambda found: not found, timeout, pause=_PAUSE):
         raise ApplyError(
-            f"{what} was changed, but after {timeout:g} s {left}. The servers go on by themselves. Check that all of"
-            " them run and have room. Run again to wait longer, or raise wait_timeout.",
+            f"{what} was updated, but is not fully replicated after {timeout:g} s: {left}. Replication continues in "
+            "the background. Check that all servers are running and have free space. Run this again to keep waiting, "
+            "or raise wait_timeout.",
             error="not_whole",
             changed=True,
         )

@@ -104,7 +104,7 @@ async def plan_stream(
         require_mirror_stays(found, wanted)
     warnings = [*seen.replaced, *_copied_again(found, wanted)]
     if own is not None:
-        text = f"stream {name}: a run that was killed left it without its subjects. It gets them back."
+        text = f"stream {name}: an interrupted run removed its subjects. This run restores them."
         warnings.append(Note("resumed", text, cause="subjects", stream=name))
     plan = StreamPlan(name, "update", found, wanted, differing, warnings=tuple(warnings))
     if not differing:
@@ -130,22 +130,22 @@ def _copied_again(live: StreamInfo, wanted: Json) -> t.Iterator[Note]:
     before, after = ({source_key(one): one for one in config.get("sources") or ()} for config in (live.config, wanted))
     ended = {one["name"] for key, one in before.items() if key not in after} if live.last_seq else set()
     for name in sorted(ended & {one["name"] for key, one in after.items() if key not in before}):
-        text = f"stream {live.name}: its source {name} changes, so it can copy messages of {name} a second time."
-        text += " To begin behind them, set opt_start_seq of that source."
+        text = f"stream {live.name}: changing source {name} can duplicate messages that were already sourced."
+        text += " To skip them, set opt_start_seq on that source."
         yield Note("duplicates_possible", text, cause="source_changed", stream=live.name, origin=name)
 
 
 async def _plan_return(js: JetStream, name: str, declared: Json, rules: Rules, backup: Backup) -> StreamPlan:
     """The plan for a stream that a killed run deleted, and did not restore or only in part."""
     if rules.recreate != "backup":
-        text = f"a run that was killed deleted it, and did not bring it back. Its backup is {backup.path}."
-        remedy = "Set recreate: backup to bring it back. Set force to create an empty stream instead."
+        text = f"an interrupted run deleted it and did not finish restoring it. Its safety backup is {backup.path}."
+        remedy = "Set recreate: backup to restore it, or set force to create an empty stream instead."
         raise refused(name, f"{text} {remedy}", error="restore_unfinished")
     backup.require_valid()
     seen = await _compared(js, name, declared, backup.config, rules)
     await check_stream(js, seen.wanted, None, ())
     comes = await brings_back(js, backup.state, seen.wanted, seen.changes)
-    text = f"stream {name}: a run that was killed deleted it. It comes back from the backup {backup.path}."
+    text = f"stream {name}: an interrupted run deleted it. This run recreates it from safety backup {backup.path}."
     note = Note("resumed", text, cause="recreate", stream=name)
     return StreamPlan(name, "recreate", None, seen.wanted, seen.changes, (), (note,), backup.path, comes)
 
@@ -156,8 +156,8 @@ async def _plan_again(
     """The plan for changes that need a new stream. Raises ApplyError unless the rules allow that."""
     why = " ".join(one.refusal(js.line) for one in impossible)
     if rules.recreate != "backup":
-        text = f"{why} Leave {listing(one.name for one in impossible)} as it is. Or set recreate: backup. Then the"
-        remedy = "stream is backed up, deleted, and restored with the new configuration."
+        text = f"{why} Leave {listing(one.name for one in impossible)} unchanged, or set recreate: backup."
+        remedy = "The stream is then backed up, deleted, and restored with the new configuration."
         raise refused(plan.name, f"{text} {remedy}", error="update_impossible")
     held = live.state.messages
     comes = await brings_back(js, live.state, wanted, tuple(impossible))
@@ -165,8 +165,10 @@ async def _plan_again(
         await check_recreation(js, live, wanted, plan.changes if comes else None, rules.safety)
     lost: tuple[Loss, ...] = ()
     if not comes and held:
-        all_of = f"all {count(held, 'message')} and {count(live.state.consumer_count, 'consumer')}"
-        text = f"mirror: {all_of} would go. The new mirror begins empty, and copies what its origin still has"
+        all_of = f"{count(held, 'message')} and {count(live.state.consumer_count, 'consumer')}"
+        text = (
+            f"mirror: {all_of} would be deleted. The new mirror starts empty and replicates what its origin still has"
+        )
         lost = (Loss("mirror", held, exact=True, sentence=text),)
     return dataclasses.replace(plan, action="recreate", losses=lost, brings_back=comes)
 
@@ -228,7 +230,7 @@ async def _update(js: JetStream, live: StreamInfo, wanted: Json) -> StreamInfo:
         await give_subjects_back(js, now)
         now = await js.find_stream(name)
     if now is None or not now.is_same(live) or _differ(js, now, normal_stream(live.config, js.line)):
-        text = "somebody else changed it meanwhile. Nothing was changed. Run again."
+        text = "another client modified it during this run. Nothing was changed. Run this again."
         raise refused(name, text, error="changed_meanwhile")
     differing = _differ(js, now, wanted)
     if not differing:
@@ -244,8 +246,11 @@ async def _update(js: JetStream, live: StreamInfo, wanted: Json) -> StreamInfo:
     if _differ(js, info, wanted):
         info = await until(lambda: js.stream_info(name), lambda one: not _differ(js, one, wanted), _SETTLED, pause=0.25)
     if left := [one.name for one in _differ(js, info, wanted)]:
-        text = f"stream {name}: {listing(left)} differ from what was declared, although the server took the update."
-        raise VerificationError(f"{text} Perhaps somebody else changes the stream too. Run again.", changed=True)
+        text = (
+            f"stream {name}: the server accepted the update, but the stream still differs from the declaration in "
+            f"{listing(left)}."
+        )
+        raise VerificationError(f"{text} Another client may be updating it. Run this again.", changed=True)
     return info
 
 
@@ -295,12 +300,12 @@ class _Looking:
     def _loss(self, field: str, messages: int, why: str, *, exact: bool = True) -> Loss:
         messages = min(messages, self._messages)
         about = "" if exact else "up to "
-        return Loss(field, messages, exact, f"{field}: {about}{count(messages, 'message')} would go, {why}")
+        return Loss(field, messages, exact, f"{field}: {about}{count(messages, 'message')} would be deleted ({why})")
 
     def by_number(self) -> Loss | None:
         """The oldest messages above `max_msgs`."""
         most = self._wanted["max_msgs"]
-        return self._loss("max_msgs", self._messages - most, "the oldest ones") if most > 0 else None
+        return self._loss("max_msgs", self._messages - most, "oldest first") if most > 0 else None
 
     async def by_size(self) -> Loss | None:
         """The oldest messages above `max_bytes`. Their sizes are read if they are few."""
@@ -315,13 +320,13 @@ class _Looking:
                     if message is not None:
                         over, gone = over - self._size(message), gone + 1
                         if over <= 0:
-                            return self._loss("max_bytes", gone, "the oldest ones")
+                            return self._loss("max_bytes", gone, "oldest first")
                 sequence = window.stop
         except (PermissionDeniedError, TooLargeError):
             gone, over = 0, self._bytes - self._wanted["max_bytes"]
         more = -(-over * self._messages // max(self._bytes, 1))
         about = min(gone + more, self._messages)
-        text = f"max_bytes: about {count(about, 'message')} would go, the oldest ones"
+        text = f"max_bytes: about {count(about, 'message')} would be deleted (oldest first)"
         return Loss("max_bytes", about, exact=False, sentence=text)
 
     def _size(self, message: StoredMessage) -> int:
@@ -334,7 +339,7 @@ class _Looking:
     async def by_subject(self) -> Loss | None:
         """The oldest messages of each subject above `max_msgs_per_subject`."""
         most, gone, pages, name = self._wanted["max_msgs_per_subject"], 0, 0, self._live.name
-        why = "the oldest ones of each subject"
+        why = "the oldest of each subject"
         with contextlib.suppress(TooLargeError):
             async for subjects in subject_pages(self._js, name, ">", f"stream {name}"):
                 if pages == _MOST_PAGES:
@@ -352,9 +357,9 @@ class _Looking:
         try:
             last = await last_before(self._js, self._live, oldest, ">")
         except (PermissionDeniedError, TooLargeError):
-            return self._loss("max_age", self._messages, "if they are older than that", exact=False)
+            return self._loss("max_age", self._messages, "if older than the new limit", exact=False)
         messages, exact = await self._before(last + 1)
-        return self._loss("max_age", messages, "older than that", exact=exact)
+        return self._loss("max_age", messages, "older than the new limit", exact=exact)
 
     async def _before(self, sequence: int) -> tuple[int, bool]:
         """How many messages have a smaller sequence, and whether that is exact."""
@@ -382,7 +387,7 @@ class _Looking:
             # All its jobs are open, and the restore keeps those that were given up.
             claims = [dataclasses.replace(one, start=1, maybe=1) for one in claims]
         if not claims and not queue:
-            return self._loss("retention", self._messages, "because no consumer waits for them", exact=False)
+            return self._loss("retention", self._messages, "no consumer interest", exact=False)
         # Until now, the stream itself keeps every message.
         filters = tuple(one for claim in claims for one in claim.filters) if queue else (">",)
         then = dataclasses.replace(live, config={**live.config, "retention": "interest"})
@@ -391,6 +396,4 @@ class _Looking:
             return None
         # Servers drop some only later: those of subjects without a consumer, and before 2.15 those of a work queue.
         at_once = not queue and all(one.filters == (">",) for one in claims)
-        return self._loss(
-            "retention", found.messages, "because no consumer waits for them", exact=found.exact and at_once
-        )
+        return self._loss("retention", found.messages, "no consumer interest", exact=found.exact and at_once)

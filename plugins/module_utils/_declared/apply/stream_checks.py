@@ -45,12 +45,12 @@ def refused(name: str, why: str, *, error: str = "invalid_config", code: int | N
 def require_whole(live: StreamInfo) -> None:
     """Refuse a stream that is fenced, held, or not restored yet. Raises ApplyError."""
     if is_fenced(live.config):
-        why = "it is fenced, because another site takes its messages. Use that site, or run site_failback first."
+        why = "it is fenced, because another site is active. Use that site, or run site_failback first."
         raise refused(live.name, why, error="stream_on_other_site")
     if marker_of(live):
-        why = "a restore of it is not finished. Run that restore again first."
+        why = "it has an unfinished restore. Run that restore again first."
     elif HELD in (live.config.get("metadata") or {}):
-        why = "it is held, and empty until it is restored. Run jetstream_account_recover first."
+        why = "it is on hold and stays empty until it is restored. Run jetstream_account_recover first."
     else:
         return
     raise refused(live.name, why, error="stream_held")
@@ -63,9 +63,9 @@ def require_mirror_stays(live: StreamInfo, wanted: Json) -> None:
     """
     api = ((live.config.get("mirror") or {}).get("external") or {}).get("api")
     if api and not wanted.get("mirror"):
-        why = f"it is a mirror of another site ({api}). Without mirror, both sites would take messages."
-        remedy = "Use that site. To take over from it, run site_switch, site_failback or site_failover."
-        alone = "To end only this mirror, set mirror: {} without purge_unset."
+        why = f"it is a mirror of another site ({api}). Without the mirror setting, both sites would accept messages."
+        remedy = "Use that site. To make this site active, run site_switch, site_failback or site_failover."
+        alone = "To promote only this mirror, set mirror: {} without purge_unset."
         raise refused(live.name, f"{why} {remedy} {alone}", error="stream_on_other_site")
 
 
@@ -78,8 +78,8 @@ async def check_stream(js: JetStream, wanted: Json, live: StreamInfo | None, cha
     checks.check_shape(config)
     unknown = unsupported_stream_fields(config, js.line)
     if unknown:
-        text = f"nats-server {js.line} does not know {listing(str(one) for one in unknown)}."
-        raise refused(name, f"{text} Leave it out, or use a newer server.", error="unsupported_by_server")
+        text = f"nats-server {js.line} does not support {listing(str(one) for one in unknown)}."
+        raise refused(name, f"{text} Omit unsupported settings, or upgrade the server.", error="unsupported_by_server")
     changed = {change.name for change in changes}
     _check_sealing(js, config, live)
     if live is None or "num_replicas" in changed:
@@ -88,7 +88,7 @@ async def check_stream(js: JetStream, wanted: Json, live: StreamInfo | None, cha
     if config.get("placement") and moves and not is_far(js):
         await _check_placement(js, name, config["placement"], int(config.get("num_replicas") or 1))
     if (config.get("mirror") or {}).get("name") == name and not (config["mirror"].get("external")):
-        raise refused(name, "it cannot be a mirror of itself. Name another stream in mirror.")
+        raise refused(name, "it cannot mirror itself. Specify a different stream in mirror.")
     if live is None or changed & {"subjects", *_LIMITED}:
         with contextlib.suppress(PermissionDeniedError):  # then only the server knows
             await _check_account(js, config, live)
@@ -108,22 +108,22 @@ def _check_sealing(js: JetStream, config: Json, live: StreamInfo | None) -> None
     special = [name for name in _NOT_SEALED if config.get(name)] if config.get("sealed") else []
     field = bars_updates(config)
     if field and live is not None and live.config.get("sealed"):
-        text = f"it is sealed and has {field}. Servers refuse every update of such a stream."
-        raise refused(live.name, f"{text} Leave it as it is.", error="update_impossible")
+        text = f"it is sealed and has {field}. The server rejects all updates to such a stream."
+        raise refused(live.name, f"{text} Leave it unchanged.", error="update_impossible")
     if js.clustered and set(special) - {"subject_delete_marker_ttl"}:
-        text = f"a cluster cannot seal a stream with {special[0]}: its members refuse what it has accepted."
-        raise refused(config["name"], f"{text} Leave sealed out.", error="update_impossible")
+        text = f"a cluster cannot seal a stream with {special[0]}: it accepts the update, but the replicas reject it."
+        raise refused(config["name"], f"{text} Omit sealed.", error="update_impossible")
 
 
 async def _check_placement(js: JetStream, name: str, placement: Json, replicas: int) -> None:
     """Refuse a placement that too few live servers fit. Only the meta leader knows about their room and unique_tag."""
     if not js.clustered:
-        text = "this is a single server, so placement can do nothing. Leave placement out."
+        text = "placement requires a cluster, but this is a standalone server. Omit placement."
         raise refused(name, text, error="no_suitable_peers")
     found = await checks.fitting(placement, replicas, js)
     if found is not None and found < replicas:
-        allowed = f"its placement ({placement_text(placement)}) allows {count(found, 'live server')}"
-        text = f"{allowed}, and it needs {replicas}. Correct placement, or start a server that fits."
+        allowed = f"its placement ({placement_text(placement)}) matches {count(found, 'live server')}"
+        text = f"{allowed}, but it needs {count(replicas, 'replica')}. Correct placement, or start a matching server."
         raise refused(name, text, error="no_suitable_peers")
 
 
@@ -156,14 +156,17 @@ async def _ask(js: JetStream, name: str, config: Json) -> None:
     """Let the server look at the configuration, under a name that no stream has."""
     free = f"natsops_{uuid.uuid4().hex}"
     try:
-        await js.call(f"STREAM.UPDATE.{free}", body(js, {**config, "name": free}), what=f"check of stream {name}")
+        await js.call(f"STREAM.UPDATE.{free}", body(js, {**config, "name": free}), what=f"validate stream {name}")
     except PermissionDeniedError:
         return
     except ApiError as exc:
         if exc.error == "stream_not_found":
             return
         word = exc.error if exc.error != "api_error" else "invalid_config"
-        text = f"the server would refuse it: {exc.description.rstrip('.')} ({exc.err_code}). Correct its fields."
+        text = (
+            f"the server would reject the configuration: {exc.description.rstrip('.')} ({exc.err_code}). Correct "
+            "the declaration."
+        )
         raise refused(name, text.replace(free, name), error=word, code=exc.err_code) from exc
 
 

@@ -183,8 +183,11 @@ class UnitPlanner:
             rules = dataclasses.replace(self._rules, complete=bool(one and one.complete))
             try:
                 if name in blocked:
-                    text = f"it exchanges subjects with {blocked[name]}, and a work queue lets none of them begin."
-                    raise refused(info.name, name, f"{text} Give one of them a new name, and set prune.", code=10100)
+                    text = (
+                        f"it swaps subjects with {blocked[name]}, but work queue filters cannot overlap, even "
+                        "temporarily."
+                    )
+                    raise refused(info.name, name, f"{text} Rename one of the consumers, and set prune.", code=10100)
                 plan = await plan_step(js, info, name, one.declared if one else None, rules, self._there.get(name))
             except (BackupError, OptionsError) as exc:
                 self._refuse(exc)
@@ -207,7 +210,10 @@ class UnitPlanner:
         found = (await unclaimed(self._js, self._info, releases, claims, only=True)).get("")
         lost: tuple[Loss, ...] = ()
         if found and is_queue(self._info.config):
-            text = f"up to {count(found.messages, 'message')} that an earlier run kept for a new consumer would go"
+            text = (
+                f"up to {count(found.messages, 'message')} that an earlier run retained for a new consumer would "
+                "be deleted"
+            )
             lost = (Loss("consumers", found.messages, False, f"consumers: {text}"),)
         require_consent(f"stream {plan.name}", lost, self._rules)
         action = "update" if plan.action == "none" else plan.action
@@ -218,10 +224,10 @@ class UnitPlanner:
         before = (interim or self._now or self._wanted)["retention"]
         careless = any(one.config.get("ack_policy") == "none" for one in self._expected.values())
         if careless and before == "limits" and self._wanted["retention"] == "interest":
-            text = f"stream {plan.name}: it keeps what consumers without acknowledgements have received"
+            text = f"stream {plan.name}: it retains messages delivered to consumers with ack_policy none"
             yield Note(
                 "restart_needed",
-                f"{text}, until its server restarts. No message is lost, but it can fill up.",
+                f"{text} until its server restarts. No messages are lost, but the stream can fill up.",
                 cause="ack_none",
                 stream=plan.name,
             )
@@ -240,10 +246,10 @@ def _repeated_work(plans: t.Sequence[ConsumerPlan], moves: t.Sequence[Move]) -> 
         if plan.stream.config["retention"] == "workqueue" and not plan.open_jobs:
             continue
         if heirs := [one.name for one in moves if by_name[plan.name].hands_to(one)]:
-            text = f"its subjects go to {listing(heirs)}, but not its position, sequence {Claim.of(old).start}"
+            text = f"its subjects move to {listing(heirs)}, but its position (sequence {Claim.of(old).start}) does not"
             yield Note(
                 "consumer_changed",
-                f"{what}: {text}. So its messages can be delivered a second time.",
+                f"{what}: {text}. Messages may be redelivered.",
                 cause="subjects_moved",
                 stream=plan.stream.name,
                 consumer=plan.name,

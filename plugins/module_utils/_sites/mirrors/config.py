@@ -28,9 +28,12 @@ _CONSUMERS_HAVE_TIERS = (2, 10, 20)
 #: What no mirror copies, for people.
 NOT_COPIED = (
     "Deletions and purges at the origin. The mirror keeps these messages until it is promoted.",
-    "The limits max_msgs and max_bytes. Run jetstream_site_sync at an interval: it deletes what they deleted there.",
-    "The de-duplication window. After a promotion, a message that a publisher sends again is stored again.",
-    "Consumers. Run jetstream_site_sync at an interval: it carries their positions to this site.",
+    (
+        "The max_msgs and max_bytes limits. Run jetstream_site_sync regularly to delete the messages that these limits "
+        "removed at the origin."
+    ),
+    "The duplicate window. After a promotion, a message that a publisher resends is stored twice.",
+    "Consumers. Run jetstream_site_sync regularly to record their positions on this site.",
 )
 
 
@@ -94,12 +97,17 @@ def wrong_existing(existing: Json, mirror: Json) -> str:
     """Return why the existing stream of that name cannot be the mirror; empty if it can."""
     own = existing.get("mirror")
     if not own:
-        return "a stream of that name exists here, and is not a mirror. Rename or delete it, or set name_format"
+        return (
+            "a stream with that name exists on this site and is not a mirror. Rename or delete it, or set name_format"
+        )
     if not same_mirror(existing, mirror):
         where = (own.get("external") or {}).get("api") or "this site"
-        return f"its mirror here copies from {own.get('name')} at {where}. Delete that mirror, or set name_format"
+        return (
+            f"the existing mirror has a different origin, {own.get('name')} at {where}. Delete that mirror, or set "
+            "name_format"
+        )
     if own.get("filter_subject") or own.get("subject_transforms") or int(own.get("opt_start_seq") or 0) > 1:
-        return "its mirror here copies only a part of the messages, or changes their subjects. Delete that mirror"
+        return "the existing mirror replicates only some messages or transforms their subjects. Delete that mirror"
     return ""
 
 
@@ -117,19 +125,19 @@ def why_no_consumer(origin: StreamInfo, line: Line) -> str:
     edit = f"with nats stream edit {name} --interactive"
     if int(limits.get("max_ack_pending") or 0) > 0:
         return (
-            "its consumer_limits have max_ack_pending, and so it refuses the consumer of a mirror. Remove that limit"
-            f" {edit}"
+            "its consumer_limits.max_ack_pending prevents the mirror's consumer from being created. Remove that "
+            f"limit {edit}"
         )
     if 0 < int(limits.get("inactive_threshold") or 0) < _INACTIVE_NS:
         return (
-            "its consumer_limits have an inactive_threshold below 10 seconds, and so it refuses the consumer of a"
-            f" mirror. Raise it {edit}"
+            "its consumer_limits.inactive_threshold is below the 10 seconds that the mirror's consumer needs. "
+            f"Raise it {edit}"
         )
     most, number = int(origin.config.get("max_consumers") or 0), origin.state.consumer_count
     if 0 < most <= number and line.counts_mirrors:
         return (
-            f"it has all of its {most} consumers, and so it refuses the consumer of a mirror. Run nats stream edit"
-            f" {name} --max-consumers={number + 1}"
+            f"it has reached max_consumers ({most}), and the mirror needs a consumer. Run nats stream edit {name} "
+            f"--max-consumers={number + 1}"
         )
     return ""
 
@@ -143,14 +151,20 @@ def why_no_tier(origin: Json, account: Json, line: Line) -> str:
     if not tiers or 1 in tiers or is_queue(origin) or line.version < _CONSUMERS_HAVE_TIERS:
         return ""
     known = " and ".join(f"R{one}" for one in sorted(tiers))
-    return f"its account has only the tier {known}, and a mirror's consumer counts in R1. Give the account a tier R1"
+    return (
+        f"its account has limits only for {known}, but the mirror's consumer counts toward tier R1. Add an R1 tier "
+        "to the account"
+    )
 
 
 def why_stopped(origin: Json, line: Line) -> str:
     """Return why a mirror on servers of this version would stop for good at some message; empty if it would not."""
     if not (origin.get("allow_msg_schedules") and line.mirrors_refuse_schedules):
         return ""
-    return f"it allows schedules, and a mirror on nats-server {line} stops at the first one. Upgrade that site to 2.14"
+    return (
+        f"it allows message schedules, and a mirror on nats-server {line} stalls at the first schedule. Upgrade "
+        "the mirror's site to 2.14"
+    )
 
 
 def set_at_promotion(origin: Json) -> list[str]:
@@ -165,7 +179,7 @@ def unsupported(config: Json, line: Line) -> str:
     found = unsupported_stream_fields(config, line)
     if not found:
         return ""
-    return f"the servers of this site are {line}, and its configuration has {', '.join(map(str, found))}"
+    return f"this site runs nats-server {line}, which does not support {', '.join(map(str, found))}"
 
 
 def for_server(config: Json, origin: Json, line: Line) -> Json:
@@ -204,16 +218,18 @@ class Link:
 
     def __post_init__(self) -> None:
         if self.domain and self.api_prefix:
-            raise OptionsError("origin_domain and origin_api_prefix exclude each other. Give one of them.")
+            raise OptionsError("origin_domain and origin_api_prefix are mutually exclusive. Set only one.")
         if self.deliver_prefix and not self.api_prefix:
-            raise OptionsError("origin_deliver_prefix needs origin_api_prefix.")
+            raise OptionsError("origin_deliver_prefix requires origin_api_prefix.")
         for name, value, illegal in (
             ("origin_domain", self.domain, r"[\s*>.]"),
             ("origin_api_prefix", self.api_prefix, r"[\s*>]|^\.|\.\.|\.$"),
             ("origin_deliver_prefix", self.deliver_prefix, r"[\s*>]|^\.|\.\.|\.$"),
         ):
             if re.search(illegal, value):
-                raise OptionsError(f"{name} {value!r} is not a valid part of a subject.")
+                raise OptionsError(
+                    f"{name} {value!r} is not valid in a subject. Check for whitespace, wildcards and misplaced dots."
+                )
 
     @property
     def api(self) -> str:
@@ -242,6 +258,6 @@ def check_name_format(name_format: str) -> None:
     """Raise OptionsError unless the format makes legal names that differ from each other."""
     if name_format.count("{stream}") != 1 or re.search(r"[\s.*>/\\{}]", name_format.replace("{stream}", "")):
         raise OptionsError(
-            f"name_format {name_format!r} must have {{stream}} once, and otherwise only characters that names of"
-            " streams can have. An example is {stream}-b."
+            f"name_format {name_format!r} must contain {{stream}} exactly once, and otherwise only characters valid "
+            "in stream names. Example: {stream}-b."
         )

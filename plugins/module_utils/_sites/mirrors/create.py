@@ -151,7 +151,7 @@ class Mirroring:
             existing = None
         mirror = wanted.link.mirror(origin.name)
         if existing and not existing.config.get("mirror") and promotion:
-            why = "it was promoted, and takes messages of its own. To go back, run jetstream_site_rejoin"
+            why = "its mirror was promoted and now accepts messages. To fail back, run jetstream_site_rejoin"
             return Mirrored(origin.name, name, "refused", why)
         why = rules.wrong_existing(existing.config, mirror) if existing else ""
         config = rules.mirror_config(
@@ -223,7 +223,10 @@ class Mirroring:
         if self._seeds is not None:
             found = await self._seeds.plant(self._session, self._there, origin, config, check=check)
             note = about(
-                origin.name, "seed_unused", "", f"the mirror copies everything over the link, since {found.why}."
+                origin.name,
+                "seed_unused",
+                "",
+                f"the mirror is not seeded and replicates all messages over the link, because {found.why}.",
             )
             warnings, seeded = ((note,) if found.why else ()), found.messages
         if not check and not seeded:
@@ -264,7 +267,7 @@ async def wait_until_heard(js: JetStream, results: t.Sequence[Mirrored], seconds
     deadline = Deadline(seconds)
     done: dict[str, Mirrored] = {}
     waiting = [one for one in results if one.action in ("created", "updated", "unchanged")]
-    with meter.waiting("Waiting until the mirrors hear their origins"):
+    with meter.waiting("Waiting for the mirrors to contact their origins"):
         while waiting:
             infos = await asyncio.gather(*(js.stream_info(one.mirror) for one in waiting))
             late = not deadline.left
@@ -282,7 +285,11 @@ async def wait_until_heard(js: JetStream, results: t.Sequence[Mirrored], seconds
 
 def _silent(info: StreamInfo, heard: float | None) -> str:
     error = str(((info.mirror or {}).get("error") or {}).get("description") or "")
-    since = "has not heard its origin yet" if heard is None else f"heard its origin {heard:.0f} s ago"
+    since = (
+        "has had no contact with its origin yet"
+        if heard is None
+        else f"last had contact with its origin {heard:.0f} s ago"
+    )
     return f"the mirror {since}{f' ({error})' if error else ''}"
 
 
@@ -321,7 +328,7 @@ class Seeds:
         if holds_sets(path):
             path = choose(listed_sets(path), path).path
         elif not is_dir(path):
-            raise PathError(f"seed {path} is not a directory. Give that of a backup.", error="path_not_found")
+            raise PathError(f"seed {path} is not a directory. Specify a backup directory.", error="path_not_found")
         else:
             hold(path)
         self._path = path
@@ -385,15 +392,15 @@ class Seeds:
             await session.js.update_stream(config)
         else:
             await session.js.delete_stream(name)
-            return Seeded(why=f"message {differs} of the backup is not the origin's")
+            return Seeded(why=f"the backup differs from the origin at sequence {differs}")
         return Seeded(count)
 
     async def _usable(self, there: JetStream, origin: StreamInfo, path: str) -> tuple[Backup | None, str]:
         """The backup, if it can begin the mirror; else `None` and the reason."""
         if not path:
-            return None, "there is no backup of it"
+            return None, "the seed has no backup of the stream"
         if origin.config.get("retention", "limits") != "limits":
-            return None, "only streams with the retention limits can begin with a backup"
+            return None, "only streams with limits retention can be seeded"
         try:
             backup = await in_thread(lambda stop: inspect(path, "quick", stop))
             backup.require_valid()
@@ -407,9 +414,9 @@ class Seeds:
         except TooLargeError as exc:
             return None, f"its backup cannot be compared with the origin: {exc.message.rstrip('.')}"
         if message is None:
-            return None, f"the origin does not have the last message of the backup any more (sequence {last})"
+            return None, f"the origin no longer has the backup's last message (sequence {last})"
         if parse_ns(message.time) != parse_ns(backup.state.last_ts):
-            return None, f"the origin has another message than the backup at the sequence {last}"
+            return None, f"the backup differs from the origin at sequence {last}"
         return backup, ""
 
     @staticmethod

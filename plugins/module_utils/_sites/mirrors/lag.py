@@ -35,16 +35,17 @@ _SEVERITY: dict[State, str] = {
     "missing": CRITICAL,
 }
 _REMEDY: dict[State, str] = {
-    "behind": "Nothing to do, unless the lag grows.",
+    "behind": "No action is needed unless the lag grows.",
     "stalled": "Check the leafnode or gateway between the sites. If it works, delete the mirror, and run"
     " jetstream_site_mirror again.",
-    "diverged": "Back the mirror up if its messages are needed. Then delete it, and run jetstream_site_mirror again.",
-    "purged": "If they were deleted by mistake, back the mirror up. If not, delete them here with nats stream purge or"
-    " nats stream rmm.",
-    "split": "Run jetstream_site_rejoin at once. It saves what only the other site has, and ends the split.",
-    "missing": "Run jetstream_site_mirror. If the origin was deleted on purpose, delete its mirror.",
+    "diverged": "Back up the mirror if you need its messages. Then delete it, and run jetstream_site_mirror again.",
+    "purged": "If the messages were deleted by mistake, back up the mirror. Otherwise, delete them from the mirror "
+    "with nats stream purge or nats stream rmm.",
+    "split": "Run jetstream_site_rejoin immediately. It saves the messages that exist only on the other site, and "
+    "resolves the split brain.",
+    "missing": "Run jetstream_site_mirror. If the origin was deleted intentionally, delete its mirror.",
 }
-_REJOIN = "Run jetstream_site_rejoin. It saves what only the other site has."
+_REJOIN = "Run jetstream_site_rejoin. It saves the messages that exist only on the other site."
 
 
 @dataclasses.dataclass(frozen=True)
@@ -98,13 +99,13 @@ def last_seq(info: StreamInfo | None) -> int:
 def judge(look: Look, patience: float) -> Lag:
     """Say how far the mirror is behind. `patience`: seconds within which it must have heard its origin."""
     if look.here is None:
-        return Lag("missing", False, "the mirror does not exist on this site any more")
+        return Lag("missing", False, "the mirror no longer exists on this site")
     if not look.here.config.get("mirror"):
         return _judge_promoted(look)
     if not look.answers:
         return Lag("silent", False, _silence(look, patience))
     if look.there is None:
-        why = f"the other site answers, but has no stream {look.origin} any more. The mirror keeps its messages"
+        why = f"the other site responds, but stream {look.origin} no longer exists there. The mirror keeps its messages"
         return Lag("missing", False, why)
     different = _difference(look)
     if different:
@@ -114,12 +115,12 @@ def judge(look: Look, patience: float) -> Lag:
     seconds = _age(look) if behind else 0.0
     if look.heard is None or look.heard > patience or (behind and not look.moves):
         return Lag("stalled", True, _stall(look, patience), behind, seconds)
-    unproven = f"message {look.unproven} was not compared, since it could be too large for the link"
+    unproven = f"message {look.unproven} was not compared because it may be too large for the link"
     notes = [unproven] if look.unproven else []
     if behind:
-        return Lag("behind", True, "; ".join(["it is still copying", *notes]), behind, seconds)
+        return Lag("behind", True, "; ".join(["the mirror is catching up", *notes]), behind, seconds)
     if look.stranded:
-        why = f"only the mirror has {count(look.stranded, 'job')} that perhaps no worker got"
+        why = f"only the mirror has {count(look.stranded, 'message')} that may never have been delivered"
         return Lag("stranded", True, "; ".join([why, *notes]), 0, 0.0)
     purged = _purged(look)
     return Lag("purged" if purged else "current", True, "; ".join(filter(None, [purged, *notes])), 0, 0.0)
@@ -128,39 +129,42 @@ def judge(look: Look, patience: float) -> Lag:
 def _silence(look: Look, patience: float) -> str:
     """What is known while the origin is silent: nothing that the mirror says proves that it has everything."""
     here = last_seq(look.here)
-    text = "the origin does not answer, so nobody can know whether the mirror has all its messages"
+    text = "the origin does not respond, so the mirror's lag is unknown"
     if look.heard is not None and look.heard <= patience:
-        text = f"{text}. The mirror itself heard it {look.heard:.0f} s ago"
+        text = f"{text}. However, the mirror had contact with it {look.heard:.0f} s ago"
     elif look.heard is not None:
-        text = f"{text}. The mirror heard it {look.heard:.0f} s ago"
+        text = f"{text}. The last contact was {look.heard:.0f} s ago"
     if look.record is None:
-        return f"{text}. Its state was never recorded, since jetstream_site_sync did not run"
+        return f"{text}. The origin's state was never recorded, because jetstream_site_sync has not run"
     known, behind = look.record.origin.last_seq, look.record.messages_behind(here)
-    missing = f", and lacks at least {count(behind, 'message')}" if behind else ""
-    return f"{text}. At {look.record.seen} the origin ended at {known}. The mirror ends at {here}{missing}"
+    missing = f" and is missing at least {count(behind, 'message')}" if behind else ""
+    return (
+        f"{text}. At {look.record.seen}, the origin's last sequence was {known}. The mirror is at sequence "
+        f"{here}{missing}"
+    )
 
 
 def _stall(look: Look, patience: float) -> str:
     error = str((((look.here.mirror if look.here else None) or {}).get("error") or {}).get("description") or "")
     why = f". Over the link: {look.way}" if look.way else f": {error}" if error else ""
     if look.heard is None:
-        return f"the origin answers, and the mirror never heard it{why}"
+        return f"the origin responds, but the mirror has never had contact with it{why}"
     if look.heard > patience or look.way:
-        return f"the origin answers, and the mirror heard it {look.heard:.0f} s ago{why}"
-    return f"the mirror hears its origin, and copies nothing{why}"
+        return f"the origin responds, but the mirror last had contact with it {look.heard:.0f} s ago{why}"
+    return f"the mirror is connected to its origin, but makes no progress{why}"
 
 
 def _difference(look: Look) -> str:
     """Why mirror and origin are not the same stream; empty if they are, as far as it was compared."""
     there, record, found = look.there, look.record, look.difference
     if look.differs:
-        return f"message {look.differs} is not the same on both sites"
+        return f"the sites have different messages at sequence {look.differs}"
     if found.ahead:
-        return f"the mirror has messages up to {last_seq(look.here)}, and the origin never had the last {found.ahead}"
+        return f"the mirror is at sequence {last_seq(look.here)}, {count(found.ahead, 'sequence')} ahead of its origin"
     if there and record and record.origin.created != there.created and record.origin.last_seq > last_seq(there):
-        return f"the origin was created again at {there.created}"
+        return f"the origin was recreated at {there.created}"
     if found.gaps:
-        return f"the mirror has passed and lacks {count(found.gaps.count, 'message')}, from {found.gaps.first} on"
+        return f"the mirror skipped {count(found.gaps.count, 'message')}, starting at sequence {found.gaps.first}"
     return ""
 
 
@@ -174,14 +178,14 @@ def _age(look: Look) -> float | None:
 def _purged(look: Look) -> str:
     """Say what the origin deleted, and the mirror still has; empty if the limits explain the difference."""
     if look.purged:
-        return f"the origin deleted up to {count(look.purged, 'job')} that no worker got. The mirror still has them"
+        return f"the origin deleted up to {count(look.purged, 'undelivered message')} that the mirror still has"
     here, there, extra = look.here, look.there, look.difference.extra
     if not (extra and here and there) or there.config.get("retention", "limits") != "limits" or _expires(here, there):
         return ""
     if extra.last < there.state.first_seq and full(there.state, there.config):
         return ""
     deleted = count(extra.count, "message")
-    return f"the origin deleted {deleted} that the mirror still has. A promotion deletes them here too"
+    return f"the origin deleted {deleted} that the mirror still has. A promotion applies the deletion to the mirror"
 
 
 def _expires(here: StreamInfo, there: StreamInfo) -> bool:
@@ -196,20 +200,24 @@ def _judge_promoted(look: Look) -> Lag:
     promotion, here, there = look.promotion, look.here, look.there
     both = _shared_subjects(here.config, there.config) if here and there else []
     if both:
-        return Lag("split", True, f"both sites take messages of {', '.join(both[:3])}")
+        return Lag("split", True, f"both sites accept messages on {', '.join(both[:3])}")
     if promotion is None:
         return Lag("diverged", False, "the stream on this site is not a mirror, and was not promoted by a failover")
     if not look.answers:
-        return Lag("promoted", False, "it takes the messages now. The other site is silent, so nobody can compare them")
+        return Lag(
+            "promoted",
+            False,
+            "the stream is active on this site. The other site does not respond, so the sites cannot be compared",
+        )
     if there is None:
-        return Lag("promoted", True, "it takes the messages now")
+        return Lag("promoted", True, "the stream is active on this site")
     if there.config.get("mirror"):
-        return Lag("promoted", True, "it takes the messages now, and the other site mirrors it")
+        return Lag("promoted", True, "the stream is active on this site, and the other site mirrors it")
     extra = last_seq(there) - promotion.last_seq
     if extra > 0:
-        why = f"the old origin has {extra} sequences after {promotion.last_seq}, where this site took over"
+        why = f"the former origin is {count(extra, 'sequence')} past the failover point (sequence {promotion.last_seq})"
         return Lag("diverged", True, why, extra)
-    return Lag("promoted", True, "it takes the messages now. The old origin takes none")
+    return Lag("promoted", True, "the stream is active on this site. The former origin accepts no messages")
 
 
 def _shared_subjects(one: Json, other: Json) -> list[str]:
@@ -239,6 +247,6 @@ def finding_of(mirror: str, lag: Lag, *, promoted: bool) -> Finding | None:
 
 def silence(mirrors: t.Sequence[str], why: str) -> Finding:
     """Return the finding about a site that does not answer. `why`: sentences about each way to it."""
-    detail = f"{why} So nobody can know whether the mirrors have all messages."
-    remedy = "Check the servers of the other site, and the link. If that site is lost, run jetstream_site_failover."
+    detail = f"{why} Cannot determine whether the mirrors have all messages."
+    remedy = "Check the other site's servers and the link. If that site is lost, run jetstream_site_failover."
     return Finding("mirror_silent", CRITICAL, tuple(mirrors), detail, remedy)

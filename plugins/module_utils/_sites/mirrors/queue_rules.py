@@ -68,8 +68,8 @@ def unserved(origin: Json, subjects: t.Iterable[str], consumers: t.Iterable[Cons
     if not left:
         return "", ""
     kind = "a work queue" if workqueue else "an interest stream with a size limit"
-    why = f"it is {kind}, and no durable consumer takes all messages of {listing(left, 3)}"
-    return why, "Create a consumer for them, or give the stream fewer subjects"
+    why = f"it is {kind}, and no durable consumer fully covers {listing(left, 3)}"
+    return why, "Create a matching consumer or narrow the stream's subjects"
 
 
 def takes_jobs(
@@ -80,18 +80,26 @@ def takes_jobs(
     if why:
         # An interest stream would lose these messages without a mirror, too.
         severity = CRITICAL if needs_all_served(origin) else WARNING
-        detail = f"The mirror makes its origin lose jobs that no worker got: {why}."
+        detail = f"The mirror causes its origin to drop undelivered messages: {why}."
         # The consumer of the mirror counts as a worker there, and no list shows it.
         blocked = origin.get("retention") == "workqueue" and not any(of_mirror(one.config) for one in consumers)
-        way = " Before 2.14 the server refuses that while the mirror copies. Interrupt the link until it accepts."
-        remedy = f"{remedy}, at the origin.{way if blocked else ''}"
+        way = (
+            " Before 2.14, the server rejects this while the mirror is connected. Disconnect the link until the "
+            "change is accepted."
+        )
+        remedy = f"{remedy} at the origin.{way if blocked else ''}"
         return Finding("mirror_takes_jobs", severity, (mirror,), detail, remedy)
     lasting = [one for one in consumers if not one.config.get("inactive_threshold")]
     if origin.get("retention") != "workqueue" or not unserved(origin, subjects, lasting)[0]:
         return None
     names = listing([one.name for one in consumers if one.durable and one.config.get("inactive_threshold")], 3)
-    detail = f"The consumer {names} expires when its workers pause. Then the mirror takes the jobs from the queue."
-    return Finding("mirror_may_take_jobs", WARNING, (mirror,), detail, "Remove its inactive_threshold.")
+    detail = (
+        f"Consumers with an inactive_threshold ({names}) expire when their clients are idle. The mirror then "
+        "drains undelivered messages from the work queue."
+    )
+    return Finding(
+        "mirror_may_take_jobs", WARNING, (mirror,), detail, "Remove inactive_threshold from each listed consumer."
+    )
 
 
 def holds_origin(mirror: str, origin: Json, consumer: str, *, away: bool = False) -> Finding:
@@ -102,12 +110,16 @@ def holds_origin(mirror: str, origin: Json, consumer: str, *, away: bool = False
     name = origin["name"]
     reached = [limit for limit in (*SIZES, PER_SUBJECT) if int(origin.get(limit) or 0) > 0]
     refuses = origin.get("discard") == "new" and (reached != [PER_SUBJECT] or origin.get("discard_new_per_subject"))
-    effect = f", and {'refuses publishers' if refuses else 'drops open ones'} at its {reached[0]}" if reached else ""
-    detail = f"While its mirror is away, the origin keeps finished jobs{effect}."
+    effect = (
+        f", and {'rejects new messages' if refuses else 'drops unacknowledged ones'} at its {reached[0]} limit"
+        if reached
+        else ""
+    )
+    detail = f"While the mirror is disconnected, the origin retains acknowledged messages{effect}."
     remedy = f"In a long outage, run at the origin: nats consumer rm {name} {consumer or 'JS_MIRROR_...'}."
     if origin.get("retention") == "workqueue":
-        remedy += f" Then run nats stream purge {name} --seq with the sequence of its oldest open job."
-    remedy += " The mirror goes on when it is back. To need none of this, give the origin room for an outage."
+        remedy += f" Then run nats stream purge {name} --seq with the sequence of the oldest unacknowledged message."
+    remedy += " The mirror resumes when it reconnects. To avoid this procedure, size the origin's limits for an outage."
     return Finding("mirror_holds_origin", WARNING if away else INFO, (mirror,), detail, remedy)
 
 
@@ -125,17 +137,20 @@ def limited(mirror: Json, origin: Json) -> Finding | None:
         names.remove("max_bytes")
     if not names:
         return None
-    detail = f"By its {' and '.join(names)}, the mirror can drop jobs that are still open at its origin."
+    detail = (
+        f"Because of its {' and '.join(names)}, the mirror can drop messages that are still unacknowledged at "
+        "the origin."
+    )
     remedy = "Run jetstream_site_mirror without such a limit in config."
     if "max_bytes" in names:
-        remedy += " If the account demands max_bytes, set a larger one in config than the origin has."
+        remedy += " If the account requires max_bytes, use a value in config that exceeds the origin's."
     return Finding("mirror_limited", WARNING, (str(mirror["name"]),), detail, remedy)
 
 
 def some_jobs(jobs: Ranges) -> str:
     """Their number and sequences, for a sentence."""
     ranges = (str(first) if first == last else f"{first} to {last}" for first, last in jobs.pairs)
-    return f"{count(jobs.count, 'job')} ({listing(ranges, 5)})"
+    return f"{count(jobs.count, 'message')} ({'sequence' if jobs.count == 1 else 'sequences'} {listing(ranges, 5)})"
 
 
 def _removal(mirror: str, jobs: Ranges, needed: Ranges) -> str:
@@ -147,12 +162,12 @@ def _removal(mirror: str, jobs: Ranges, needed: Ranges) -> str:
 def stranded(mirror: str, jobs: Ranges, needed: Ranges) -> Finding:
     """The finding about jobs that only the mirror has. `needed`: its open jobs."""
     detail = (
-        f"Only the mirror has {some_jobs(jobs)}. They left the origin while its consumers were missing or changed, so"
-        " perhaps no worker got them. A promotion delivers them."
+        f"Only the mirror has {some_jobs(jobs)}, removed from the origin while its consumers were missing or "
+        "changed. Such messages may never have been delivered. A promotion delivers them."
     )
     remedy = (
-        f"Read them with nats stream get {mirror}, and publish the unfinished ones again. Then"
-        f" {_removal(mirror, jobs, needed)}."
+        f"Read the messages with nats stream get {mirror}, and republish the unprocessed ones. Then "
+        f"{_removal(mirror, jobs, needed)}."
     )
     return Finding("mirror_stranded", CRITICAL, (mirror,), detail, remedy)
 
@@ -160,10 +175,10 @@ def stranded(mirror: str, jobs: Ranges, needed: Ranges) -> Finding:
 def purged(mirror: str, jobs: Ranges, needed: Ranges) -> Finding:
     """The finding about jobs that were deleted before a worker got them. `needed`: the other jobs of the mirror."""
     detail = (
-        f"The origin has lost up to {some_jobs(jobs)} that no worker got: by a purge, a limit, or a filter that was"
-        " narrower for a while. The mirror keeps them until a promotion."
+        f"The origin lost up to {some_jobs(jobs)} before delivery, through a purge, a limit or a temporarily "
+        "narrower filter. The mirror keeps such messages until it is promoted."
     )
-    remedy = f"If they are needed, publish them again. Then, or if not, {_removal(mirror, jobs, needed)}."
+    remedy = f"Republish the messages if you need them. In either case, then {_removal(mirror, jobs, needed)}."
     return Finding("mirror_purged", WARNING, (mirror,), detail, remedy)
 
 
@@ -178,10 +193,10 @@ def replaying(mirror: str, consumers: t.Iterable[ConsumerInfo | CarriedConsumer]
     While the server delays a job, it counts as neither undelivered nor pending. Any acknowledgement then deletes it.
     """
     detail = (
-        "The consumer {} has replay_policy original. While the server delays one of its jobs, the mirror's"
-        " acknowledgement can delete that job from the queue. If its first delivery then fails, it is lost."
+        "Consumer {} has replay_policy original. While the server delays a message, the mirror's "
+        "acknowledgement can delete it from the queue. If the first delivery then fails, the message is lost."
     )
-    remedy = "Create the consumer again with replay_policy instant, or do not mirror this stream."
+    remedy = "Recreate the consumer with replay_policy instant, or do not mirror this stream."
     return {
         one.name: Finding("mirror_replay_original", WARNING, (mirror,), detail.format(one.name), remedy)
         for one in consumers
@@ -192,8 +207,8 @@ def replaying(mirror: str, consumers: t.Iterable[ConsumerInfo | CarriedConsumer]
 def blocked_notes(origin: Json, consumers: t.Iterable[ConsumerInfo | CarriedConsumer], line: Line) -> list[Note]:
     """Warnings about the workers whose filters the server compares with that of the mirror at each declaration."""
     text = (
-        f"while its work queue has a mirror, nats-server {line} refuses to declare it again (10100). Let the"
-        " application bind to it by name, or upgrade to 2.14."
+        f"nats-server {line} rejects redeclaring this consumer while its work queue has a mirror (10100). Have the "
+        "application bind to it by name, or upgrade to 2.14."
     )
     blocks = origin.get("retention") == "workqueue" and not line.copies_share_queues
     return [

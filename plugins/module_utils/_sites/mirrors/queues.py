@@ -67,7 +67,7 @@ async def why_harmful(
         return ""
     consumers = list(filter(counts, (await js.consumers(origin.name)).items))
     why, remedy = says.unserved(origin.config, await subjects_of(js, origin, consumers, new=stored), consumers)
-    return why and f"{why}. With a mirror, it would lose jobs that no worker got. {remedy}"
+    return why and f"{why}. A mirror would cause it to drop undelivered messages. {remedy}"
 
 
 def own_consumer(consumers: t.Iterable[ConsumerInfo], here: JetStream, mirror: str) -> ConsumerInfo | None:

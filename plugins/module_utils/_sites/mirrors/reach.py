@@ -96,7 +96,7 @@ class Reach:
         ways = [f"over the link: {self.over_link.why}"]
         if self._origin is not None:
             ways.insert(0, f"directly: {self.direct.why}")
-        return f"The origin does not answer ({'; '.join(ways)}). Check its servers, the link, and the options about it."
+        return f"The origin does not respond ({'; '.join(ways)}). Check its servers, the link and the origin options."
 
     async def _ask_directly(self) -> Answer:
         if self._origin is None:
@@ -124,7 +124,7 @@ class Reach:
         try:
             info = await js.call("INFO", timeout=timeout, what="the origin")
         except JetStreamUnavailableError:
-            return Answer(failure=NatsError(f"nothing answers at {self.api}"))
+            return Answer(failure=NatsError(f"no responders at {self.api}"))
         except NatsError as exc:
             return Answer(failure=exc)
         await js.survey(info)
@@ -137,12 +137,12 @@ class Reach:
         if not named:
             return  # in a super-cluster, and between accounts of one site, both have the same domain
         if named[1] == here:
-            raise _wrong(f"The mirrors' origin is in the domain {here}, and that is this site. Correct origin_domain")
+            raise _wrong(f"The origin domain {here} is this site's own domain. Correct origin_domain")
         direct = self.direct.js.domain if self.direct.js else ""
         if direct and direct == here:
-            raise _wrong(f"origin leads to this site itself, of the domain {here}. Give the other site's servers")
+            raise _wrong(f"The origin option points to this site (domain {here}). Specify the other site's servers")
         if direct and direct != named[1]:
-            text = f"origin leads to the domain {direct}, and the mirrors copy from the domain {named[1]}"
+            text = f"The origin option points to domain {direct}, but the mirrors replicate from domain {named[1]}"
             raise _wrong(f"{text}. Correct origin or origin_domain")
 
 
@@ -173,7 +173,7 @@ async def unreachable(reach: Reach, here: JetStream, streams: t.Sequence[str]) -
     if not failures:
         return ""
     return (
-        f"On the standby site, nothing answers requests for consumers at {reach.api}. Mirrors need that. Check that the"
-        " leafnode or gateway is connected, and that origin_domain or origin_api_prefix is right. Check also that the"
-        " link lets the JetStream API of the origin's account through. Nothing was changed."
+        f"Mirrors cannot replicate: consumer requests from the standby site to {reach.api} get no response. Check "
+        "that the leafnode or gateway is connected, and that origin_domain or origin_api_prefix is correct. Also "
+        "check that the link permits the origin account's JetStream API. Nothing was changed."
     )

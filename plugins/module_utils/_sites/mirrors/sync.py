@@ -43,9 +43,10 @@ class SkipCause(enum.Enum):
 
 
 _REASONS = {
-    SkipCause.NOT_A_MIRROR: "it is not a mirror now",
-    SkipCause.ORIGIN_GONE: "its origin does not exist any more. The last look stays",
-    SkipCause.ORIGIN_RECREATED: "its origin was created again at {}, so its positions do not fit. The last look stays",
+    SkipCause.NOT_A_MIRROR: "it is not currently a mirror",
+    SkipCause.ORIGIN_GONE: "its origin no longer exists. The last recorded state is kept",
+    SkipCause.ORIGIN_RECREATED: "its origin was recreated at {}, so the consumer positions do not match. The last "
+    "recorded state is kept",
 }
 
 
@@ -134,7 +135,7 @@ async def _carry(
         return result
     if not check:
         request = {"seq": consumed + 1}
-        await bucket.js.call(f"STREAM.PURGE.{member.name}", request, what=f"consumed messages of {member.name}")
+        await bucket.js.call(f"STREAM.PURGE.{member.name}", request, what=f"purge old messages from {member.name}")
     return dataclasses.replace(result, consumed=consumed, changed=True)
 
 
@@ -151,8 +152,8 @@ async def _with_jobs(
     warnings += replay_notes(record.stream, record.consumers)
     if gaps:
         text = (
-            f"the mirror lacks {count(gaps.count, 'job')} of its origin for good, from sequence {gaps.first} on. Delete"
-            " the mirror, and run jetstream_site_mirror again."
+            f"the mirror permanently skipped {count(gaps.count, 'message')}, starting at sequence {gaps.first}. "
+            "Delete the mirror, and run jetstream_site_mirror again."
         )
         warnings.append(about(record.stream, "jobs_at_risk", "mirror_diverged", text, gaps))
     return dataclasses.replace(record, queue=queue), mirror, warnings
@@ -164,7 +165,7 @@ async def _without_finished(result: Carried, mirror: Content, finished: Ranges, 
     if why:
         left = finished.common((await content_of(mirror.js, result.mirror)).present)
         finished = finished.without(left)
-        text = f"finished jobs stay in the mirror, and a promotion may deliver them again. {why}"
+        text = f"acknowledged messages remain in the mirror and may be redelivered after a promotion. {why}"
         note = about(result.mirror, "messages_redelivered", "not_deleted", text, left)
         result = dataclasses.replace(result, warnings=(*result.warnings, note))
     return dataclasses.replace(result, consumed=finished.last, changed=True) if finished else result

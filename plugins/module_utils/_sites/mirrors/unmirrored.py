@@ -42,7 +42,7 @@ async def _read(bucket: SiteBucket, api: str) -> tuple[Choice | None, int]:
         return None, message.sequence if message else 0
     try:
         body = parse_json(message.data, MOST_ENTRY)
-        require_known(body, f"The entry {key!r} of the bucket about the sites")
+        require_known(body, f"Entry {key!r} in the site state bucket")
         s.check(body, _SHAPE)
     except ValueError:
         return None, message.sequence
@@ -112,10 +112,10 @@ def unmirrored_findings(streams: t.Mapping[str, bool]) -> list[Finding]:
     missed, left = (tuple(sorted(name for name, one in streams.items() if one is wanted)) for wanted in (False, True))
     found = []
     if missed:
-        detail = f"The loss of the other site would lose {count(len(missed), 'stream')} without a mirror."
+        detail = f"If the other site is lost, {count(len(missed), 'stream')} without a mirror would be lost too."
         remedy = "Run jetstream_site_mirror. If a stream needs no mirror, add it to exclude."
         found.append(Finding("stream_not_mirrored", WARNING, missed, detail, remedy))
     if left:
-        detail = f"The setup has left out {count(len(left), 'stream')}."
-        found.append(Finding("stream_left_out", INFO, left, detail, "Nothing to do, if they need no mirror."))
+        detail = f"The mirror setup excludes {count(len(left), 'stream')}."
+        found.append(Finding("stream_left_out", INFO, left, detail, "No action is needed if this is intended."))
     return found

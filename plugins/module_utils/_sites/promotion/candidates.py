@@ -52,7 +52,8 @@ def why_never(member: Member, origin: Json, line: Line) -> str:
     if not needs_file(config, unfenced_config(origin), line):
         return ""
     return (
-        f"it is kept in memory, and nats-server {line} can promote such a mirror only in a file. Create it again there"
+        f"it uses memory storage, but nats-server {line} can promote such a mirror only with file storage. "
+        "Recreate it with file storage"
     )
 
 
@@ -61,7 +62,7 @@ async def ready_from(here: JetStream, there: JetStream, member: Member) -> Ready
     info = await there.find_stream(member.origin_name)
     if info is None:
         if member.record is None:
-            return refused(member, "its origin does not exist any more, and nothing is known about it")
+            return refused(member, "its origin no longer exists, and the origin's state was never recorded")
         return Ready(member, member.record, "gone")
     kept = why_kept(info.config)
     if kept:
@@ -80,14 +81,14 @@ def refused(member: Member, why: str) -> Promoted:
 
 def half_restored(member: Member) -> Promoted:
     """What check mode says about a stream that the next run finishes."""
-    text = "an earlier run was killed while it restored this stream"
+    text = "an earlier run was interrupted while restoring this stream"
     return Promoted(member.name, member.origin_name, "promoted", text)
 
 
 def unchanged(member: Member) -> Promoted:
     """The result of a stream that was promoted before."""
     if member.handed_back:
-        return refused(member, "a switch back to the other site has begun, and has fenced it. Run site_failback again")
+        return refused(member, "it is fenced by an unfinished failback to the other site. Run site_failback again")
     old = member.promotion
     return Promoted(
         member.name,
@@ -132,9 +133,15 @@ def silent_notes(ready: Ready) -> list[Note]:
     known = {one.name for one in ready.record.consumers}
     notes = []
     for name in ready.silent:
-        now = "It begins at its position of the last site_sync." if name in known else "Create it again on this site."
+        now = (
+            "It resumes from the position recorded by the last site_sync."
+            if name in known
+            else "Recreate it on this site."
+        )
         kind: Kind = "position_unproven" if name in known else "consumer_missing"
-        notes.append(about(ready.member.name, kind, "no_response", f"no server answers for it. {now}", consumer=name))
+        notes.append(
+            about(ready.member.name, kind, "no_response", f"it does not respond at the origin. {now}", consumer=name)
+        )
     return notes
 
 
@@ -181,9 +188,12 @@ def require_other_site(here: JetStream, there: JetStream, members: t.Iterable[Me
     """Raise SiteError if `there` is not the site of the origins. A fence there would stop the wrong publishers."""
     wanted = {one.origin.domain for one in members if one.origin is not None}
     if there.domain and there.domain == here.domain:
-        text = f"it leads to this site itself, of the domain {here.domain}"
+        text = f"this site (domain {here.domain})"
     elif wanted and there.domain not in wanted:
-        text = f"it leads to the domain {there.domain!r}, and these mirrors copy from {', '.join(sorted(wanted))}"
+        text = f"domain {there.domain!r}, but the mirrors replicate from {', '.join(sorted(wanted))}"
     else:
         return
-    raise SiteError(f"origin is not the other site: {text}. Correct it. Nothing was changed.", error="wrong_domain")
+    raise SiteError(
+        f"The origin option points to {text}. Specify the other site's servers. Nothing was changed.",
+        error="wrong_domain",
+    )

@@ -81,7 +81,7 @@ async def place_consumers(
         existing = there.get(consumer.name)
         if existing is not None and existing.delivered.get("consumer_seq"):
             start = int(existing.ack_floor.get("stream_seq") or 0) + 1
-            placed.append(Positioned(consumer.name, start, note="it was there already, and is in use"))
+            placed.append(Positioned(consumer.name, start, note="it already exists and is in use"))
             continue
         if existing is not None:
             await js.delete_consumer(info.name, consumer.name)
@@ -129,7 +129,7 @@ async def _create(js: JetStream, info: StreamInfo, record: ConsumerRecord, start
     else:
         config = starting(config, deliver_policy="all")
     await js.create_consumer(info.name, config)
-    return f"its position is unknown, so that its deliver policy is now {config['deliver_policy']}"
+    return f"its position is unknown, so its deliver policy is now {config['deliver_policy']}"
 
 
 async def _starts_there(js: JetStream, stream: str, config: Json, start: int) -> bool:
@@ -158,15 +158,15 @@ async def review_consumers(
         config = live.get(one.name)
         substitute = one.substitute if config is None else has_note(config, START)
         if substitute != one.substitute:
-            one = dataclasses.replace(one, note="it has another deliver policy" if substitute else "")
+            one = dataclasses.replace(one, note="its deliver policy has changed" if substitute else "")
         fields = [each.name for each in consumer_changes(config, consumer.config)] if config else []
         if one.failed:
             notes.append(about(stream, "consumer_missing", "refused", f"{one.note}.", consumer=one.name))
         elif substitute or fields:
-            parts = (one.note, f"these settings differ from those of its origin: {', '.join(fields)}" if fields else "")
+            parts = (one.note, f"it differs from the original consumer in {', '.join(fields)}" if fields else "")
             text = (
-                f"{'; '.join(filter(None, parts))}. An application that declares it with its original configuration"
-                " gets an error. Let the application bind to it by name."
+                f"{'; '.join(filter(None, parts))}. Declaring it with the original configuration will fail. Have "
+                "the application bind to it by name."
             )
             notes.append(about(stream, "consumer_changed", "declaration_fails", text, consumer=one.name))
         elif one.note:

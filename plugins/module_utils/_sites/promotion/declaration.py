@@ -21,8 +21,8 @@ from ..records import StreamRecord
 from ..settings import OF_THE_SITE, PER_SUBJECT, SIZES
 
 _STARTS = (
-    "Its sources start at their positions. Update it only after each source has delivered a new message, or a restart"
-    " copies old ones again."
+    "Its sources have explicit start positions. Update the stream only after each source has delivered a new "
+    "message, or a restart will duplicate old messages."
 )
 
 
@@ -76,12 +76,12 @@ def declaration_notes(config: Json, declared: Json, *, has_starts: bool = False)
     if not fields:
         return []
     text = (
-        f"these settings differ from those of its origin: {', '.join(sorted(fields))}. An application that declares it"
-        " with its original configuration gets an error."
+        f"it differs from its origin in {', '.join(sorted(fields))}. Applications that declare it with the "
+        "original configuration will get an error."
     )
     remedies = [
-        f"Here its {name} is {config[name]}, so that no message is pushed out. Its origin had {declared[name]}. Set it"
-        " back with nats stream edit, when the consumers have caught up."
+        f"Its {name} is {config[name]} instead of {declared[name]}, so that no messages are discarded. Reset the "
+        "limit with nats stream edit once the consumers have caught up."
         for name in (*SIZES, PER_SUBJECT)
         if int(config.get(name) or 0) > int(declared.get(name) or 0) > 0
     ]

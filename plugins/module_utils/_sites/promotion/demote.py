@@ -80,7 +80,7 @@ async def compare_old_stream(here: JetStream, there: JetStream, member: Member) 
     """Find the last common message of both streams. Changes nothing. Raises SiteError if the member never took over."""
     promotion = member.promotion
     if promotion is None or not member.promoted:
-        raise SiteError(f"The stream {member.name} of this site has not taken over from another one.")
+        raise SiteError(f"Stream {member.name} on this site was not promoted by a failover or switchover.")
     if await there.find_stream(member.origin_name) is None:
         return Demoted(member, promotion, None)
     old = await content_of(there, member.origin_name)
@@ -190,14 +190,14 @@ class Demotion:
 
     async def refusal(self, here: StreamInfo) -> SiteError | None:
         """The error if a stream that took over cannot have a mirror."""
-        begin = f"The stream {here.name} cannot have a mirror"
+        begin = f"Cannot mirror stream {here.name}"
         why = await why_harmful(self._here, here, stored=False)
         if why:
-            text = f"{begin}: {why}. Then run again. Until then, its old stream on the other site stays fenced."
+            text = f"{begin}: {why}. Then run this again. Until then, its former origin on the other site stays fenced."
             return SiteError(text, error="consumers_missing")
         why = why_no_consumer(here, self._here.line) or why_stopped(here.config, self._there.js.line)
         why = why or why_no_tier(here.config, await self._here.start(), self._here.line)
-        return SiteError(f"{begin}: {why}. Then run again.", error="mirror_refused") if why else None
+        return SiteError(f"{begin}: {why}. Then run this again.", error="mirror_refused") if why else None
 
     async def _replace(self, demoted: Demoted) -> str:
         js, member = self._there.js, demoted.member
@@ -245,8 +245,8 @@ class Demotion:
         now = await self._there.js.stream_info(old.info.name)
         if now.last_seq != old.last_seq or now.created != old.info.created:
             raise SiteError(
-                f"Somebody changed the old stream {old.info.name} on the other site meanwhile. It was not deleted. Run"
-                " again.",
+                f"The former origin {old.info.name} on the other site changed during this run, so it was not deleted. "
+                "Run this again.",
                 error="sites_diverged",
             )
 
@@ -291,9 +291,9 @@ def require_mirrors(demoted: t.Iterable[Demoted]) -> None:
     if bad:
         one = bad[0]
         raise SiteError(
-            f"The old stream {one.member.origin_name} has {count(one.diverged.count, 'message')} that this site does"
-            f" not have, behind sequence {one.common_seq}. Nothing was deleted. Run jetstream_site_rejoin, which saves"
-            " and lists such messages.",
+            f"The former origin {one.member.origin_name} has {count(one.diverged.count, 'message')} after sequence "
+            f"{one.common_seq} that this site does not have. Nothing was deleted. Run jetstream_site_rejoin to save "
+            "and list the diverged messages.",
             error="sites_diverged",
         )
 

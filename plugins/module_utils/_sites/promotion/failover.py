@@ -38,8 +38,8 @@ from .result import Promoted
 from .takeover import TakeOver
 
 _NO_RECORD = (
-    "nothing is known about its origin, and the other site does not answer. So its subjects are unknown. If the other"
-    " site returns, run jetstream_site_sync"
+    "its subjects are unknown: the origin's state was never recorded, and the other site does not respond. "
+    "If that site returns, run jetstream_site_sync"
 )
 # A site that has just returned needs so many seconds until its streams can be fenced.
 _RETURN = 15.0
@@ -122,11 +122,15 @@ class Failover:
     def _require_confirmation(self) -> None:
         if self._options.confirm == self.site:
             return
-        said = f" confirm is {self._options.confirm!r}, which is another name." if self._options.confirm else ""
+        said = (
+            f" confirm is {self._options.confirm!r}, which does not match the site name."
+            if self._options.confirm
+            else ""
+        )
         raise SiteError(
-            f"The other site {self.site} has not answered for {self._options.wait:g} s, so it cannot be fenced.{said}"
-            " Make sure that all its servers are off and stay off. Then run again with"
-            f" confirm: {self.site}. Nothing was changed.",
+            f"Cannot fence site {self.site}: it has not responded for {self._options.wait:g} s.{said} Make sure that "
+            f"all its servers are stopped and cannot restart. Then run again with confirm: {self.site}. Nothing was "
+            "changed.",
             error="site_not_confirmed",
         )
 

@@ -162,8 +162,8 @@ async def _change(js: JetStream, name: str, changed: t.Callable[[StreamInfo], t.
             why = exc.message
             await asyncio.sleep(_PAUSE * attempt)
     raise SiteError(
-        f"The stream {name} of the other site still takes messages{f': {why}' if why else '.'}"
-        " Correct that, or stop all servers of that site. Then run again.",
+        f"Cannot fence stream {name} on the other site, so it still accepts messages{f': {why}' if why else '.'} Fix "
+        "the cause or stop all servers of that site, then run this again.",
         error="origin_not_fenced",
     )
 
@@ -195,8 +195,8 @@ async def _pause(js: JetStream, info: StreamInfo) -> tuple[bool, Note | None]:
         except (ApiError, PermissionDeniedError, RequestTimeoutError) as exc:
             why = exc.message
     text = (
-        f"its consumers {listing(left)} still deliver on the other site: {why} Stop the workers"
-        " there. They repeat work, and their acknowledgements can finish other messages on this site."
+        f"consumers on the other site are still delivering ({listing(left)}): {why} Stop their clients. They "
+        "process messages twice, and their acknowledgements can apply to different messages on this site."
     )
     return len(left) < len(consumers), about(info.name, "clients_must_move", "not_paused", text) if left else None
 
@@ -204,7 +204,7 @@ async def _pause(js: JetStream, info: StreamInfo) -> tuple[bool, Note | None]:
 async def _pause_until(js: JetStream, stream: str, name: str, end: str | None) -> None:
     try:
         request = {"pause_until": end} if end else {}
-        await js.call(f"CONSUMER.PAUSE.{stream}.{name}", request, what=f"pause of {stream} > {name}")
+        await js.call(f"CONSUMER.PAUSE.{stream}.{name}", request, what=f"pause consumer {stream} > {name}")
     except ApiError as exc:
         if exc.err_code != CONSUMER_NOT_FOUND:
             raise

@@ -72,7 +72,7 @@ async def settle(js: JetStream, ready: Ready, parted: int, copies: t.Sequence[st
     why = "" if check else await delete_jobs(mirror, done)
     if why:
         left = (await content_of(js, name)).present
-        text = f"jobs that its origin no longer had could not be deleted, and can come again. {why}"
+        text = f"messages already removed from its origin could not be deleted and may be redelivered. {why}"
         warnings.append(about(name, "messages_redelivered", "not_deleted", text, done.common(left)))
     workqueue = origin.get("retention") == "workqueue"
     certain = unfinished(queue, workqueue=workqueue)
@@ -160,12 +160,12 @@ def _about_jobs(name: str, stranded: Ranges, purged: Ranges) -> list[Note]:
     found = []
     if stranded:
         text = (
-            f"it keeps {some_jobs(stranded)} for its consumers. They had left its origin while the consumers there"
-            " were missing or changed, so perhaps no worker got them."
+            f"it keeps {some_jobs(stranded)} that the origin removed while its consumers were missing or changed. "
+            "Such messages may never have been delivered, so they are delivered on this site."
         )
         found.append(about(name, "deleted_messages_back", "stranded_jobs", text, stranded))
     if purged:
-        text = f"its origin had deleted up to {some_jobs(purged)} that no worker got. They do not come back."
+        text = f"its origin deleted up to {some_jobs(purged)} before delivery. The deletion also applies on this site."
         found.append(about(name, "messages_gone", "purged_jobs", text, purged))
     return found
 
@@ -177,8 +177,8 @@ def _about_unwanted(line: Line, ready: Ready) -> list[Note]:
         return []
     left = uncovered(arriving(origin, {}), workers)
     text = (
-        f"while a mirror or a source reads it, it keeps new messages of {listing(left, 3)} that no consumer takes,"
-        " until its server restarts. No message is lost, but the stream can fill up."
+        f"until its server restarts, it retains new messages on {listing(left, 3)} that match no consumer, while "
+        "it is mirrored or sourced. No messages are lost, but the stream can fill up."
     )
     return [about(ready.member.name, "restart_needed", "unconsumed_subjects", text)] if left else []
 
@@ -186,10 +186,10 @@ def _about_unwanted(line: Line, ready: Ready) -> list[Note]:
 def _about_gaps(queue: QueueRecord, mirror: Json, origin: Json) -> list[Note]:
     """What may be missing although the mirror had copied it. A living origin shows that exactly."""
     if queue.lacking:
-        text = f"at the last site_sync it lacked {count(queue.lacking, 'open job')} of its origin."
+        text = f"at the last site_sync, the mirror was missing {count(queue.lacking, 'unacknowledged message')}."
         return [about(mirror["name"], "jobs_at_risk", "mirror_diverged", text, messages=queue.lacking)]
     names = own_limits(mirror, origin)
-    text = f"as a mirror it had {' and '.join(names)}, so it may have dropped open jobs."
+    text = f"the mirror had {' and '.join(names)} set, so it may have dropped unacknowledged messages."
     return [about(mirror["name"], "jobs_at_risk", "mirror_limited", text)] if names else []
 
 
@@ -210,8 +210,8 @@ async def _going_back(
         back = returns.get(consumer.name, Rewind(unread))
         if back.given_up:
             text = (
-                f"it may have given up {count(back.given_up, 'job')}, and begins again at sequence {back.start}."
-                " Otherwise the server would delete them."
+                f"{count(back.given_up, 'message')} may have reached max_deliver. The consumer restarts at "
+                f"sequence {back.start}, because the server would otherwise delete such messages."
             )
             again = left.between(back.start, consumer.delivered)
             notes.append(
@@ -231,9 +231,9 @@ async def _without_acknowledged(mirror: Content, consumers: t.Iterable[CarriedCo
             start = start_of(consumer, mirror.last_seq)
             for subject in filters_of(consumer.config) if start > 1 else ():
                 request: Json = {"seq": start, **({} if subject == ">" else {"filter": subject})}
-                await mirror.js.call(f"STREAM.PURGE.{name}", request, what=f"acknowledged messages of {name}")
+                await mirror.js.call(f"STREAM.PURGE.{name}", request, what=f"purge acknowledged messages from {name}")
     except (ApiError, PermissionDeniedError) as exc:
-        text = f"its acknowledged jobs could not be purged, and are delivered again. {exc.message}"
+        text = f"acknowledged messages could not be purged and will be redelivered. {exc.message}"
         return [about(name, "messages_redelivered", "not_deleted", text)]
     return []
 
@@ -250,7 +250,7 @@ async def _limit(mirror: Content, origin: Json, *, surplus: bool) -> list[Note]:
     try:
         await js.update_stream({**info.config, **changes})
     except ApiError as exc:
-        text = f"the server refused its {' and '.join(changes)} ({exc.description})."
+        text = f"the server rejected the update of {' and '.join(changes)} ({exc.description})."
         return [about(info.name, "configuration_changed", "refused", text)]
     return []
 

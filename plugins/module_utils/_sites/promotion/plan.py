@@ -158,4 +158,4 @@ def why_kept(origin: Json) -> str:
     copied = origin.get("mirror")
     if not copied:
         return ""
-    return f"its origin is itself a mirror, of {copied.get('name')}, and takes no messages"
+    return f"its origin is itself a mirror of {copied.get('name')} and accepts no published messages"

@@ -98,7 +98,7 @@ async def promote(
             # A user without the rights of a restore, or a host without room, must still be able to take over.
             if not (await js.stream_info(info.name)).config.get("mirror"):
                 raise
-            why = f"that failed: {getattr(exc, 'message', exc)}"
+            why = f"the restore failed: {getattr(exc, 'message', exc)}"
             warnings += [
                 *misled_notes(info.name, sourcing, misleading, why),
                 *_hidden_notes(info.name, hidden, why),
@@ -108,7 +108,10 @@ async def promote(
         warnings += await _by_update(session, info, started)
     now = await js.stream_info(info.name)
     if now.config.get("mirror") or sorted(now.config.get("subjects") or []) != sorted(wanted.get("subjects") or []):
-        raise SiteError(f"stream {info.name}: the server answered that it is promoted, and still shows a mirror.")
+        raise SiteError(
+            f"stream {info.name}: the server accepted the promotion, but still reports a mirror or different "
+            "subjects. Check the stream with nats stream info."
+        )
     again = ("not_restored", "source_position_lost")
     warnings = [one.reworded(one + keys.get(one.origin, "")) if one.cause in again else one for one in warnings]
     return await drop_starts(js, now, sourcing), warnings
@@ -128,7 +131,7 @@ async def _by_update(session: Session, info: StreamInfo, wanted: Json) -> list[N
         await session.js.update_stream(before_sealing(possible))
     except ApiError as exc:
         await session.js.update_stream(least_config(info.config, wanted))
-        text = f"the server refused a part of its configuration ({exc.description})."
+        text = f"the server rejected part of its configuration ({exc.description})."
         return [about(info.name, "configuration_changed", "refused", text)]
     return []
 
@@ -174,14 +177,14 @@ async def restore_promoted(
 
 def _set_back_notes(name: str, ahead: bool) -> list[Note]:
     text = (
-        "its last copies named sequences behind the end of their source. Their header"
-        " Nats-Stream-Source now names that end, so that it misses no new message."
+        "its latest sourced messages referred to sequences past the end of their origin. Their Nats-Stream-Source "
+        "header was reset to the origin's last sequence, so no new messages are skipped."
     )
     return [about(name, "origin_went_back", "headers_set_back", text)] if ahead else []
 
 
 def _hidden_notes(name: str, hidden: bool, why: str) -> list[Note]:
-    text = f"its schedules may never fire, so publish them again. Only a restore finds them, and {why}"
+    text = f"its message schedules may never fire, so republish them. Activating them requires a restore, but {why}"
     return [about(name, "configuration_changed", "schedules_inactive", text)] if hidden else []
 
 
@@ -217,8 +220,8 @@ async def _restore(
     paths = directory.paths()
     if not paths:
         raise SiteError(
-            f"A run was killed while it restored the stream {name}, and {directory.directory} has no backup of it. Run"
-            " this on the host of that run, with the same safety_path.",
+            f"An earlier run was interrupted while restoring stream {name}, and its safety backup is not in "
+            f"{directory.directory}. Run this on the same host as that run, with the same safety_path.",
             error="path_not_found",
         )
     backup = await fetched(directory, paths[-1], "quick")

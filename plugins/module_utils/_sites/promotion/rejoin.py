@@ -36,7 +36,7 @@ from .demote import Demoted, Demotion, compare_old_stream
 from .fencing import fence_all, taking_messages
 from .plan import MOST_RANGES
 
-_BACK = "the other site has taken it back, and that switch is not finished"
+_BACK = "its failback to the other site has started but is not finished"
 #: So many diverged messages are listed for each stream.
 MOST_LISTED = 1000
 # Up to so many new messages of this site are compared with the diverged ones.
@@ -159,9 +159,8 @@ class Rejoin:
 
 def _deletion_notes(name: str, back: Ranges) -> list[Note]:
     text = (
-        f"the site that returned had deleted or replaced {count(back.count, 'message')} that this site"
-        " still has. Both sites have them from now on. They are listed in not_deleted. To delete one, run nats stream"
-        " rmm on this site."
+        f"the returning site had deleted or replaced {count(back.count, 'message')} that this site still has. Both "
+        "sites now keep such messages: see not_deleted. To delete one, run nats stream rmm on this site."
     )
     return [about(name, "deleted_messages_back", "not_deleted", text, back)] if back else []
 
@@ -171,8 +170,8 @@ def _require_handed_back(members: t.Iterable[Member]) -> None:
     names = [one.name for one in members if not one.handed_back]
     if names:
         raise SiteError(
-            f"The other site has taken over {listing(names)} later than this one, so this site is the one that has"
-            " returned. Exchange the two sites, and run again. Nothing was changed.",
+            f"The other site promoted {listing(names)} more recently, so this site is the returning one. Swap the two "
+            "sites, then run this again. Nothing was changed.",
             error="sites_diverged",
         )
 
@@ -255,8 +254,8 @@ def check_target(target: str) -> None:
     """Raise OptionsError unless `target` is a subject. It may have `{subject}` once, for the old subject."""
     if not re.fullmatch(r"[^\s*>.{}]+(\.[^\s*>.{}]+)*", target.replace("{subject}", "x", 1)):
         raise OptionsError(
-            f"republish_to {target!r} is not a subject. Examples are recovered.orders, and recovered.{{subject}} with"
-            " the old subject at the end."
+            f"republish_to {target!r} is not a valid subject. Examples: recovered.orders, or recovered.{{subject}} to "
+            "append the original subject."
         )
 
 
@@ -283,8 +282,9 @@ async def republish(here: JetStream, demoted: Demoted, target: str) -> Republish
             answer = _acknowledgement((await here.connection.repeated(send)).data, subject)
         except NatsError as exc:
             raise SiteError(
-                f"stream {name}: message {message.sequence} could not be published to {subject}: {exc.message} Nothing"
-                f" was deleted. Messages published before it: {number}. Correct republish_to, then run again.",
+                f"stream {name}: cannot republish message {message.sequence} to {subject}: {exc.message} Nothing was "
+                f"deleted. Republished {count(number, 'message')} before the failure. Correct republish_to, then run "
+                "this again.",
                 error="republish_failed",
                 changed=number > 0,
             ) from exc
@@ -298,15 +298,15 @@ async def republish(here: JetStream, demoted: Demoted, target: str) -> Republish
 def republish_notes(name: str, done: Republished) -> list[Note]:
     """Warnings about the messages that were not stored again."""
     parts = (
-        (done.duplicates, "duplicate_ids", "This site knew their Nats-Msg-Id, and dropped them as duplicates"),
-        (done.copies, "sourced_messages", "They are copies of other streams, and come again through their sources"),
+        (done.duplicates, "duplicate_ids", "This site drops messages with a known Nats-Msg-Id as duplicates"),
+        (done.copies, "sourced_messages", "Messages sourced from other streams arrive again through their sources"),
     )
     return [
         about(
             name,
             "sites_diverged",
             cause,
-            f"of its own messages, {number} did not get published again. {why}.",
+            f"did not republish {count(number, 'diverged message')}. {why}.",
             messages=number,
         )
         for number, cause, why in parts
@@ -331,25 +331,25 @@ async def work_notes(here: JetStream, there: JetStream, demoted: Demoted, *, aga
     since = Ranges([(1, successor.last_seq)]).between(demoted.promotion.last_seq + 1, successor.last_seq)
     if ahead and since and here.domain != there.domain:
         text = (
-            f"the consumers {listing(ahead)} of the site that returned have delivered messages behind"
-            f" sequence {demoted.common_seq}. If the link was up then, their acknowledgements have finished other"
-            " messages with the same sequences on this site."
+            f"consumers on the returning site ({listing(ahead)}) delivered messages after sequence "
+            f"{demoted.common_seq}. If the link was up, their acknowledgements applied to different messages with "
+            "the same sequences on this site."
         )
         notes.append(about(name, "sites_diverged", "foreign_acks", text, since))
     if not (again and demoted.diverged):
         return notes
     if ahead:
         text = (
-            f"workers of {listing(ahead)} on the other site may already have finished some of the"
-            " messages that are published again."
+            f"clients of {listing(ahead)} on the other site may already have processed some of the republished "
+            "messages."
         )
         notes.append(about(name, "messages_redelivered", "republished", text, demoted.diverged))
     unseen = since.without(successor.present).count
     if unseen or since.count > _MOST_COMPARED:
-        gone = "finished" if is_queue(successor.info.config) else "deleted"
+        gone = "processed" if is_queue(successor.info.config) else "deleted"
         text = (
-            f"this site may already have stored and {gone} some of the messages that are published"
-            f" again. {count(unseen or since.count, 'message')} of this site could not be compared with them."
+            f"this site may already have stored and {gone} some of the republished messages. "
+            f"{count(unseen or since.count, 'message')} on this site could not be compared with them."
         )
         notes.append(about(name, "duplicates_possible", "republished", text, demoted.diverged))
     return notes
@@ -358,7 +358,7 @@ async def work_notes(here: JetStream, there: JetStream, demoted: Demoted, *, aga
 def _acknowledgement(data: bytes, subject: str) -> Json:
     answer: Json = read_answer(data, f"publish to {subject}", subject)
     if "seq" not in answer:
-        raise NatsError("a subscriber answered, and no stream.")
+        raise NatsError("the response came from a subscriber, not from a stream.")
     return answer
 
 

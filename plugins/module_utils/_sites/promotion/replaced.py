@@ -58,7 +58,7 @@ class Replaced:
                 newest = await self._js.message(self._name, last_of=subject, payload=False)
                 stale[subject] = newest is not None and self._newer(newest, message)
         keys = [one.split(".", 2)[-1] if one.startswith("$KV.") else one for one in sorted(stale) if stale[one]]
-        return f" These keys get an older value, so write them again: {listing(keys, _MOST_NAMED)}." if keys else ""
+        return f" Rewrite the keys that revert to an older value: {listing(keys, _MOST_NAMED)}." if keys else ""
 
     async def _after(self, position: int, most: int) -> t.AsyncIterator[tuple[StoredMessage, str]]:
         """The next messages of the source, each with the subject of its copy."""

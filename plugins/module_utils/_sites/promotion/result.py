@@ -96,18 +96,18 @@ def all_warnings(results: t.Sequence[Promoted], domain: str) -> tuple[Note, ...]
 
 def _kept_notes(result: Promoted) -> list[Note]:
     text = (
-        f"it stays a mirror of the other site, because {result.reason}. Its consumers do not move, and an application's"
-        " declaration of it fails here. If you need it on this site, delete it here, and declare it again."
+        f"it remains a mirror of the other site, because {result.reason}. Its consumers are not moved, and "
+        "applications cannot declare it on this site. If you need it here, delete the mirror and declare the "
+        "stream again."
     )
     return [about(result.stream, "stream_skipped", "declaration_fails", text)] if result.action == "kept" else []
 
 
 def _uncompared_notes(result: Promoted) -> list[Note]:
     text = (
-        "its messages could not be compared with those of its origin. If the origin was"
-        " created again or restored, this site lacks its messages. Allow the user to publish on"
-        f" $JS.API.STREAM.MSG.GET.{result.origin} on the other site, and on $JS.API.STREAM.MSG.GET.{result.stream} on"
-        " this one. Then run again."
+        "cannot compare its messages with the origin's. If the origin was recreated or restored, its messages are "
+        f"missing on this site. Grant publish permission for $JS.API.STREAM.MSG.GET.{result.origin} on the other "
+        f"site and for $JS.API.STREAM.MSG.GET.{result.stream} on this one. Then run this again."
     )
     note = about(result.stream, "not_compared", "messages", text)
     return [note] if result.lost is not None and result.lost.uncompared else []
@@ -124,16 +124,16 @@ def moved_notes(streams: t.Iterable[str], consumers: t.Iterable[str], domain: st
     """
     if not domain:
         return []
-    remedy = f"Connect them to this site, or give them the JetStream domain {domain}."
+    remedy = f"Connect the clients to this site, or configure them with JetStream domain {domain}."
     buckets, workers = [name for name in streams if name.startswith(BUCKETS)], list(consumers)
     notes = []
     if buckets:
-        text = f"Clients of the other site cannot write to the buckets {listing(buckets)} any more. {remedy}"
+        text = f"Bucket clients on the other site can no longer write to {listing(buckets)}. {remedy}"
         notes.append(Note("clients_must_move", text, cause="buckets"))
     if workers:
         text = (
-            f"Workers on the other site do not reach the consumers {listing(workers)}. One that creates its consumer"
-            f" gets it on the mirror there, and repeats the work of this site. {remedy}"
+            f"Clients on the other site cannot consume from {listing(workers)}. A client that creates its consumer "
+            f"there reads the mirror, so messages are processed twice. {remedy}"
         )
         notes.append(Note("clients_must_move", text, cause="workers"))
     return notes

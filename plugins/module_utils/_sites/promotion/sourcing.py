@@ -9,7 +9,7 @@ import dataclasses
 import typing as t
 
 from ..._base.notes import Note
-from ..._base.text import count
+from ..._base.text import count, sequences
 from ..._nats.api import JetStream
 from ..._nats.fence import unfenced_config
 from ..._nats.model import Json, StreamInfo
@@ -90,7 +90,7 @@ async def find_sourcing(bucket: SiteBucket, ready: Ready, here: Content, chosen:
     for entry in declared:
         key, source = source_key(entry), named_here(entry, mirrors)
         if source is None:
-            text = f"it no longer sources from {entry['name']}, which has no mirror here."
+            text = f"it no longer sources from {entry['name']}, which has no mirror on this site."
             warnings.append(about(name, "origin_unreachable", "no_mirror", text, origin=entry["name"]))
             left_out.append(entry)
             continue
@@ -114,8 +114,9 @@ async def find_sourcing(bucket: SiteBucket, ready: Ready, here: Content, chosen:
         end = positions[source_key(source)] = await _within(bucket, ready, here.info, source, position)
         if end < position and ready.there is None:
             text = (
-                f"it had copied {source['name']} up to sequence {position}, and here that ends at {end}. It keeps the"
-                f" copies of up to {count(position - end, 'lost message')}, and goes on with new ones."
+                f"it had sourced {source['name']} up to sequence {position}, but that stream ends at {end} on this "
+                f"site. It keeps up to {count(position - end, 'message')} that the origin lost, and resumes with "
+                "new messages."
             )
             lost = Ranges([(end + 1, position)])
             warnings.append(about(name, "origin_went_back", "copies_kept", text, lost, origin=source["name"]))
@@ -125,11 +126,11 @@ async def find_sourcing(bucket: SiteBucket, ready: Ready, here: Content, chosen:
 def _unproven_note(name: str, source: Json, position: int, keys: str) -> Note:
     origin, after = source["name"], (position + 1, None)
     if not position:
-        text = f"nothing shows how far it had copied {origin}. It may copy some messages a second time, or miss some."
+        text = f"cannot determine its source position in {origin}. It may duplicate or skip some messages."
         return about(name, "position_unproven", "source_unknown", text + keys, origin=origin, sequences=after)
     text = (
-        f"it may copy messages of {origin} behind sequence {position} a second time. Their copies can be among the"
-        " messages that it has deleted."
+        f"it may source messages from {origin} after sequence {position} twice, because it may already have "
+        "sourced and deleted them."
     )
     return about(name, "duplicates_possible", "copies_deleted", text + keys, origin=origin, sequences=after)
 
@@ -223,16 +224,16 @@ async def keys_at_risk(js: JetStream, config: Json, copies: t.Mapping[str, Copie
 
 def misled_notes(name: str, sourcing: Sourcing, copies: t.Mapping[str, Copied], why: str) -> list[Note]:
     """What happens because the stream could not be restored with the right positions."""
-    notes, why = [], f"Only a restore could set its position, and {why}"
+    notes, why = [], f"Setting the source position requires a restore, but {why}"
     for source in [one for one in sourcing.sources if source_key(one) in copies]:
         shown, position = copies[source_key(source)].sequence, sourcing.positions[source_key(source)]
         origin, between = source["name"], Ranges([(min(shown, position) + 1, max(shown, position))])
-        messages = f"messages {between.first} to {between.last} of {origin}"
+        messages = f"{sequences(between.pairs)} of {origin}"
         if shown < position:
-            text = f"it copies the {messages} a second time. {why}"
+            text = f"it will source {messages} a second time. {why}"
             notes.append(about(name, "duplicates_possible", "not_restored", text, between, origin=origin))
         else:
-            text = f"it misses the new {messages}. {why}"
+            text = f"it will skip new messages at {messages}. {why}"
             notes.append(about(name, "origin_went_back", "not_restored", text, between, origin=origin))
     return notes
 
@@ -243,7 +244,10 @@ async def move_readers(js: JetStream, name: str, sourcing: Sourcing) -> list[Not
     for source in [one for one in sourcing.sources if one.get("consumer") and not one.get("external")]:
         origin = await js.find_stream(str(source["name"]))
         if not await pass_copied(js, Position(source, sourcing.positions.get(source_key(source), 0), origin=origin)):
-            text = f"it may copy messages of {source['name']} a second time: its consumer could not be moved."
+            text = (
+                f"it may source messages from {source['name']} twice, because its source consumer could not be "
+                "repositioned."
+            )
             warnings.append(about(name, "duplicates_possible", "consumer_not_moved", text, origin=source["name"]))
     return warnings
 

@@ -89,7 +89,7 @@ class Switch:
             found, _selector = await find_members(self._here.js, self._bucket, ["*"], [])
             members = {one.name: one for one in found}
         except NatsError as exc:
-            text = f"{exc.message} The switch is not finished, and publishers may be held until you run it again."
+            text = f"{exc.message} The switchover is incomplete, and publishers may be blocked until you run it again."
             raise SiteError(text, error=exc.error, changed=bool(ready)) from exc
         others = [one for one in results if one not in moved]
         done = await asyncio.gather(*(self._demote(one, members[one.stream], demotion) for one in moved))
@@ -143,8 +143,8 @@ class Switch:
         except BaseException as exc:
             left = await asyncio.shield(self._let_publishers_go_on([one.member for one in ready]))
             if isinstance(exc, NatsError):
-                now = f"These are still fenced: {listing(left)}." if left else "Publishers go on there."
-                text = f"{exc.message} Nothing was switched. {now}{_after_lift(stopped)}"
+                now = f"Streams still fenced: {listing(left)}." if left else "The active site still accepts messages."
+                text = f"{exc.message} No streams were switched over. {now}{_after_lift(stopped)}"
                 raise SiteError(text, error=exc.error) from exc
             raise
         fenced = [dataclasses.replace(one, equal=_origin_state(one) in equal) for one in fenced]
@@ -156,7 +156,7 @@ class Switch:
         left = await self._let_publishers_go_on([one.member for one in ready if one.member.name in mirrors])
         await keep_fenced(there, [one.origin for one in results if one.action == "promoted"])
         await self._work.stand_ins.remove()
-        held = "Its origin stays fenced, so that never both sites take messages. Run again to finish the switch."
+        held = "Its origin stays fenced to prevent a split brain. Run this again to finish the switchover."
         return [
             dataclasses.replace(one, reason=f"{one.reason} {held}")
             if one.stream in failed - mirrors or one.origin in left
@@ -176,7 +176,7 @@ class Switch:
                         await _require_same(one.there, here)
                         self._work.early[one.member.name] = await carry_over(self._here, one, here, found, self._root)
         except NatsError as exc:
-            raise SiteError(f"{exc.message} Nothing was switched.", error=exc.error) from exc
+            raise SiteError(f"{exc.message} No streams were switched over.", error=exc.error) from exc
 
     async def _stays_mirror(self, failed: Promoted) -> bool:
         """Whether it is proven that a failed promotion has not happened. A request without an answer can still work."""
@@ -190,8 +190,8 @@ class Switch:
         behind = await self._work.catch_up(ready, patience)
         if behind:
             raise SiteError(
-                f"{count(len(behind), 'mirror')} did not get all messages: {listing(behind)}. See jetstream_site_info."
-                f" {now}".rstrip(),
+                f"{count(len(behind), 'mirror')} did not catch up: {listing(behind)}. Check the lag with "
+                f"jetstream_site_info. {now}".rstrip(),
                 error="mirror_behind",
             )
 
@@ -231,8 +231,8 @@ class Switch:
         missing = old.present.without(new.present)
         if missing:
             raise SiteError(
-                f"The mirror {name} lacks {count(missing.count, 'message')} of its origin, from sequence"
-                f" {missing.first} on. Create it again with jetstream_site_mirror, or leave it out with exclude.",
+                f"Mirror {name} is missing {count(missing.count, 'message')}, starting at sequence {missing.first}. "
+                "Delete it and run jetstream_site_mirror, or add the stream to exclude.",
                 error="sites_diverged",
             )
         await _require_same(old, new)
@@ -247,7 +247,7 @@ class Switch:
             require_mirrors([demoted])
             saved = await demotion.run(demoted) if demotion else ""
         except (NatsError, FormatError, OSError) as exc:
-            text = f"it took over, but its old origin is not a mirror yet: {getattr(exc, 'message', exc)}"
+            text = f"it was promoted, but its former origin is not a mirror yet: {getattr(exc, 'message', exc)}"
             return dataclasses.replace(result, action="failed", reason=text, failure=exc)
         return dataclasses.replace(result, demoted=not demoted.mirrors, saved=saved)
 
@@ -256,16 +256,17 @@ async def _require_same(origin: Content, mirror: Content) -> None:
     different = await Comparison(origin, mirror, origin.last_seq).first_difference()
     if different:
         raise SiteError(
-            f"Message {different} of the mirror {mirror.info.name} is another one than that of its origin. Create the"
-            " mirror again with jetstream_site_mirror, or leave it out with exclude.",
+            f"Mirror {mirror.info.name} differs from its origin at sequence {different}. Delete the mirror and run "
+            "jetstream_site_mirror, or add the stream to exclude.",
             error="sites_diverged",
         )
 
 
 def _after_lift(stopped: t.Sequence[str]) -> str:
     text = (
-        f" The sources and schedules of {listing(stopped)} were stopped for a moment. Sources go on as after a restart."
-        " A schedule that was due meanwhile waits for the next restart or leader change. Or publish it again."
+        f" The sources and schedules of {listing(stopped)} were stopped briefly. Sources resume as they do after a "
+        "restart. A schedule that fell due meanwhile waits for the next restart or leader change, unless you "
+        "republish it."
     )
     return text if stopped else ""
 
@@ -286,7 +287,7 @@ async def _require_mirrors_back(ready: t.Sequence[Ready], here: JetStream, line:
         why = why or why_no_tier(one.there.info.config, account, here.line)
         why = why or await _why_unread(one.there, ready, here.line)
         if why:
-            text = f"After the switch, stream {one.member.origin_name} could not get a mirror: {why}."
+            text = f"Stream {one.member.origin_name} cannot be mirrored after the switchover: {why}."
             raise SiteError(f"{text} Nothing was changed.", error="mirror_refused")
 
 
@@ -301,7 +302,10 @@ async def _why_unread(queue: Content, ready: t.Iterable[Ready], line: Line) -> s
 
     why = await why_harmful(queue.js, queue.info, stored=False, counts=moves)
     if why and not await why_harmful(queue.js, queue.info, stored=False):
-        return f"{why}. A stream that sources from it counts only if it is switched in the same run, to 2.14 or newer"
+        return (
+            f"{why}. A sourcing stream counts as a consumer only if the same run switches it over to nats-server "
+            "2.14 or newer"
+        )
     return why
 
 
@@ -316,8 +320,8 @@ async def _require_room_for_consumers(ready: t.Sequence[Ready], here: JetStream)
         for whose, config in (("the account", allowed.limits), ("the mirror", info.config)):
             if 0 < int(config.get("max_consumers") or 0) < len(consumers):
                 raise SiteError(
-                    f"stream {info.name}: its origin has {len(consumers)} consumers, and max_consumers of {whose} is"
-                    f" {config['max_consumers']} on this site. Raise it. Nothing was changed.",
+                    f"stream {info.name}: its origin has {len(consumers)} consumers, but {whose}'s max_consumers is "
+                    f"{config['max_consumers']} on this site. Raise that limit. Nothing was changed.",
                     error="maximum_consumers_limit",
                 )
         try:
@@ -333,8 +337,8 @@ def _require_consumers(ready: t.Iterable[Ready]) -> None:
     silent = [f"{one.member.origin_name} > {name}" for one in ready for name in one.silent]
     if silent:
         raise SiteError(
-            f"No server of the other site answers for the consumer {listing(silent)}. Start its servers again, or"
-            " delete it. Then run again.",
+            f"Consumers on the other site do not respond: {listing(silent)}. Restart their servers or delete the "
+            "consumers, then run this again.",
             error="stream_unreachable",
         )
 
@@ -343,7 +347,7 @@ def _require_origins(ready: t.Iterable[Ready]) -> None:
     gone = [one.member.origin_name for one in ready if one.there is None]
     if gone:
         raise SiteError(
-            f"The other site has no stream {listing(gone)}. To promote its mirror, use jetstream_site_failover. Nothing"
-            " was changed.",
+            f"Origin streams are missing on the other site: {listing(gone)}. To promote their mirrors, run "
+            "jetstream_site_failover. Nothing was changed.",
             error="stream_not_found",
         )

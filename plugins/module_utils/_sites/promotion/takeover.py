@@ -94,7 +94,7 @@ class TakeOver:
         try:
             self._revisions[name] = await self._bucket.store(record, self._revisions[name])
         except StaleError as exc:
-            text = f"Another run works on the mirror {name}. Wait until it has ended, then run this again."
+            text = f"Another run is promoting mirror {name}. Wait for it to finish, then run this again."
             raise SiteError(text, error=exc.error) from exc
 
     async def owns(self, member: Member) -> bool:
@@ -132,7 +132,7 @@ class TakeOver:
             if not (behind and deadline.left and stall.left):
                 meter.wait("")
                 return behind
-            meter.wait(f"Waiting until mirrors have everything: {listing(behind)}")
+            meter.wait(f"Waiting for mirrors to catch up: {listing(behind)}")
             await deadline.pause(_LOOK_EVERY)
 
     async def lost(self, ready: Ready, here: Content, *, fenced: bool) -> tuple[Lost, int]:
@@ -184,7 +184,9 @@ class TakeOver:
         end = surplus(info.state, origin.first_seq, origin.config) if retention == "limits" else 0
         if not end:
             return info
-        await self._session.js.call(f"STREAM.PURGE.{info.name}", {"seq": end + 1}, what=f"old messages of {info.name}")
+        await self._session.js.call(
+            f"STREAM.PURGE.{info.name}", {"seq": end + 1}, what=f"purge old messages from {info.name}"
+        )
         return await self._session.js.stream_info(info.name)
 
     async def _promote(self, ready: Ready) -> Promoted:
@@ -260,8 +262,8 @@ def _before_parting(ready: Ready, other: int) -> Ready:
 
 def _parting_notes(ready: Ready, other: int) -> list[Note]:
     text = (
-        f"from sequence {other} on, it has other messages than its origin. The origin was"
-        " created again, or restored. Its messages from there on count as lost; site_failback saves them."
+        f"it diverges from its origin at sequence {other}, because the origin was recreated or restored. The "
+        "origin's messages from that sequence count as lost; site_failback saves them."
     )
     sequences = other, ready.record.origin.last_seq
     return [about(ready.member.name, "sites_diverged", "origin_recreated", text, sequences=sequences)] if other else []
@@ -298,7 +300,10 @@ async def find_deletions(ready: Ready, here: Content, parted: int) -> Deletions:
         gone = Ranges(noted).common(here.present)
         if len(noted) < MOST_DELETED:
             return Deletions(gone)
-        text = f"messages that its origin had deleted behind sequence {noted[-1][1]} stay."
+        text = (
+            f"it keeps messages after sequence {noted[-1][1]} that its origin had deleted: there were too many "
+            "deletions to record."
+        )
         more = about(name, "deleted_messages_back", "too_many_ranges", text, here.present.after(noted[-1][1]))
         return Deletions(gone, warnings=(more,))
     found = await deleted_at(
@@ -323,7 +328,10 @@ async def carry_over(
     by_limits = surplus(here.info.state, origin.first_seq, origin.config)
     if gone.between(by_limits + 1, here.last_seq).count >= max(_MANY, here.present.count / 2):
         path = (await back_up(session, name, root)).path
-        text = f"its origin had deleted most of its messages. Before they went, it was saved in {path}."
+        text = (
+            f"its origin had deleted most of its messages. The mirror was backed up to {path} before the deletions "
+            "were applied."
+        )
         note = about(name, "messages_gone", "origin_purged", text, gone)
         deletions = dataclasses.replace(deletions, warnings=(*deletions.warnings, note))
     await delete(here, gone)
@@ -345,8 +353,8 @@ async def carry_over_or_warn(
 
 def _staying(name: str, kept: Ranges, why: str) -> tuple[Note, ...]:
     text = (
-        f"it keeps {count(kept.count, 'message')} that its origin does not have: {why} They are"
-        " listed in not_deleted. To delete one, run nats stream rmm."
+        f"it keeps {count(kept.count, 'message')} that its origin does not have. Such messages are kept because "
+        f"{why} See not_deleted. To delete one, run nats stream rmm."
     )
     return (about(name, "deleted_messages_back", "not_deleted", text, kept),) if kept else ()
 
