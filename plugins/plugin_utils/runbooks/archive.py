@@ -63,11 +63,11 @@ def decide(facts: Facts) -> Decision:
         one_of(facts["account"], accounts, "archive_account")
     elif len(accounts) > 1:
         raise InputError(
-            f"One run follows one account. Set archive_account to one of {', '.join(accounts)}, and start a run for"
-            " each of them."
+            f"A continuous backup covers one account. Set archive_account to one of {', '.join(accounts)}, and start "
+            "a separate run for each account."
         )
     account = facts["account"] or accounts[0]
-    span = f"for {text.duration(float(facts['duration']))}" if float(facts["duration"]) else "until a signal"
+    span = f"for {text.duration(float(facts['duration']))}" if float(facts["duration"]) else "until stopped"
     pace = text.duration(float(facts["interval"]))
     effect = f"{facts['repository']}/{account_directory_name(account)}, every {pace}, {span}"
     plan: list[Step] = [{"step": "follow", "object": account, "reason": "", "effect": effect}]
@@ -95,10 +95,10 @@ def conclude(facts: Facts) -> Draft:
     report["streams"] = [{"account": decision["account"], **one} for one in streams]
     report["evidence"] = full_backups(decision["account"], streams) if streams else []
     if done.get("changed"):
-        report["evidence"].append("Sets with increments need a merge before the nats command line can restore them.")
+        report["evidence"].append("Consolidate incremental backups before you restore them with the nats CLI.")
     if done.get("behind_most") is not None:
         most, usual = (text.duration(done[key]) for key in ("behind_most", "behind_p99"))
-        report["evidence"].append(f"The archive was at most {most} behind, and {usual} in 99 of 100 intervals.")
+        report["evidence"].append(f"Continuous backup lag: {most} at most, {usual} at the 99th percentile.")
     if facts.get("failure") or has_failed(done):
         report["failure"] = facts.get("failure") or sentence_of(done)
         report["acted"] = bool(done.get("changed"))

@@ -12,7 +12,12 @@ import typing as t
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import is_transient
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.shapes import stamped
-from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import count, listing
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import (
+    count,
+    is_or_are,
+    listing,
+    streams_or_consumers,
+)
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.values import entries
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.commands import PLAYBOOK, finish, run
@@ -38,8 +43,8 @@ if t.TYPE_CHECKING:
 
 
 _WITHOUT = {
-    "last_picture": "The last picture is damaged, so the streams were not compared with it",
-    "accounts": "The accounts did not answer, so their part is missing",
+    "last_picture": "The saved cluster state is damaged, so the streams were not compared with it",
+    "accounts": "Cannot query the accounts, so the assessment is incomplete",
 }
 HELD = "pod_held_back"
 _ORDER = {"critical": 0, "warning": 1, "info": 2}
@@ -135,7 +140,7 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
     facts["cluster"], left_out = _cluster(ask, options)
     facts["unchecked"] += left_out
     if has_failed(ran(facts.get("overview"))):
-        why = f"The older sets were not looked at: {sentence_of(facts['overview'])}"
+        why = f"Cannot inspect the older backup sets: {sentence_of(facts['overview'])}"
         facts["unchecked"].append(verdict.not_checked("the older backup sets", why))
     facts.update({"accounts": [one["name"] for one in own["accounts"]], "in_store": bool(store_options(own))})
     facts.update({"pictured": options["last_picture"], "given_up": options["given_up"]})
@@ -143,7 +148,7 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
         try:
             facts["kubernetes"] = StatefulSet(ask, own).look()
         except InputError as exc:
-            facts["unchecked"].append(verdict.not_checked("the pods", f"The pods were not looked at. {exc}"))
+            facts["unchecked"].append(verdict.not_checked("the pods", f"Cannot inspect the pods. {exc}"))
             facts["kubernetes"] = pods.unreadable(own["kubernetes"])
     losses: list[SimulatedLoss] = []
     for one in own["simulate_loss"]:
@@ -210,12 +215,12 @@ def _finding(word: str, severity: str, objects: t.Sequence[str], detail: str, re
 def _without_backups(empty: str | None, backups: Backups) -> Finding:
     """The finding if no backup could be listed. `empty`: the repository, if it is known to have none."""
     if empty:
-        remedy = "Back up. If there should be some, check that this is the right place, and that it is mounted."
+        remedy = "Run a backup. If backups should exist, check the repository path and that it is mounted."
         return _finding("no_backups", "critical", [], f"There are no backups yet in {empty}.", remedy)
     if backups.get("error") == _UNREADABLE:
         return {**verdict.not_checked("the backups", sentence_of(backups)), "severity": "critical"}
-    detail = sentence_of(backups) if backups else "Nothing is known about the repository."
-    remedy = "" if backups.get("error") == "wrong_key" else "Back up, or correct the repository's path."
+    detail = sentence_of(backups) if backups else "The repository was not inspected."
+    remedy = "" if backups.get("error") == "wrong_key" else "Run a backup, or correct the repository path."
     return _finding("no_backups", "critical", [], f"{detail} No stream was compared with a backup.", remedy)
 
 
@@ -232,16 +237,16 @@ def _backup_findings(facts: Facts, cluster: Picture) -> list[Finding]:
         if drilled or not one["valid"]:
             problems = drilled or "; ".join(str(problem["message"]) for problem in one["problems"][:2])
             found.append(
-                _finding("backup_damaged", "critical", [label], problems, "Back up again, and keep older sets.")
+                _finding("backup_damaged", "critical", [label], problems, "Run a new backup, and keep the older sets.")
             )
         elif one.get("status") == "carried":
-            detail = f"Its backup is {time_span(one.get('age'))} old, and there is no later one: {one.get('reason')}"
+            detail = f"The newest backup was carried over and is {time_span(one.get('age'))} old: {one.get('reason')}"
             found.append(
-                _finding("backup_carried", "critical", [label], detail, "Correct the reason, and back up again.")
+                _finding("backup_carried", "critical", [label], detail, "Fix the cause, and run a new backup.")
             )
         elif (age := one.get("age")) is not None and limit and age > limit:
-            detail = f"Its backup was last found current {time_span(age)} ago; {time_span(limit)} are allowed."
-            found.append(_finding("backup_old", "warning", [label], detail, "Back up."))
+            detail = f"The backup was last up to date {time_span(age)} ago, but assess_max_age is {time_span(limit)}."
+            found.append(_finding("backup_old", "warning", [label], detail, "Run a backup."))
     for problem in ran(facts.get("overview")).get("problems") or ():
         if problem["id"] in TRENDS:
             found.append(_finding(problem["id"], "warning", [problem["account"]], problem["text"], ""))
@@ -252,8 +257,8 @@ def _backup_findings(facts: Facts, cluster: Picture) -> list[Finding]:
         if (account, name) not in stored and not is_transient(name):
             bare.setdefault(account, []).append(f"{account} > {name}")
     for account, labels in sorted(bare.items()):
-        where = "the newest set does not have it" if account in known else "the account has no backups"
-        found.append(_finding("backup_missing", "critical", labels, f"No backup: {where}.", "Back up."))
+        where = "missing from the newest backup set" if account in known else "the account has no backups"
+        found.append(_finding("backup_missing", "critical", labels, f"Not backed up: {where}.", "Run a backup."))
     return found
 
 
@@ -264,13 +269,17 @@ def _loss_findings(facts: Facts) -> list[Finding]:
         bad = [each for each in one["effects"] if each["effect"] in ("loses_quorum", "loses_data")]
         if one["safe"] and not bad:
             continue
-        counts = ", ".join(f"{number} would {_FATES[fate]}" for fate, number in one["counts"].items() if number)
-        listed = listing(f"{each['name']} {each['effect'].replace('_', ' ')}" for each in bad)
+        counts = ", ".join(
+            f"{streams_or_consumers(number)} would {_FATES[fate]}" for fate, number in one["counts"].items() if number
+        )
+        listed = listing(f"{each['name']} ({each['effect'].replace('_', ' ')})" for each in bad)
         meta = one["meta"]
-        text = f"{meta['arithmetic']} {counts or 'Nothing is stored'}{f': {listed}' if listed else ''}."
+        text = (
+            f"{meta['arithmetic']} {counts or 'The cluster has no streams'}.{f' At risk: {listed}.' if listed else ''}"
+        )
         text = " ".join([text, *(one.get("unproven") or ())])
         severity = "warning" if meta["effect"] == "survives" else "critical"
-        remedy = "Give these streams more replicas, or add a server."
+        remedy = "Raise the replica count of the affected streams, or add a server."
         found.append(_finding("loss_simulated", severity, [_lost(result)], text, remedy))
     return found
 
@@ -294,7 +303,7 @@ def _held_pod_findings(facts: Facts) -> list[Finding]:
         return []
     detail = " ".join(pods.describe(facts["kubernetes"], one) for one in held)
     first: Finding = {"id": HELD, "severity": "critical", "objects": held, "detail": detail}
-    return [{**first, "remedy": "If that run has ended, run it again: it goes on, and releases the pod."}]
+    return [{**first, "remedy": "If that run was interrupted, repeat it. It resumes and releases the pod."}]
 
 
 def _site_findings(facts: Facts) -> list[Finding]:
@@ -309,7 +318,7 @@ def _site_findings(facts: Facts) -> list[Finding]:
             "id": "standby_unseen",
             "severity": "critical",
             "objects": [],
-            "detail": f"The standby site was not examined: {facts['lag_trouble']}",
+            "detail": f"Cannot inspect the standby site: {facts['lag_trouble']}",
             "remedy": remedy,
         }
     ]
@@ -320,24 +329,24 @@ def why_not_kept(facts: Facts) -> str:
     picture = ran(facts.get("cluster"))
     meta = picture.get("meta")
     if not picture or picture.get("scope") != "cluster":
-        return "the whole cluster was not seen"
+        return "only part of the cluster was visible"
     if any(one["id"] in comparison.LOSSES for one in picture.get("findings") or ()):
-        return "streams have lost messages since then"
+        return "streams have lost messages"
     if any(one["id"] in STRAYS for one in picture.get("findings") or ()):
-        return "servers have copies that their streams do not follow"
+        return "servers have diverged or orphaned replicas"
     if cluster.left_out(picture):
-        return "the meta group has left a server out"
+        return "the meta group was formed without a surviving server"
     if meta is not None and not meta["has_quorum"]:
         return "the meta group has no quorum"
     if meta is not None and cluster.dead_members(picture):
-        return "a server is missing in it"
+        return "a server is unresponsive"
     if facts.get("unread"):
         # Later runs take a picture for proof that the backups before it show no loss.
         return f"the backups{' in the object store' if facts.get('in_store') else ''} could not be read"
     if any(comparison.STORED_RECORDS in one["objects"] for one in facts.get("unchecked") or ()):
-        return "the one in the repository could not be read"
+        return "the previous state in the repository could not be read"
     silent = [cluster.label(one) for one in picture.get("servers") or () if _hides_streams(one)]
-    return f"the streams of {listing(silent)} are missing in it" if silent else ""
+    return f"the streams on {listing(silent)} could not be listed" if silent else ""
 
 
 def _hides_streams(server: Server) -> bool:
@@ -375,12 +384,12 @@ def _only_on_dead(facts: Facts, cluster: Picture) -> list[str]:
             continue
         backup = stored.get((str(one["account"]), str(one["stream"])))
         if backup is None:
-            found.append(f"{one['name']}: there is no backup of it.")
+            found.append(f"{one['name']} has no backup.")
             continue
-        text = f"{one['name']}: its backup was last found current {time_span(backup.get('age'))} ago"
+        text = f"{one['name']}: the backup was last up to date {time_span(backup.get('age'))} ago"
         missing = int(one.get("last_seq") or 0) - int(backup["last_seq"])
         if missing > 0:
-            text += f", and {count(missing, 'message')} that the last picture saw came after it"
+            text += f". The saved cluster state shows {count(missing, 'newer message')}"
         found.append(f"{text}.")
     return found
 
@@ -396,8 +405,8 @@ def conclude(facts: Facts) -> Draft:
     troubles = [one["detail"] for one in facts.get("unchecked") or ()]
     report["warnings"] = [*module_warnings(cluster), *troubles, routes.warning(cluster)]
     if decision["why_not_kept"] and facts.get("reports"):
-        earlier = f" {facts['pictured']} keeps the last healthy one." if facts.get("pictured") else ""
-        report["warnings"].append(f"This picture was not saved, because {decision['why_not_kept']}.{earlier}")
+        earlier = f" The last healthy state remains in {facts['pictured']}." if facts.get("pictured") else ""
+        report["warnings"].append(f"The cluster state was not saved because {decision['why_not_kept']}.{earlier}")
     report["evidence"] = _evidence(facts, cluster)
     report["next"] = _next(facts, found, cluster)
     if all(one["id"] != _QUORUM_LOST for one in found):
@@ -407,14 +416,16 @@ def conclude(facts: Facts) -> Draft:
     counts = {word: sum(one["severity"] == word for one in found) for word in _NOUNS}
     if decision["status"] == "ok":
         total = len(report["streams"])
-        held = f"{count(total, 'stream')}, {'all ' if total > 1 else ''}backed up and whole."
+        held = f"{count(total, 'stream')} {is_or_are(total)} backed up and fully replicated."
         report["sentence"] = " ".join(
-            ["All is well.", held if total else "There are no streams.", *_site_sentence(facts)]
+            ["Found no problems.", held if total else "There are no streams.", *_site_sentence(facts)]
         )
     else:
         first = found[0]
         numbers = " and ".join(count(number, _NOUNS[word]) for word, number in counts.items() if number)
-        report["sentence"] = f"{numbers}. Worst: {verdict.named(first['id'], first['objects'])}. {first['detail']}"
+        report["sentence"] = (
+            f"{numbers}. Most severe: {verdict.named(first['id'], first['objects'])}. {first['detail']}"
+        )
         # A simulated loss has not happened.
         rest = [one for one in found[1:] if one["id"] != "loss_simulated"]
         if any(one["id"] == "no_backups" for one in rest) and (why := loss.unreadable(ran(facts.get("backups")))):
@@ -438,18 +449,19 @@ def _evidence(facts: Facts, picture: Picture) -> list[str]:
         evidence.append(cluster.arithmetic(picture))
     alive = [one for one in picture.get("servers") or () if one["alive"]]
     listed = listing((f"{one['name']} {one['version']}" for one in alive), 12)
-    evidence.append(f"{count(len(alive), 'server')} answered: {listed}.")
+    evidence.append(f"{count(len(alive), 'server')} responded: {listed}.")
     evidence += [*_pod_evidence(facts), *_only_on_dead(facts, picture)]
     for one in (ran(facts.get("backups"))).get("sets") or ():
         if one.get("newest"):
-            whole = "complete" if one["complete"] else "not complete"
+            whole = "complete" if one["complete"] else "incomplete"
             evidence.append(
-                f"{one['account']}: newest set {one['set']}, {whole}, last found current {time_span(one['age'])} ago."
+                f"{one['account']}: the newest backup set {one['set']} is {whole} and was last up to date "
+                f"{time_span(one['age'])} ago."
             )
     for result in _losses(facts):
         simulation = result["simulation"]
-        safe = "Nothing is lost" if simulation["safe"] else "That is not safe"
-        evidence.append(f"If {_lost(result)} died: {simulation['meta']['arithmetic']} {safe}.")
+        safe = "No data would be lost" if simulation["safe"] else "This failure would put data or availability at risk"
+        evidence.append(f"Simulated loss of {_lost(result)}: {simulation['meta']['arithmetic']} {safe}.")
     evidence += _site_sentence(facts)
     return evidence + [str(sentence) for sentence in picture.get("missing") or ()]
 
@@ -471,7 +483,9 @@ def _next(facts: Facts, found: t.Sequence[Finding], picture: Picture) -> list[st
             account, _arrow, stream = one["objects"][0].rpartition(" > ")
             commands.insert(0, finish(account, stream))
         elif one["id"] == "stream_missing" and picture.get("scope") == "cluster":
-            commands.append(f"# Start a server that fits the placement of {one['objects'][0]}, then: {PLAYBOOK}assess")
+            commands.append(
+                f"# Start a server that matches the placement of {one['objects'][0]}, then: {PLAYBOOK}assess"
+            )
         elif known and one["severity"] != "info":
             commands += [*(_before_backup(picture) if known == "backup" else ()), PLAYBOOK + known]
     return list(dict.fromkeys([*commands, *site_status.next_for(found)]))
@@ -485,13 +499,17 @@ def _before_repair(facts: Facts, cluster: Picture) -> list[str]:
     lacking = sorted({name for names in unknown for name in names} - given)
     steps = []
     if "accounts" in facts and (lacking or not given):
-        steps.append(f"# First put the credentials of {listing(lacking) or 'all accounts'} into jetstream_accounts.")
+        steps.append(f"# First add credentials for {listing(lacking) or 'all accounts'} to jetstream_accounts.")
     return steps
 
 
 def _before_backup(cluster: Picture) -> list[str]:
     away = listing(one["name"] for one in cluster.get("only_on_dead") or () if not one.get("consumer"))
-    return [f"# This saves the other streams. It fails for {away} until that is repaired:"] if away else []
+    return (
+        [f"# Back up the available streams. Until the cluster is repaired, the backup fails for {away}:"]
+        if away
+        else []
+    )
 
 
 def _streams(facts: Facts, cluster: Picture) -> list[Json]:
@@ -530,7 +548,7 @@ def _unfinished_runs(facts: Facts) -> list[str]:
 
 def _site_sentence(facts: Facts) -> list[str]:
     """The proven lag in a sentence for the runbook assess."""
-    return [f"Second site: {site_status.describe_lag(facts['lag'])}"] if facts.get("lag") else []
+    return [f"Standby site: {site_status.describe_lag(facts['lag'])}"] if facts.get("lag") else []
 
 
 def _lag_of(facts: Facts, stream: Stream) -> Json:

@@ -228,7 +228,7 @@ def check_keep(keep: object, name: str) -> str:
         raise InputError(f"{name} is {keep!r}; it must be a dictionary, such as {{daily: 7, weekly: 4}}.")
     odd = sorted(set(keep) - {*_COUNTS, "days", "within"})
     if odd:
-        raise InputError(f"{name} has no field {listing(odd)}; it has {', '.join(_COUNTS)}, days and within.")
+        raise InputError(f"{name} does not support {listing(odd)}. Valid fields: {', '.join(_COUNTS)}, days, within.")
     for field in keep:
         least = 0 if field == "days" else 1
         value = str(keep[field])
@@ -239,7 +239,7 @@ def check_keep(keep: object, name: str) -> str:
         elif not value.replace(".", "", field == "days").isdigit() or float(value) < least:
             raise InputError(f"{name}.{field} is {keep[field]!r}; it must be a number, {least} or more.")
     words = [f"{field} {keep[field]}" for field in (*_COUNTS, "days", "within") if field in keep]
-    return ", ".join(words) or "all"
+    return ", ".join(words) or "keep all"
 
 
 def decide(facts: Facts) -> Decision:
@@ -250,17 +250,23 @@ def decide(facts: Facts) -> Decision:
     accounts, repository = facts["accounts"], facts["repository"]
     hosts = facts.get("shard_hosts") or ()
     if hosts and facts["shard_host"] not in hosts:
-        raise InputError(f"backup_shard_hosts lacks this host, {facts['shard_host']}. It has {', '.join(hosts)}.")
+        raise InputError(
+            f"This host, {facts['shard_host']}, is not in backup_shard_hosts ({', '.join(hosts)}). Add it, or use a "
+            "listed host."
+        )
     if len(set(hosts)) > 1 and facts.get("consistent"):
         raise InputError(
-            "backup_consistent needs one run for all streams, and backup_shard_hosts gives each host a part. Leave one"
-            " of them out."
+            "backup_consistent requires one run for all streams, but backup_shard_hosts splits them between hosts. "
+            "Unset one of the two variables."
         )
     if hosts and "others" in facts:
-        raise InputError("backup_shard_hosts needs a directory as backup_repository, and the place in backup_copies.")
+        raise InputError(
+            "backup_shard_hosts requires a directory as backup_repository. List the object store in backup_copies."
+        )
     if hosts and not facts.get("places"):
         raise InputError(
-            "backup_shard_hosts needs backup_copies: each host has only its own streams, and the place gets them all."
+            "backup_shard_hosts requires backup_copies. Each host backs up only its own streams, and the destination "
+            "combines them."
         )
     by_account = facts.get("keep_by_account") or {}
     kept = dict.fromkeys(accounts, check_keep(facts.get("keep") or {}, "backup_keep"))
@@ -271,7 +277,7 @@ def decide(facts: Facts) -> Decision:
     for label in map(str, facts.get("given_up") or ()):
         account, between, stream = label.rpartition(" > ")
         if not (between and account and stream.strip()):
-            raise InputError(f"backup_given_up: {label!r} does not name a stream. Write it as ACCOUNT > STREAM.")
+            raise InputError(f"backup_given_up: {label!r} does not identify a stream. Use the format ACCOUNT > STREAM.")
         given_up.setdefault(listed_name(accounts, sets, account), []).append(stream.strip())
     for name, chosen in (
         ("backup_emptied", emptied),
@@ -280,20 +286,22 @@ def decide(facts: Facts) -> Decision:
     ):
         odd = sorted(set(chosen) - set(accounts))
         if odd:
-            raise InputError(f"{name} names {', '.join(odd)}; the accounts are {', '.join(accounts)}.")
+            raise InputError(
+                f"Unknown account in {name}: {', '.join(odd)}. Configured accounts: {', '.join(accounts)}."
+            )
     plan: list[Step] = [
         {
             "step": "back up",
             "object": one,
             "reason": "",
-            "effect": f"{repository}/{account_directory_name(one)}, sets kept: {kept[one]}",
+            "effect": f"{repository}/{account_directory_name(one)}, retention: {kept[one]}",
         }
         for one in accounts
     ]
     for place in facts.get("places") or ():
-        plan.append({"step": "copy to", "object": place, "reason": "", "effect": "the sets that it lacks"})
+        plan.append({"step": "copy to", "object": place, "reason": "", "effect": "copies missing backup sets"})
     for place in facts.get("others") or ():
-        plan.append({"step": "back up into", "object": place, "reason": "", "effect": "what has changed"})
+        plan.append({"step": "back up into", "object": place, "reason": "", "effect": "backs up changed streams"})
     rules = {one: by_account.get(one, facts.get("keep")) for one in accounts}
     keep = {one: rule for one, rule in rules.items() if rule}
     labels = [f"{account} > {stream}" for account, streams in given_up.items() for stream in streams]
@@ -399,7 +407,7 @@ def _not_compared(facts: Facts) -> str:
     seen = ran(facts.get("cluster"))
     if not seen or seen.get("scope") == "cluster":
         return ""
-    return sentence_of(seen) if has_failed(seen) else "backup_system is not a login of the system account."
+    return sentence_of(seen) if has_failed(seen) else "backup_system does not contain system account credentials."
 
 
 def conclude(facts: Facts) -> Draft:
@@ -407,8 +415,8 @@ def conclude(facts: Facts) -> Draft:
     report = _draft(facts)
     unchecked = []
     if why := _not_compared(facts):
-        report["warnings"].insert(0, f"The copies of the streams were not compared with their leaders: {why}")
-        unchecked.append(verdict.because("whether the replicas agree with their leaders", why))
+        report["warnings"].insert(0, f"Cannot compare the replicas with their stream leaders: {why}")
+        unchecked.append(verdict.because("whether the replicas match their leaders", why))
     reasons = filter(None, map(loss.unreadable, (facts.get("seen") or {}).get("results") or ()))
     unchecked += [verdict.because("the newest backup sets", one) for one in reasons]
     behind = _places_behind(facts.get("copies") or (), facts.get("old_copies") or ()) if report.get("failure") else ""
@@ -449,7 +457,7 @@ def _draft(facts: Facts) -> Draft:
             bad.append(f"{name}: {sentence_of(done)}")
         if has_failed(pruned):
             results.append(result_entry("remove old sets", name, "failed", sentence_of(pruned), pruned))
-            bad.append(f"{name}: old sets could not be removed: {sentence_of(pruned)}")
+            bad.append(f"{name}: cannot prune old backup sets: {sentence_of(pruned)}")
         elif pruned.get("removed"):
             status = "would remove" if check else "removed"
             results.append(result_entry("remove old sets", name, status, ", ".join(pruned["removed"]), pruned))
@@ -479,13 +487,16 @@ def _draft(facts: Facts) -> Draft:
         # The saved copy comes first: a restore of an earlier backup would be refused.
         gone = {label: path for label, path in gone.items() if all(label != one["name"] for _account, one in astray)}
         names = listing([one["name"] for _account, one in astray], 4)
-        text = f"Not backed up: {names}. A server has messages that clients do not get. Earlier backups are kept."
-        failure = facts.get("failure") or (_failure(bad, len(facts["runs"])) if bad else "")
+        text = (
+            f"Did not back up {names}: a diverged replica has messages that clients cannot read. Earlier backups "
+            "are kept."
+        )
+        failure = facts.get("failure") or (_failure(bad) if bad else "")
         report.update({"failure": f"{text} {failure}".strip(), "acted": True})
         report["next"] = [*saves, *_after_loss(gone, back), commands.run("backup", {})]
         return report
     if facts.get("failure") or bad:
-        report["failure"] = facts.get("failure") or _failure(bad, len(facts.get("runs") or ()))
+        report["failure"] = facts.get("failure") or _failure(bad)
         report["acted"] = bool(facts.get("runs")) and (changed or not bad)
         # What was refused is not the next step: its sentence says what to correct.
         report["next"] = [*([commands.run("backup", {})] if bad else []), *_after_loss(gone, back)]
@@ -495,17 +506,21 @@ def _draft(facts: Facts) -> Draft:
     if gone:
         report["next"] = [*report.get("next", ()), *_after_loss(gone, back)]
         missing = [one for one in gone if one not in back]
-        vanished = f"{listing(missing)} {is_or_are(len(missing))} gone since an earlier backup"
-        went_back = f"{listing(back)} lost messages that an earlier backup has"
+        vanished = f"{listing(missing)} no longer {'exists' if len(missing) == 1 else 'exist'}"
+        went_back = f"{listing(back)} lost messages"
         names = ", and ".join([*([vanished] if missing else []), *([went_back] if back else [])])
-        report["sentence"] += f" {names}. That backup is kept."
+        report["sentence"] += f" {names}. Earlier backups with the missing data are kept."
     return report
 
 
 def _between_accounts(facts: Facts) -> list[str]:
     """What a consistent backup of several accounts does not promise. No run sees whether that matters."""
     several = facts.get("consistent") and len(facts.get("runs") or ()) > 1
-    return ["Each account is backed up by itself. Work that goes from one to another can be lost."] if several else []
+    return (
+        ["Backups are consistent only within each account. Messages in transit between accounts can be lost."]
+        if several
+        else []
+    )
 
 
 def _of_sets(newest: t.Sequence[BackupSet], runs: t.Sequence[AccountRun]) -> Json:
@@ -533,14 +548,14 @@ def _after_loss(gone: t.Mapping[str, list[str]], back: t.Mapping[str, str]) -> l
     restores = commands.restore_from(
         {path: "merge" if len(paths) > 1 else back.get(label, "") for label, paths in gone.items() for path in paths}
     )
-    return [*restores, f"# If that was done on purpose: {again}"] if gone else []
+    return [*restores, f"# To accept the loss instead: {again}"] if gone else []
 
 
 def _late(sentence: str, behind: str, to_correct: str) -> Draft:
     """What the report says of places without their copies. Nobody may learn of them only after a fire."""
     if not behind:
         return {}
-    text = f"{sentence} But {behind}. {to_correct or 'The next run does what is missing.'}"
+    text = f"{sentence} However, {behind}. {to_correct or 'The next run retries.'}"
     return {"outcome": "failed", "sentence": text, "next": [commands.run("backup", {})]}
 
 
@@ -551,10 +566,14 @@ def _status(done: Result) -> str:
 def _backup_detail(done: AccountBackup) -> str:
     if has_failed(done) and not done.get("summary"):
         return sentence_of(done)
-    counted = {status: f"{number} {status}" for status, number in (done.get("summary") or {}).items() if number}
+    counted = {
+        status: f"{count(number, 'stream')} {'carried over' if status == 'carried' else status}"
+        for status, number in (done.get("summary") or {}).items()
+        if number
+    }
     parts = sum("new_messages" in one for one in done.get("streams") or ())
     if parts and "transferred" in counted:
-        counted["transferred"] += f" ({parts} as {'an increment' if parts == 1 else 'increments'})"
+        counted["transferred"] += f" ({parts} incrementally)"
     counts = ", ".join(counted.values())
     place = f" in set {done['set']}" if done.get("set") else ""
     moved = f", {size(done['bytes'])}" if done.get("bytes") else ""
@@ -567,28 +586,31 @@ def _stream(account: str, one: BackedUpStream) -> Json:
 
 
 def _newest(one: BackupSet) -> str:
-    whole = "complete" if one["complete"] else "not complete"
+    whole = "complete" if one["complete"] else "incomplete"
     whole += " and consistent" if one.get("consistent") else ""
     finished, checked = moment(one["finished_at"]), moment(one["checked"])
-    return f"{one['account']}: the newest set {one['set']} is {whole}, finished {finished}, last checked {checked}."
+    return (
+        f"{one['account']}: the newest backup set {one['set']} is {whole} (finished {finished}, last up to date "
+        f"{checked})."
+    )
 
 
-def _failure(bad: t.Sequence[str], total: int) -> str:
-    return f"{count(len(bad), 'account')} of {total} failed. {listing(bad, 3)}"
+def _failure(bad: t.Sequence[str]) -> str:
+    return f"The backup run had {count(len(bad), 'error')}. {listing(bad, 3)}"
 
 
 def _sentence(runs: t.Sequence[AccountRun], check: bool, changed: bool) -> str:
     summaries = [run["backup"].get("summary") or {} for run in runs]
     moved = sum(one.get("transferred", 0) for one in summaries)
     total = sum(sum(one.values()) for one in summaries)
-    where = f"{count(total, 'stream')} of {count(len(runs), 'account')}"
+    where = f"{count(total, 'stream')} in {count(len(runs), 'account')}"
     if not changed:
-        return f"Nothing has changed: {where} {is_or_are(total)} as in the newest sets."
+        return f"The backups are up to date: {where} {is_or_are(total)} unchanged."
     removed = sum(len(ran(run.get("pruned")).get("removed") or ()) for run in runs)
-    old = f", {count(removed, 'old set')} {'to go' if check else 'removed'}" if removed else ""
+    old = f" {'Would prune' if check else 'Pruned'} {count(removed, 'old backup set')}." if removed else ""
     if check:
-        return f"{moved} of {where} would be transferred{old}."
-    return f"{where} {is_or_are(total)} backed up and checked; {moved} changed{old}."
+        return f"Would back up {where}, transferring {count(moved, 'stream')}.{old}"
+    return f"Backed up and verified {where}. Transferred {count(moved, 'stream')}.{old}"
 
 
 def merge_needed(account: str, result: AccountBackup) -> list[str]:
@@ -597,8 +619,9 @@ def merge_needed(account: str, result: AccountBackup) -> list[str]:
     if not names or not result.get("set"):
         return []
     text = (
-        f"{account}: the set {result['set']} needs a merge before the nats command line can restore it, because it has"
-        f" increments of {listing(names, 3)}. Use jetstream_backup_merge. The runbook restore needs no merge."
+        f"{account}: backup set {result['set']} contains incremental backups of {listing(names, 3)}. To restore it "
+        "with the nats CLI, first consolidate it with jetstream_backup_merge. The restore runbook reads it "
+        "directly."
     )
     return [text]
 
@@ -611,7 +634,7 @@ def _copy_results(copies: t.Iterable[CopyRun], *, check: bool) -> list[ResultEnt
         sent = result.get("copied") or ()
         status = "failed" if has_failed(result) else ("would copy" if check else "done") if sent else "unchanged"
         total = size(sum(each["bytes"] for each in sent))
-        detail = sentence_of(result) if has_failed(result) else f"{count(len(sent), 'set')}, {total}"
+        detail = sentence_of(result) if has_failed(result) else f"{count(len(sent), 'backup set')}, {total}"
         steps.append(result_entry("copy to", one["place"], status, detail, result))
     return steps
 
@@ -630,17 +653,17 @@ def _copied_sentence(copies: t.Sequence[CopyRun], *, check: bool) -> str:
     sent = [len(one["result"].get("copied") or ()) for one in copies]
     if not any(sent):
         return ""
-    places = count(sum(map(bool, sent)), "place")
+    places = count(sum(map(bool, sent)), "destination")
     accounts = [account for one in copies for account in one["result"].get("accounts") or ()]
     hosts = sorted({host for one in accounts for host in one.get("waits_for") or ()})
-    waits = f" The whole set appears there when {listing(hosts)} sent the other streams." if hosts else ""
-    return f" {count(max(sent), 'set')} {'would be copied' if check else 'copied'} to {places}.{waits}"
+    waits = f" The combined set appears there after the upload from {listing(hosts)}." if hosts else ""
+    return f" {'Would copy' if check else 'Copied'} {count(max(sent), 'backup set')} to {places}.{waits}"
 
 
 def _places_behind(copies: t.Iterable[CopyRun], old: t.Iterable[PruneRun]) -> str:
     """The places that failed, and how far behind they are, or that they still have old copies; empty if none failed."""
     late = [_place_behind(one["place"], one["result"]) for one in copies if has_failed(one["result"])]
-    late += [f"{one['place']} still has its old copies" for one in old if has_failed(one["result"])]
+    late += [f"pruning failed at {one['place']}" for one in old if has_failed(one["result"])]
     return "; ".join(late)
 
 
@@ -666,8 +689,8 @@ def _old_copy_results(old: t.Iterable[PruneRun], *, check: bool) -> list[ResultE
 def _kept_for(account: str, pruned: Prune) -> list[str]:
     """A warning for each place that keeps old sets on this disk. `pruned`: the result of jetstream_backup_prune."""
     return [
-        f"{account}: this host keeps {count(len(one['sets']), 'old set')} until {one['dest']} has a copy. If"
-        " that place is gone for good, take it out of backup_copies, or the disk fills up."
+        f"{account}: this host keeps {count(len(one['sets']), 'expired backup set')} until {one['dest']} has a copy. "
+        "If that destination is no longer in use, remove it from backup_copies, or the disk will fill up."
         for one in pruned.get("not_copied") or ()
     ]
 
@@ -693,9 +716,9 @@ def _place_behind(place: str, result: Copy) -> str:
     if worst is None or not worst["behind"] or (not worst["newest"] and result.get("error") not in _PASSING):
         return f"the copy to {place} failed"
     if not worst["newest"]:
-        return f"{place} has no copy of {worst['account']} yet"
-    sets = count(worst["behind"], "set")
-    return f"{place} is {sets} of {worst['account']} behind, its newest is {worst['newest']}"
+        return f"{place} has no backup of account {worst['account']} yet"
+    sets = count(worst["behind"], "backup set")
+    return f"{place} is {sets} behind for account {worst['account']} (newest set: {worst['newest']})"
 
 
 RUNBOOK = Runbook(

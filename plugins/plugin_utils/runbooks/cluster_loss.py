@@ -52,7 +52,9 @@ def look(ask: Ask, own: Variables, facts: Facts) -> RestoreDecision:
         facts["picture"] = json.loads(decoded(base64.b64decode(read.get("content") or "e30="), picture))
     except (OSError, ValueError) as exc:
         cause = not_json(exc) if isinstance(exc, json.JSONDecodeError) else why(exc)
-        raise InputError(f"The last picture {picture} is damaged ({cause}). Move it away, and run this again.") from exc
+        raise InputError(
+            f"The saved cluster state {picture} is damaged ({cause}). Move the file away, and rerun the runbook."
+        ) from exc
     if newer := too_new(facts["picture"], picture, "schema"):
         raise InputError(newer)
     with contextlib.suppress(InputError):  # the comparison after the restore reports it
@@ -82,7 +84,7 @@ def decide(facts: Facts) -> RestoreDecision:
     options = facts.get("options") or {}
     check_target(picture, backups, options)
     warnings: Warnings = [
-        f"There are backups of {one}, but cluster_loss_accounts does not name it. It stays empty."
+        f"Account {one} has backups, but is not restored because it is not in cluster_loss_accounts."
         for one in _left_out(facts)
     ]
     decision: RestoreDecision = {
@@ -99,10 +101,12 @@ def decide(facts: Facts) -> RestoreDecision:
     failures = restoring.failures_of(previews)
     plan = restoring.plan_of(previews, backups)
     if failures and not plan:
-        raise InputError(f"Nothing was touched. {failures[0][0]}: {failures[0][1]}")
+        raise InputError(f"Nothing was changed. {restoring.describe_failure(*failures[0])}")
     for run in previews:
         if has_failed(run["result"]) and not restoring.streams_of(run):
-            raise InputError(f"Nothing was touched. {run['source']['into']}: {sentence_of(run['result'])}")
+            raise InputError(
+                f"Nothing was changed. Cannot restore account {run['source']['into']}: {sentence_of(run['result'])}"
+            )
     warnings += details(
         Note("stream_skipped", f"{one} cannot be restored: {reason}", cause="not_restorable", **located(one))
         for one, reason in failures
@@ -120,25 +124,27 @@ def _left_out(facts: Facts) -> list[str]:
 def target_name(picture: Picture) -> str:
     """The name that confirms: of the cluster, or of a server without one. Raises InputError if no server answers."""
     if not picture or has_failed(picture):
-        raise InputError(sentence_of(picture) if picture else "The target was not looked at.")
+        raise InputError(sentence_of(picture) if picture else "The target cluster was not inspected.")
     if picture.get("scope") != "cluster":
         raise InputError(
-            f"cluster_loss_system: these are not credentials of the system account. {cluster.SYSTEM_USER} The runbook"
-            " restore needs none."
+            f"cluster_loss_system does not contain system account credentials. {cluster.SYSTEM_USER} The restore "
+            "runbook works without them."
         )
     alive = [one for one in picture["servers"] if one["alive"] and one["jetstream"]]
     names = sorted({str(one["cluster"] or one["name"]) for one in alive})
     if not names:
-        raise InputError("No server with JetStream answers: start the servers first.")
+        raise InputError("No JetStream server responds. Start the servers first.")
     return names[0]
 
 
 def _sources(facts: Facts) -> list[Source]:
     restoring.check_options(facts.get("options") or {}, "cluster_loss_options")
     if facts.get("set") and facts.get("before"):
-        raise InputError("cluster_loss_set and cluster_loss_before exclude each other: name a set, or a moment.")
+        raise InputError(
+            "cluster_loss_set and cluster_loss_before are mutually exclusive. Specify a backup set or a point in time."
+        )
     for account in facts["accounts"]:
-        variable = "an account of cluster_loss_accounts"
+        variable = "an account in cluster_loss_accounts"
         restoring.check_stored(account, list(facts.get("stored") or ()), str(facts["repository"]), variable)
     return [{"account": one, "into": one, "stream_name": ""} for one in facts["accounts"]]
 
@@ -150,8 +156,9 @@ def check_target(picture: Picture, backups: t.Sequence[SourceBackup], options: J
     if most > len(servers):
         wanting = text.listing(_label(one) for one in backups if _replicas(one, options) > len(servers))
         raise InputError(
-            f"Nothing was touched: {text.count(len(servers), 'server')} answered, and {wanting} need {most}. Start"
-            f" more servers, or set cluster_loss_options.replicas to {len(servers)} and raise it again later."
+            f"Nothing was changed: restoring {wanting} requires {most} servers, but only {len(servers)} responded. "
+            f"Start more servers, or set cluster_loss_options.replicas to {len(servers)} and raise the replica count "
+            "later."
         )
     if "placement" not in options:
         for one in backups:
@@ -159,9 +166,9 @@ def check_target(picture: Picture, backups: t.Sequence[SourceBackup], options: J
             fitting = [server for server in servers if _has_tags(server, tags)]
             if len(fitting) < _replicas(one, options):
                 raise InputError(
-                    f"Nothing was touched: {_label(one)} has to be on servers with the tags {', '.join(sorted(tags))},"
-                    f" and {len(fitting)} of the target's have them. Tag the servers, or set"
-                    " cluster_loss_options.placement."
+                    f"Nothing was changed: {_label(one)} requires {text.count(_replicas(one, options), 'server')} "
+                    f"tagged {', '.join(sorted(tags))}, but the target has {len(fitting)}. Tag the servers, or set "
+                    "cluster_loss_options.placement."
                 )
     for kind in ("storage", "memory"):
         own = [one for one in backups if _storage(one, options) == kind]
@@ -171,8 +178,8 @@ def check_target(picture: Picture, backups: t.Sequence[SourceBackup], options: J
         # After an interrupted run, streams that exist already count in both numbers.
         if all(limit > 0 for limit in limits) and need > max(sum(limits), used):
             raise InputError(
-                f"Nothing was touched: the backups need {text.size(need)} of {kind}, and the servers' limits are"
-                f" {text.size(sum(limits))} together. Raise them, or start more servers."
+                f"Nothing was changed: the backups need {text.size(need)} of {kind}, but the server limits total "
+                f"{text.size(sum(limits))}. Raise the limits, or start more servers."
             )
 
 
@@ -196,18 +203,16 @@ def _label(backup: SourceBackup) -> str:
 
 
 def _evidence(picture: Picture, backups: t.Sequence[SourceBackup], facts: Facts) -> list[str]:
-    evidence = [cluster.arithmetic(picture)] if picture.get("meta") else ["The target is one server, not a cluster."]
+    evidence = [cluster.arithmetic(picture)] if picture.get("meta") else ["The target is a standalone server."]
     there = len(picture.get("streams") or ())
-    evidence.append(f"The target has {text.count(there, 'stream')} already.")
+    evidence.append(f"The target has {text.count(there, 'existing stream')}.")
     total = sum(int(one["bytes"]) for one in backups)
-    evidence.append(f"The backups have {text.count(len(backups), 'stream')} with {text.size(total)}.")
+    evidence.append(f"The backups contain {text.count(len(backups), 'stream')} ({text.size(total)}).")
     for source, info in zip(facts["sources"], facts["infos"]["results"]):
         ages = [float(age) for one in info["backups"] if (age := one.get("age")) is not None]
         if ages:
-            name = f"{source['account']}: set {restoring.set_of(info)}"
-            evidence.append(
-                f"{name}, its streams were last found current {time_span(min(ages))} to {time_span(max(ages))} ago."
-            )
+            name = f"{source['account']}: the backups in set {restoring.set_of(info)}"
+            evidence.append(f"{name} were last up to date {time_span(min(ages))} to {time_span(max(ages))} ago.")
     return evidence
 
 
@@ -240,8 +245,7 @@ def conclude(facts: Facts) -> Draft:
             {"acted": bool(runs), "next": cluster.next_after_failure(facts, "cluster_loss", again, acted=bool(runs))}
         )
         report["failure"] = facts.get("failure") or (
-            f"{len(failures)} of {text.count(len(report['results']), 'stream')} not restored. The others are"
-            f" done. Correct this, and run again: {failures[0][0]}: {failures[0][1]}"
+            f"{restoring.describe_failures(runs)} Fix the cause, and rerun the runbook."
         )
         return restoring.close(report, facts, runs)
     number, merges = sum(row["status"] != "skipped" for row in rows), restoring.describe_merges(shown)
@@ -249,7 +253,7 @@ def conclude(facts: Facts) -> Draft:
     if not plan and shown:
         lacking = restoring.lacking(shown)
         same = number - len(lacking)
-        sentence = f"{text.count(same, 'stream')} {text.is_or_are(same)} there as in the backups."
+        sentence = restoring.nothing_to_restore(same)
         if facts.get("on_conflict") == "merge":
             sentence = restoring.nothing_to_merge(number)
         sentence += restoring.describe_lacking(lacking)
@@ -259,21 +263,21 @@ def conclude(facts: Facts) -> Draft:
             {
                 "outcome": "planned",
                 "changed": False,
-                "sentence": f"{text.count(len(plan), 'stream')} would be restored into {decision.get('target')}."
-                f"{merges} Nothing was done yet. To restore them, run the command under next.",
+                "sentence": f"Would restore {text.count(len(plan), 'stream')} into {decision.get('target')}.{merges} "
+                "Nothing was changed yet. To confirm, run the command under next.",
                 "next": [commands.run("cluster_loss", again)],
             }
         )
     elif check:
-        sentence = f"{text.count(len(plan), 'stream')} would be restored into {decision.get('target')}.{merges}"
+        sentence = f"Would restore {text.count(len(plan), 'stream')} into {decision.get('target')}.{merges}"
         report.update({"outcome": "planned" if report["changed"] else "nothing_to_do", "sentence": sentence})
     else:
         messages = sum(int(row["messages"] or 0) for row in rows)
         consumers = sum(int(row["consumers"] or 0) for row in rows)
         held = text.count(messages, "message") + (f" and {text.count(consumers, 'consumer')}" if consumers else "")
         report["sentence"] = (
-            f"{count} with {held} {text.is_or_are(number)} back in {decision['target']}, and"
-            f" compared with the backups. Messages of the last {time_span(rpo)} may not be in the backups.{merges}"
+            f"Restored and verified {count} with {held} in {decision['target']}. The recovery point is "
+            f"{time_span(rpo)} ago, so newer messages may be missing.{merges}"
         )
         report["outcome"] = "done" if report["changed"] else "nothing_to_do"
     report["sentence"] += restoring.describe_skipped(rows)
@@ -317,18 +321,18 @@ def _lost_since_backup(facts: Facts, backups: t.Sequence[SourceBackup], runs: t.
         now = alive or backup
         entry: Loss = {"account": key[0], "stream": key[1], "messages": int(one.get("messages") or 0)}
         if now is None:
-            found.append({**entry, "reason": "the last picture has it, but there is no backup of it"})
+            found.append({**entry, "reason": "no backup; listed in the saved cluster state"})
             continue
         missing = int(one.get("last_seq") or 0) - int(now["last_seq"])
         if missing > 0:
             since = backup.get("current_at") or backup.get("started_at") if backup and not alive else None
-            where = "the live stream ends before them" if alive else "they came after the backup"
+            where = "missing from the end of the live stream" if alive else "published after the backup"
             found.append(
                 {
                     **entry,
                     "messages": missing,
                     "since": since,
-                    "reason": f"{where}; by the last picture, there were at least so many",
+                    "reason": f"{where}; minimum count, from the saved cluster state",
                 }
             )
     for run in runs:

@@ -81,7 +81,7 @@ _SHARED = ("repository", "accounts", "system", "reports", "identity_file", "iden
 _OF_SITES = ("site", "origin")
 _WITH_PATH = ("assess", "backup", "drill", "restore", "verify")
 _WITH_PAST = ("cluster_loss", "drill", "restore", "verify")
-_NOTE = f"# Put your own values in place of {HIDDEN}."
+_NOTE = f"# Replace {HIDDEN} with your own values."
 
 
 @dataclasses.dataclass(frozen=True)

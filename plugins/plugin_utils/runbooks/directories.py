@@ -88,10 +88,10 @@ def check_writable(ask: Ask, own: BaseVariables, outputs: t.Iterable[Output], *,
         if is_address(output.directory):
             instead = "" if output.variable == "repository" else f", or set {own['verb']}_{output.variable}"
             raise InputError(
-                f"Nothing was touched. The run has to write to {output.directory}, so that the next one can finish it"
-                f" after a failure. Use credentials that may write there{instead}. {one['reason']}"
+                f"Nothing was changed. The runbook must write to {output.directory} so that it can resume after a "
+                f"failure. Use credentials with write permission{instead}. {one['reason']}"
             )
         raise InputError(
-            f"Nothing was touched. The run has to write to {output.directory}, but {one['reason']}. Correct that, or"
-            f" set {own['verb']}_{output.variable} to another directory."
+            f"Nothing was changed. The runbook must write to {output.directory}, but {one['reason']}. Fix the cause, "
+            f"or set {own['verb']}_{output.variable} to another directory."
         )

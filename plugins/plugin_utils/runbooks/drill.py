@@ -33,9 +33,9 @@ _OBJECTIVES: dict[t.Literal["rto", "rpo"], str] = {"rto": "recovery time", "rpo"
 _WORST = ("different", "failed", "invalid")
 _NOT_CURRENT = ("carried", "failed")
 _SAID = {
-    "different": "came back with differences",
+    "different": "differs from its backup after the restore",
     "failed": "could not be restored",
-    "invalid": "is damaged",
+    "invalid": "has a damaged backup",
     "identical": "identical",
 }
 _KEPT: t.Final = (
@@ -109,7 +109,7 @@ def decide(facts: Facts) -> Decision:
     """The plan. Raises InputError if no backup matches."""
     for name, limit in (("rto", facts.get("rto")), ("rpo", facts.get("rpo"))):
         if float(limit or 0) < 0:
-            raise InputError(f"drill_{name} is {limit}; it must be 0 (no limit) or seconds.")
+            raise InputError(f"drill_{name} is {limit}; it must be a positive number of seconds, or 0 for no limit.")
     backups = facts["info"]["backups"]
     newest = {one["path"] for one in facts["info"].get("sets") or () if one["newest"]}
     if newest and not facts.get("one_set"):
@@ -123,16 +123,16 @@ def decide(facts: Facts) -> Decision:
         )
     if not chosen:
         raise InputError(
-            f"There is no backup of {text.listing(facts['streams'])} in {facts['repository']}; there are"
-            f" {text.listing(sorted(selector.names))}."
+            f"No backup in {facts['repository']} matches {text.listing(facts['streams'])}. Available streams: "
+            f"{text.listing(sorted(selector.names))}."
         )
     count = text.count(len(chosen), "backup")
-    effect = f"a sample of {facts['sample']} of {count}" if facts.get("sample") else count
+    effect = f"a sample ({facts['sample']}) of {count}" if facts.get("sample") else count
     step: Step = {
         "step": "drill",
         "object": facts["repository"],
         "reason": "",
-        "effect": f"{effect}, in a private server",
+        "effect": f"restores {effect} into a temporary nats-server",
     }
     used = {one["path"].rpartition("/")[0] for one in backups}
     lacking = [
@@ -168,7 +168,9 @@ def conclude(facts: Facts) -> Draft:
     broken = [verdict.named("backup_failed", lacking)] if (lacking := decision.get("lacking")) else []
     if not done:
         count = text.count(int(decision.get("backups") or 0), "backup")
-        report.update({"outcome": "planned", "sentence": f"{count} would be drilled. No server was started."})
+        report.update(
+            {"outcome": "planned", "sentence": f"Would run a restore drill on {count}. No server was started."}
+        )
         return verdict.close(report, broken=broken)
     repository = str(done["path"])
     rows = sorted(done["streams"], key=lambda one: _WORST.index(one["status"]) if one["status"] in _WORST else 9)
@@ -192,26 +194,31 @@ def conclude(facts: Facts) -> Draft:
     summary = done["summary"]
     messages = text.count(summary["messages"], "message")
     report["evidence"] = [
-        f"nats-server {done['server_version']}, private and on loopback, read back {messages}.",
+        f"Read back {messages} from a temporary nats-server {done['server_version']} on the loopback interface.",
         f"Recovery time {text.duration(summary['rto'])} on this machine, recovery point {_age(summary['rpo'])}.",
-        *([f"The page about the repository: {facts['page']}"] if facts.get("page") else []),
+        *([f"Repository report: {facts['page']}"] if facts.get("page") else []),
     ]
     report["warnings"] = [*module_warnings(done), *(warning for one in rows for warning in _warnings(one, repository))]
     report["details"] = {"drill": with_both_names({key: done[key] for key in _KEPT})}
     others = decision["backups"] - len({one["path"] for one in rows}) if facts.get("sample") else 0
-    unchecked = [f"{text.count(others, 'backup')} outside of the sample"] if others > 0 else []
+    unchecked = [f"{text.count(others, 'backup')} outside the sample"] if others > 0 else []
     missed = _missed(facts, summary)
     bad = [one for one in rows if not one["identical"]]
     if bad or missed:
         first = [f"{label(one, repository)} {_SAID[one['status']]}: {_detail(one)}" for one in bad[:3]]
-        counted = f"{len(bad)} of {text.count(len(rows), 'backup')} did not come back identical. " if bad else ""
+        counted = (
+            f"{text.count(len(bad), 'backup')}{f' of {len(rows)}' if len(bad) < len(rows) else ''} failed the restore "
+            "drill. "
+            if bad
+            else ""
+        )
         failure = counted + " ".join([*first, *missed]) + text.and_more(len(bad) - 3)
         report.update({"failure": failure, "acted": True, "next": _next(bad, repository)})
         return verdict.close(report, broken=broken, unchecked=unchecked)
     report["outcome"] = "done"
     report["sentence"] = (
-        f"{text.count(len(rows), 'backup')} came back identical: {messages}, recovery time"
-        f" {text.duration(summary['rto'])}, recovery point {_age(summary['rpo'])}."
+        f"{text.count(len(rows), 'backup')} passed the restore drill: {messages}, recovery time "
+        f"{text.duration(summary['rto'])}, recovery point {_age(summary['rpo'])}."
     )
     return verdict.close(report, broken=broken, unchecked=unchecked)
 
@@ -232,7 +239,7 @@ def _detail(one: DrilledStream) -> str:
     held = text.contents(one["messages"], one["consumers"])
     if one.get("moment"):
         return f"{held}, as of {text.moment(one['moment'])}"
-    return f"{held}, made {_age(one['age'])} ago"
+    return f"{held}, backup age {_age(one['age'])}"
 
 
 def _missed(facts: Facts, summary: DrillSummary) -> list[str]:
@@ -240,7 +247,7 @@ def _missed(facts: Facts, summary: DrillSummary) -> list[str]:
     for name, what in _OBJECTIVES.items():
         limit = float(facts.get(name) or 0)
         if limit and (summary[name] or 0) > limit:
-            found.append(f"The {what} is {_age(summary[name])}, more than the {_age(limit)} of drill_{name}.")
+            found.append(f"The {what} of {_age(summary[name])} exceeds drill_{name} ({_age(limit)}).")
     return found
 
 
@@ -251,7 +258,7 @@ def _age(seconds: float | None) -> str:
 def _next(bad: t.Sequence[DrilledStream], repository: str) -> list[str]:
     damaged = [label(one, repository) for one in bad if one["status"] != "different"]
     again = commands.run("backup", {})
-    return [f"{again}   # a fresh backup of {text.listing(damaged, 3)}"] if damaged else [again]
+    return [f"{again}   # take a new backup of {text.listing(damaged, 3)}"] if damaged else [again]
 
 
 RUNBOOK = Runbook(look, conclude, outputs=outputs, stats={"passed": False, "summary": {}})

@@ -174,7 +174,9 @@ def finish(verb: str, own: BaseVariables, ask: Ask, known: Run) -> tuple[Report,
         records.keep(ask, own, report, runbook.records(facts) if runbook.records else {})
     failures.fail(report, wording.in_runbook(verb, problems))
     if facts.get("fetched_into") and facts["acted"]:
-        report["evidence"].append(f"This run fetched each stream into {facts['fetched_into']}, and removed it again.")
+        report["evidence"].append(
+            f"Downloaded each stream backup to {facts['fetched_into']} and deleted the download after use."
+        )
     if report["outcome"] == "refused":
         report["next"] = _after_refusal(verb, report["next"], _corrected(verb, own, decision.get("corrected") or {}))
     found: Json = {**facts, **decision}

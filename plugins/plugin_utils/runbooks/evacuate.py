@@ -166,32 +166,36 @@ def decide(facts: Facts) -> Decision:
         raise InputError(_refusal(preview, servers))
     elif preview.get("needed"):
         decision["action"] = "evacuate"
-        reason = f"it has a copy on {' or '.join(servers)}"
+        reason = f"has a replica on {' or '.join(servers)}"
         decision["plan"] += [{"step": "move", "object": one, "reason": reason} for one in preview.get("streams") or ()]
     moving = ran(facts.get("alone")) if decision.get("keeps") else preview
     decision["warnings"] += details(warn_of_sources(moving.get("sources_at_risk") or ()))
     if not confirmed and any(one["step"] == "move" for one in decision["plan"]):
         decision["warnings"] += [_disk_warning(picture, name) for name in servers] + _attracting(picture, servers)
     if decision["action"] != "none" and decision["leads_meta"]:
-        reason = f"{picture['meta']['leader']} leads the meta group"
+        reason = f"{picture['meta']['leader']} is the meta leader"
         decision["plan"].insert(0, {"step": "step_down", "object": "meta leader", "reason": reason})
     return decision
 
 
 def _check_runs(picture: Picture, server: str) -> None:
     if not cluster.server_of(picture, server).get("alive"):
-        raise InputError(f"{server} does not answer. Run {commands.run('node_loss', {'node_loss_server': server})}")
+        raise InputError(
+            f"Cannot evacuate {server}: it does not respond. Run "
+            f"{commands.run('node_loss', {'node_loss_server': server})}"
+        )
     if cluster.oldest_version(picture) < (2, 15) and cluster.server_of(picture, server).get("jetstream") is False:
         raise InputError(
-            f"Nothing was touched: JetStream does not run on {server}, so nobody knows what it holds. It may hold"
-            " the only copy of streams. Start its JetStream again, and run this again."
+            f"Nothing was changed: JetStream is not running on {server}, so its streams cannot be listed. It may have "
+            "the only replica of a stream. Restart it with JetStream, and rerun the runbook."
         )
 
 
 def _check_votes(picture: Picture, servers: t.Sequence[str]) -> None:
     if not _has_votes(picture, servers):
         raise InputError(
-            f"Nothing was touched: without {_and(servers)} the meta group stops. {cluster.arithmetic(picture)}"
+            f"Nothing was changed: the meta group would lose quorum without {_and(servers)}. "
+            f"{cluster.arithmetic(picture)}"
         )
 
 
@@ -218,8 +222,8 @@ def _says(servers: t.Sequence[str], one: str, several: str) -> str:
 def _disk_warning(picture: Picture, server: str) -> str:
     store = shlex.quote(str(cluster.server_of(picture, server).get("store_dir") or "/"))
     return (
-        f"Servers do not report how full their disks are. Before you go on, check the free space on {server}:"
-        f" df -h {store}. If the disk is full, JetStream stops when the evacuation begins."
+        f"Servers do not report free disk space. Before you confirm, check it on {server}: df -h {store}. If the "
+        "disk is full, JetStream shuts down when the evacuation starts."
     )
 
 
@@ -227,9 +231,9 @@ def _refusal(preview: Evacuation, servers: t.Sequence[str]) -> str:
     if "no_spare" not in refusal_words(preview):
         return str(preview.get("msg"))
     return (
-        f"Add a server first, with a new name. Then run this again. Without {_and(servers)} there are too few servers"
-        " for the replicas, and streams would silently keep fewer copies. You can wait as long as"
-        f" {_says(servers, 'runs', 'run')}. {preview.get('arithmetic') or ''}"
+        f"Too few servers would remain without {_and(servers)}, so streams would silently lose replicas. Add a server "
+        f"with a new name, and rerun the runbook. It is safe to wait while {_says(servers, 'is', 'are')} running. "
+        f"{preview.get('arithmetic') or ''}"
     ).strip()
 
 
@@ -248,28 +252,30 @@ def _without_spare(decision: Decision, facts: Facts, preview: Evacuation) -> Non
         copies = [one["name"] for one in stream["replicas"] if one["alive"]]
         left = len({*copies} - {*servers})
         if left < len(copies) and left < stream["needed"]:
-            remedy = "Bring its other servers back first" if left + 1 == len(copies) else "Take fewer servers at a time"
+            remedy = (
+                "Recover its other servers first" if left + 1 == len(copies) else "Evacuate fewer servers at a time"
+            )
             raise InputError(
-                f"Nothing was touched: without {_and(servers)}, {name} has {left} of the {stream['needed']} copies"
-                f" that it needs. {remedy}."
+                f"Nothing was changed: without {_and(servers)}, {name} would have {text.count(left, 'live replica')}, "
+                f"but its quorum is {stream['needed']}. {remedy}."
             )
         if stream.get("leader") in servers:
             successor = _successor(picture, servers, copies)
             lead: Lead = {"account": stream["account"], "stream": stream["stream"]}
             leads.append({**lead, "successor": successor} if successor else lead)
-            steps.append({"step": "step_down", "object": name, "reason": f"{stream['leader']} leads it"})
+            steps.append({"step": "step_down", "object": name, "reason": f"{stream['leader']} is the stream leader"})
     _check_votes(picture, servers)
     _check_accounts(facts, {one["account"] for one in leads})
     decision.update({"leads": leads, "moves": moves, "keeps": True})
     if moves or leads or decision["leads_meta"]:
         decision["action"] = "step_down"
-    reason = f"only {_says(servers, 'has', 'have')} it, or a consumer of it"
+    reason = f"stream or consumer exists only on {_and(servers)}"
     decision["plan"] += [{"step": "move", "object": one, "reason": reason} for one in moves]
     decision["plan"] += steps
     decision["warnings"].append(
-        f"No other server can take the other copies on {_and(servers)}. They stay there, and catch up when"
-        f" {'the servers are' if len(servers) > 1 else 'it is'} back. Until then, these streams have"
-        f" {'fewer copies' if len(servers) > 1 else 'one copy less'}, and the next loss may stop them."
+        f"No spare server is available, so replicated streams keep their replicas on {_and(servers)}. These replicas "
+        "catch up after the restart. Until then, redundancy is reduced, and another failure may make the streams "
+        "unavailable."
     )
 
 
@@ -279,8 +285,8 @@ def _check_accounts(facts: Facts, needed: t.AbstractSet[str]) -> None:
     lacking = sorted(needed - {ids.get(one, one) for one in facts.get("accounts", needed)})
     if lacking:
         raise InputError(
-            "Nothing was touched: no server can take the copies, so their leaders have to step down. Give the"
-            f" credentials of {text.listing(lacking)} in evacuate_accounts, or add a server with a new name."
+            "Nothing was changed: no spare server is available, so the stream leaders must step down. Add "
+            f"credentials for {text.listing(lacking)} to evacuate_accounts, or add a server with a new name."
         )
 
 
@@ -311,8 +317,9 @@ def _together(picture: Picture, servers: t.Sequence[str], others: t.Sequence[str
 def _attracting(picture: Picture, servers: t.Sequence[str]) -> list[str]:
     """Warnings before the run fills a server that may be about to stop."""
     return [
-        f"The cluster prefers empty servers, so copies may go to {_and([one for one in names if one not in servers])}."
-        f" To prevent that, evacuate them together: {commands.run('evacuate', {'evacuate_server': ','.join(names)})}"
+        "The cluster prefers empty servers, so replicas may move to "
+        f"{_and([one for one in names if one not in servers])}. To prevent that, evacuate the servers together: "
+        f"{commands.run('evacuate', {'evacuate_server': ','.join(names)})}"
         for names in _together(picture, servers, _empty(picture, servers))
     ]
 
@@ -335,15 +342,15 @@ def safe_to_stop(after: Picture, servers: t.Sequence[str]) -> str:
     """Why the servers are not safe to stop together, by a picture with their simulated loss; empty if they are."""
     these = _says(servers, "is", "are")
     if "simulation" not in after:
-        return f"It is not proven that {these} safe to stop. {after.get('msg') or 'The cluster was not seen.'}"
+        return f"Cannot verify that {these} safe to stop. {after.get('msg') or 'The cluster state is unavailable.'}"
     meta = after["simulation"]["meta"]
     if meta["effect"] != "survives":
         return f"{these} not safe to stop: {meta['arithmetic']}"
     unproven = after["simulation"].get("unproven") or []
     if unproven:
-        return f"It is not proven that {these} safe to stop. {' '.join(unproven)}"
+        return f"Cannot verify that {these} safe to stop. {' '.join(unproven)}"
     bad = [
-        f"{effect['name']} {effect['effect'].replace('_', ' ')}"
+        f"{effect['name']} would lose {effect['effect'].removeprefix('loses_')}"
         for effect in after["simulation"]["effects"]
         if effect["effect"] in ("loses_data", "loses_quorum")
     ]
@@ -367,19 +374,20 @@ def conclude(facts: Facts) -> Draft:
     confirm = commands.run("evacuate", {"evacuate_server": server, "evacuate_confirm": server})
     votes = cluster.arithmetic(ran(facts.get("after")) or facts["cluster"])
     stays = (
-        f"{'Each' if len(servers) > 1 else 'It'} stays a member ({votes}), so it still"
-        " counts for the quorum, and new streams may be placed on it. Give it the server tag !jetstream, or remove it"
-        " if it does not come back."
+        f"{_says(servers, 'remains', 'remain')} in the meta group. An evacuated server still counts toward the "
+        "quorum and can receive new streams. Tag it with !jetstream, or remove it if you are decommissioning it. "
+        f"{votes}"
     )
+    stoppable = f"{'They are' if len(servers) > 1 else 'It is'} safe to stop."
     empty = _says(servers, "is empty", "are empty")
     if decision["action"] == "none":
-        idle = _says(servers, "leads nothing and holds nothing alone", "lead nothing and hold nothing alone")
+        idle = _says(servers, "has no leaders or unreplicated data", "have no leaders or unreplicated data")
         what, (they, are) = (
             idle if decision.get("keeps") else empty,
             ("they", "are") if len(servers) > 1 else ("it", "is"),
         )
-        safe = f"{what}, and {are} safe to stop. Nothing was to do."
-        asked = f"{what}. To see whether {they} {are} safe to stop, run the command under next."
+        safe = f"{what} and {are} safe to stop."
+        asked = f"{what}. To verify that {they} {are} safe to stop, run the command under next."
         seen = "simulation" in ran(facts.get("after"))
         report.update({"outcome": "nothing_to_do", "sentence": safe if seen else asked})
         if not seen and not check:
@@ -390,21 +398,26 @@ def conclude(facts: Facts) -> Draft:
         report.update(
             {
                 "outcome": "planned",
-                "sentence": f"{what} to empty {_and(servers)}. Nothing was done yet. To do them, run the command under"
-                " next.",
+                "sentence": f"Planned {what} to evacuate {_and(servers)}. Nothing was changed yet. To confirm, run "
+                "the command under next.",
                 "next": [confirm],
             }
         )
     elif check:
         report.update(
-            {"outcome": "planned", "changed": True, "sentence": f"{text.count(len(report['plan']), 'step')} to do."}
+            {
+                "outcome": "planned",
+                "changed": True,
+                "sentence": f"Would evacuate {_and(servers)} in {text.count(len(report['plan']), 'step')}.",
+            }
         )
     elif decision["action"] == "step_down":
-        idle = _says(servers, "leads nothing any more and holds", "lead nothing any more and hold")
-        report.update({"outcome": "done", "sentence": f"{idle} nothing alone: safe to stop."})
+        report.update(
+            {"outcome": "done", "sentence": f"Moved all leaders and unreplicated data off {_and(servers)}. {stoppable}"}
+        )
         _refilled(facts, report)
     else:
-        report.update({"outcome": "done", "sentence": f"{empty}: safe to stop."})
+        report.update({"outcome": "done", "sentence": f"Evacuated {_and(servers)}. {stoppable}"})
         report["warnings"] = [*report["warnings"], stays]
         _refilled(facts, report)
     return comparison.add_to_report(facts, report, {"evacuate_server": server})
@@ -418,8 +431,8 @@ def _refilled(facts: Facts, report: Draft) -> None:
     filled = [one for one in empty if one in holders]
     if groups:
         report["sentence"] += (
-            f" But {_says(filled, 'was empty and has copies now: it is', 'were empty and have copies now: they are')}"
-            " no longer safe to stop."
+            f" However, {_says(filled, 'received replicas and is', 'received replicas and are')} no longer empty or "
+            "safe to stop."
         )
         for names in groups:
             both = commands.run("evacuate", dict.fromkeys(("evacuate_server", "evacuate_confirm"), ",".join(names)))
@@ -428,8 +441,8 @@ def _refilled(facts: Facts, report: Draft) -> None:
     burdened = sorted(_holders(after, alone=True) - _holders(before, alone=True))
     if burdened:
         text = (
-            f"{_says(burdened, 'has', 'have')} the only copy of a stream now. If an earlier run called"
-            f" {'them' if len(burdened) > 1 else 'it'} safe to stop, that is no longer true."
+            f"{_says(burdened, 'now has', 'now have')} the only replica of a stream. If an earlier run reported "
+            f"{'them' if len(burdened) > 1 else 'it'} as safe to stop, that no longer applies."
         )
         report["warnings"] = [*report["warnings"], text]
 
@@ -443,7 +456,7 @@ def _results(facts: Facts, decision: Decision) -> list[ResultEntry]:
     found: list[ResultEntry] = []
     stepped = ran(facts.get("stepped"))
     if stepped:
-        detail = f"now {stepped.get('leader')}"
+        detail = f"leader: {stepped.get('leader')}"
         found.append(result_entry("step_down", "meta leader", status_of(stepped), detail, stepped))
     for item in ran(facts.get("stepped_streams")).get("results") or ():
         target: Lead = loop_item(item, "__evacuate_stream")
@@ -455,7 +468,7 @@ def _results(facts: Facts, decision: Decision) -> list[ResultEntry]:
         detail = (
             str(evacuated.get("msg") or "")
             if has_failed(evacuated)
-            else f"{text.count(len(evacuated.get('streams') or ()), 'stream')} moved, {_left(evacuated)} left"
+            else f"{text.count(len(evacuated.get('streams') or ()), 'stream')} moved, {_left(evacuated)} remaining"
             + cluster.whole_again(evacuated.get("whole"))
         )
         found.append(result_entry("evacuate", str(decision.get("server")), status_of(evacuated), detail, evacuated))

@@ -59,7 +59,7 @@ def refuse_unconfirmed(report: Report, decision: Json) -> None:
     """Fail an approved job that has stopped at its plan: its workflow would pass for a finished repair."""
     idle = report["outcome"] == "nothing_to_do" and decision.get("impossible")
     if report["outcome"] == "planned" or idle:
-        cause = "The answers to the survey do not confirm a plan that this job can carry out."
+        cause = "The survey answers do not confirm a plan that this job can run."
         report.update({"outcome": "refused", "changed": False, "sentence": f"{cause} {report['sentence']}"})
 
 

@@ -52,12 +52,12 @@ def read_hooks(given: t.Any) -> tuple[list[Hook], str]:
     errors = [f"{error.rstrip('.')}." for error in found.error_messages]
     if not errors:
         errors = [
-            f"{NAME}: the timeout of {one['name']} is {one['timeout']}. Give the seconds, 1 or more."
+            f"{NAME}: hook {one['name']} has a timeout of {one['timeout']}. Use 1 second or more."
             for one in hooks
             if one["timeout"] < 1
         ]
         errors += [
-            f"{NAME}: give {one['name']} either command or tasks."
+            f"{NAME}: hook {one['name']} must have either command or tasks, but not both."
             for one in hooks
             if bool(one["command"]) == bool(one["tasks"])
         ]
@@ -85,9 +85,7 @@ def task_files(verb: str, hooks: t.Iterable[Hook], load: t.Callable[[str], t.Any
         except (AnsibleError, OSError):
             tasks = None
         if not isinstance(tasks, list) or not all(isinstance(task, dict) and "hosts" not in task for task in tasks):
-            wrong.append(
-                f"{NAME}: {one['name']} needs a YAML file with a list of tasks. {path} is missing, or is none."
-            )
+            wrong.append(f"{NAME}: cannot load hook {one['name']}: {path} is missing or is not a YAML list of tasks.")
             continue
         found[f"{one['at']}/{index}"] = {"name": one["name"], "at": one["at"], "tasks": path, "timeout": one["timeout"]}
     return found, " ".join(wrong)
@@ -133,15 +131,15 @@ def run_hooks(
         argv = unattended(["/bin/sh", "-c", hook["command"]], hook["timeout"], {**known, "NATSOPS_HOOK": at})
         done = run(options={"argv": argv, "expand_argument_vars": False}, task_vars=task_vars)
         output = _end_of(done.get("stderr") or done.get("stdout"))
-        name = f"The hook {hook['name']} ({at})"
+        name = f"Hook {hook['name']} ({at})"
         if not done.get("failed") and not done.get("rc"):
             yield f"{hook['name']}: {_end_of(done.get('stdout')) or 'done'}", ""
         elif done.get("rc") in TIMED_OUT:
-            yield output, f"{name} took longer than {hook['timeout']} s."
+            yield output, f"{name} timed out after {hook['timeout']} s."
         elif done.get("error"):
             yield output, f"{name} could not be started: {sentence_of(done)}"
         else:
-            yield output, f"{name} failed with code {done['rc']}{f': {output}' if output else '.'}"
+            yield output, f"{name} failed with exit code {done['rc']}{f': {output}' if output else '.'}"
 
 
 def _end_of(output: t.Any) -> str:

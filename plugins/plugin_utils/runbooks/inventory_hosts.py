@@ -40,8 +40,8 @@ class HostsAction(RunbookAction):
             names = by_server().get(server, [])
             if len(names) > 1:
                 raise InputError(
-                    f"Nothing was touched: the inventory has several hosts for the server {server}: {', '.join(names)}."
-                    " Correct their jetstream_server_name."
+                    f"Nothing was changed: several inventory hosts match server {server}: {', '.join(names)}. Correct "
+                    "their jetstream_server_name."
                 )
             return _Host(self, names[0], task_vars) if names else None
 
@@ -98,8 +98,8 @@ class _Host:
                 return action.asking(self._there.variables)(module, options, check=check)
         except Overdue:
             raise HostError(
-                f"{module} did not end within {seconds:g} s on the host {self.name}. Check the host, or give the"
-                " runbook a longer wait_timeout."
+                f"{module} timed out after {seconds:g} s on host {self.name}. Check the host, or raise the runbook's "
+                "wait_timeout."
             ) from None
 
     @contextlib.contextmanager
@@ -108,4 +108,4 @@ class _Host:
             yield
         except AnsibleError as exc:
             cause = sentence_of(evidence.not_run(exc))
-            raise HostError(f"The inventory variables of the host {self.name} are not usable: {cause}") from None
+            raise HostError(f"Cannot use the inventory variables of host {self.name}: {cause}") from None

@@ -191,7 +191,7 @@ def decide(facts: Facts) -> Decision:
     if state == "removed":
         _no_member(decision, facts, picture)
     elif state != "dead":
-        restores = state == "back" and _plan_recovery(decision, facts, f"{server} came back without it")
+        restores = state == "back" and _plan_recovery(decision, facts, f"{server} restarted without the stream data")
         if has_failed(removal) and not restores:
             raise InputError(_not_removable(removal, picture, server))
     else:
@@ -228,7 +228,10 @@ def _not_removable(removal: Removal, picture: Picture, server: str) -> str:
     if "server_online" in why or "is_meta_leader" in why:
         if cluster.server_of(picture, server).get("alive"):
             return cluster.why_alive(picture, server)
-        return f"{server} has not been silent for long enough to be dead. Nothing was touched. Run this again."
+        return (
+            f"{server} has not been unresponsive long enough to count as dead. Nothing was changed. Wait, and "
+            "rerun the runbook."
+        )
     return str(removal.get("msg"))
 
 
@@ -244,7 +247,7 @@ def _no_member(decision: Decision, facts: Facts, picture: Picture) -> None:
     proof = set(open_ones) - (silent if cluster.dead_members(picture) else set())
     if not facts.get("earlier") and not proof and not moves:
         one_of(server, cluster.members(picture), "node_loss_server")
-    _plan_recovery(decision, facts, f"it is empty since {server} was removed")
+    _plan_recovery(decision, facts, f"empty since {server} was removed")
 
 
 def _moves(facts: Facts) -> list[RecoveredConsumer]:
@@ -259,7 +262,7 @@ def _plan_recovery(decision: Decision, facts: Facts, emptied: str) -> bool:
         {
             "step": "consumer",
             "object": f"{one['stream']} > {one['consumer']}",
-            "reason": "it started from the beginning",
+            "reason": "consumer position was reset",
         }
         for one in _moves(facts)
     ]
@@ -284,8 +287,9 @@ def _only_pictured(facts: Facts, server: str) -> list[str]:
     if not (others and facts.get("last_picture")):
         return []
     text = (
-        f"Only the last picture shows what {server} held in {listing(others)}. A newer stream there would be"
-        " lost without a word. To be sure, add these accounts to node_loss_accounts."
+        f"Only the saved cluster state lists the streams of {listing(others)} on {server}. A stream created since "
+        f"then would be lost without warning. To check for such streams, add {listing(others)} to "
+        "node_loss_accounts."
     )
     return [text]
 
@@ -309,11 +313,11 @@ def _plan_disk_loss(decision: Decision, facts: Facts) -> None:
         pods.need_down(seen, [server])
         others = [one for one in decision["release"] if one != server]
         decision.update({"action": "replace", "wipe": True, "release": others})
-        first = fence.steps(facts, [server], "it must not start before its streams are held")
+        first = fence.steps(facts, [server], "must stay down until its streams are on hold")
         _plan_without_disk(decision, facts, first, pods.new_disk_steps(seen, server))
         return
     decision["action"] = "remove"
-    remove: Step = {"step": "remove", "object": server, "reason": "its replicas move to other servers"}
+    remove: Step = {"step": "remove", "object": server, "reason": "lets the cluster reassign its replicas"}
     _plan_without_disk(decision, facts, fence.steps(facts, [server]), [remove])
     decision["warnings"] += _without_spare(facts["removal"].get("degraded") or [], facts, picture)
     decision["warnings"] += details(cluster.stopped_streams(picture))
@@ -326,9 +330,9 @@ def _plan_without_disk(decision: Decision, facts: Facts, first: list[Step], step
     unknown = _unknown_accounts(facts)
     if unknown:
         raise InputError(
-            f"Nothing was touched. It is unknown what only {server} held in the accounts {listing(unknown)},"
-            " and after the removal it is too late to ask. Set their credentials in node_loss_accounts, or set"
-            " node_loss_last_picture."
+            f"Nothing was changed: cannot determine which streams of {listing(unknown)} exist only on {server}. They "
+            "cannot be listed after the removal. Add the account credentials to node_loss_accounts, or set "
+            "node_loss_last_picture."
         )
     backed = loss.by_stream(loss.recoveries(facts, "previews_held"))
     stored = newest_backups(facts)
@@ -341,21 +345,23 @@ def _plan_without_disk(decision: Decision, facts: Facts, first: list[Step], step
             step: Step = {
                 "step": "hold",
                 "object": one["name"],
-                "reason": "publishers would write into the empty stream",
+                "reason": "blocks publishers until the restore",
             }
             plan.append({**step, "effect": str(held["reason"])} if held.get("deleted") else step)
     plan += steps
     for one in streams:
         effect = _fate(one, facts)
-        plan.append({"step": "restore", "object": one["name"], "reason": f"only {server} held it", "effect": effect})
+        plan.append({"step": "restore", "object": one["name"], "reason": f"stored only on {server}", "effect": effect})
     whole = {(one["account"], one["stream"]) for one in streams}
     for one in decision["held"]:
         if one.get("consumer") and (one["account"], one["stream"]) not in whole:
             known = stored.get((one["account"], one["stream"]), {}).get("consumers") or ()
-            effect = "moved to the position of the backup"
+            effect = "position restored from backup"
             if one["consumer"] not in known:
-                effect = "NO BACKUP: it starts from the beginning, and gets all messages again"
-            plan.append({"step": "consumer", "object": one["name"], "reason": "its only copy", "effect": effect})
+                effect = "NO BACKUP: position is reset, all messages are redelivered"
+            plan.append(
+                {"step": "consumer", "object": one["name"], "reason": f"stored only on {server}", "effect": effect}
+            )
     decision["plan"] = plan
     decision["streams"] = {}
     given = {one["account"]: one.get("item") or one["account"] for one in loss.recoveries(facts, "previews_held")}
@@ -369,18 +375,21 @@ def _fate(stream: Holding, facts: Facts) -> str:
     key, last = (stream["account"], stream["stream"]), stream.get("last_seq")
     older = only_older(facts).get(key)
     if older:
-        return f"comes back empty. Set {older['set']} has it: {commands.restore_from({older['path']: ''})[0]}"
+        return (
+            f"recreated empty; restore it from the older set {older['set']}: "
+            f"{commands.restore_from({older['path']: ''})[0]}"
+        )
     backup = newest_backups(facts).get(key) or loss.by_stream(loss.recoveries(facts, "previews_held")).get(key)
     if backup is None and (why := loss.why_unplanned(facts)):
-        return f"it is not known whether it has a backup: {why}"
+        return f"cannot determine whether a backup exists: {why}"
     if backup is None:
-        return "NO BACKUP: comes back empty" + (f"; the last picture saw sequence {last}" if last else "")
+        return "NO BACKUP: recreated empty" + (f"; last known sequence {last}" if last else "")
     missing = loss.after_backup(stream, backup)
     if not missing:
-        return "restored from its backup"
+        return "restored from backup"
     return (
-        f"restored from its backup; at least {count(missing, 'message')} {'is' if missing == 1 else 'are'} lost:"
-        f" the backup ends at sequence {backup['last_seq']}, and the last picture saw {last}"
+        f"restored from backup up to sequence {backup['last_seq']}; loses at least {count(missing, 'message')} "
+        f"(last known sequence {last})"
     )
 
 
@@ -390,13 +399,13 @@ def _without_spare(short: t.Sequence[str], facts: Facts, picture: Picture) -> li
         return []
     if not facts.get("accept_no_spare", True):
         raise InputError(
-            f"Nothing was touched: no other server can take the copies of {listing(short)}, and"
-            " node_loss_accept_no_spare is false. Start a server with a new name and run this again, or set it to"
-            f" true. Waiting costs: {_cost(picture)}"
+            f"Nothing was changed: no spare server can take the replicas of {listing(short)}, and "
+            "node_loss_accept_no_spare is false. Start a server with a new name, or set the variable to true. Then "
+            f"rerun the runbook. Risk of waiting: {_cost(picture)}"
         )
     text = (
-        f"No other server takes the copies of {listing(short)}: they have fewer copies until you start a"
-        " server with a new name. After this run, it takes them within seconds."
+        f"No spare server can take the replicas of {listing(short)}. Redundancy is reduced until you start a "
+        "server with a new name. After this run, a new server receives the replicas within seconds."
     )
     return [text]
 
@@ -407,42 +416,51 @@ def _refuse_unplaced(streams: t.Iterable[Holding], backed: t.Mapping[loss.Key, R
         held = backed.get((one["account"], one["stream"]), {})
         if held.get("status") == "failed":
             raise InputError(
-                f"Nothing was touched: {one['name']} would not come back after the removal: {held['reason']}"
+                f"Nothing was changed: {one['name']} could not be recreated after the removal: {held['reason']}"
             )
 
 
 def _cost(picture: Picture) -> str:
     meta = picture["meta"]
     spare = meta["live_voters"] - meta["needed"]
-    how = "the next loss stops the whole cluster" if spare < 1 else f"{spare} more can be lost"
-    text = f"{meta['live_voters']} of {meta['size']} servers answer and {meta['needed']} are needed: {how}."
+    how = (
+        "Another server failure would stop the entire cluster"
+        if spare < 1
+        else f"The cluster tolerates {count(spare, 'more server failure')}"
+    )
+    text = f"{meta['live_voters']} of {meta['size']} servers respond, and the quorum is {meta['needed']}. {how}."
     return " ".join([text, *cluster.stopped_streams(picture)])
 
 
 def _why_undecided(decision: Decision, facts: Facts) -> str:
     if seen := facts.get("kubernetes"):
         return pods.describe(seen, decision["server"])
-    what = listing(one["name"] for one in decision["held"]) or "nobody knows what"
-    return f"Nothing is lost yet, but only {decision['server']} holds {what}."
+    what = listing(one["name"] for one in decision["held"])
+    return (
+        f"No data is lost yet, but {decision['server']} {'has' if what else 'may have'} the only replica of "
+        f"{what or 'some streams'}."
+    )
 
 
 def _choose(decision: Decision, facts: Facts, why: str) -> None:
     """List the options while the disk may come back. Raises InputError if a removal is confirmed."""
     server, alone, is_pod = decision["server"], _alone(decision, facts), "kubernetes" in facts
     ways = _choices(facts, salvage=alone)
-    cost = f"Waiting costs: {_cost(facts['cluster'])}"
+    cost = f"Risk of waiting: {_cost(facts['cluster'])}"
     if decision["confirmed"] and not is_pod:
-        start = f"Start {server} again with its disk, and all is well."
-        raise InputError(f"Nothing was touched. {why} {start} {cost} {' '.join(one.lstrip('# ') for one in ways[1:])}")
+        start = f"To recover without data loss, restart {server} with its disk."
+        raise InputError(f"Nothing was changed. {why} {start} {cost} {' '.join(one.lstrip('# ') for one in ways[1:])}")
     fates = [f"{one['name']}: {_fate(one, facts)}" for one in decision["held"] if not one.get("consumer")]
     plan: list[Step] = [
-        {"step": "start", "object": server, "reason": "if it has its disk", "effect": "nothing is lost"}
+        {"step": "start", "object": server, "reason": "if it can start with its disk", "effect": "no data loss"}
     ]
     if alone and not is_pod:
-        reason = "or, if only its disk is left"
-        plan.append({"step": "salvage", "object": server, "reason": reason, "effect": "its streams are saved"})
-    last, effect = "wipe" if is_pod else "remove", listing(fates, 3) or ("" if alone else "nothing is lost")
-    plan.append({"step": last, "object": server, "reason": "or, if its disk is gone", "effect": effect})
+        reason = "or, if only its disk survived"
+        plan.append(
+            {"step": "salvage", "object": server, "reason": reason, "effect": "recovers its streams from the disk"}
+        )
+    last, effect = "wipe" if is_pod else "remove", listing(fates, 3) or ("" if alone else "no data loss")
+    plan.append({"step": last, "object": server, "reason": "or, if its disk is lost", "effect": effect})
     decision.update({"action": "choose", "confirmed": False, "plan": plan, "why": why, "next": ways})
     decision["warnings"].append(cost)
 
@@ -450,16 +468,16 @@ def _choose(decision: Decision, facts: Facts, why: str) -> None:
 def _choices(facts: Facts, *, salvage: bool = False) -> list[str]:
     """What to run for a dead member. The last line is a command that needs nothing before it, and only plans."""
     server = facts["server"]
-    ways = [f"# If {server} has its disk, start it. Then: {commands.run('assess', {})}"]
+    ways = [f"# If {server} still has its disk, start it. Then: {commands.run('assess', {})}"]
     if seen := facts.get("kubernetes"):
         describe = f"kubectl -n {seen['namespace']} describe pod {pods.pod_name(seen, server)}"
-        ways = [f"# See why the pod does not start: {describe}"]
+        ways = [f"# Find out why the pod does not start: {describe}"]
     elif salvage:
         store = f"/mnt/{server}"
         save = commands.run("salvage", {"salvage_server": server, "salvage_store": store})
-        ways.append(f"# If only its disk is left, keep it off, and mount its store at {store}. Then: {save}")
+        ways.append(f"# If only its disk survived, keep {server} stopped and mount its store at {store}. Then: {save}")
     lost = commands.run("node_loss", {"node_loss_server": server, "node_loss_disk": "lost"})
-    return [*ways, "# If its disk is gone, this shows the plan:", lost]
+    return [*ways, "# If its disk is lost, review the repair plan:", lost]
 
 
 def _why_not_evacuated(evacuation: Evacuation, server: str) -> str:
@@ -469,7 +487,7 @@ def _why_not_evacuated(evacuation: Evacuation, server: str) -> str:
         return f"Streams without a quorum cannot move off {server}."
     if not why & {"no_spare", "no_suitable_peers"}:
         raise InputError(str(evacuation.get("msg")))
-    return f"No other server can take the copies of {server}. One that you start with a new name would."
+    return f"No spare server can take the replicas on {server}. To provide one, start a server with a new name."
 
 
 def _plan_evacuation(decision: Decision, facts: Facts, server: str) -> None:
@@ -482,24 +500,36 @@ def _plan_evacuation(decision: Decision, facts: Facts, server: str) -> None:
     if streams or decision["wait"]:
         decision["action"] = "evacuate"
     decision["plan"] = [
-        {"step": "move", "object": one, "reason": f"it has a copy on {server}", "effect": "whole on live servers"}
+        {
+            "step": "move",
+            "object": one,
+            "reason": f"has a replica on {server}",
+            "effect": "fully replicated on live servers",
+        }
         for one in streams
     ]
     if decision["wait"]:
         if start := facts.get("starts", {}).get(server):
             effect = f"CANNOT BE STARTED: {start['problem']}" if start["problem"] else start["effect"]
-            decision["plan"].append({"step": "start", "object": server, "reason": "with its disk", "effect": effect})
-        names = [one["name"] for one in decision["held"]] or ["what it holds alone"]
+            decision["plan"].append(
+                {"step": "start", "object": server, "reason": "the data on its disk is needed", "effect": effect}
+            )
+        names = [one["name"] for one in decision["held"]] or ["unreplicated streams"]
         decision["plan"] += [
-            {"step": "wait", "object": one, "reason": f"only {server} holds it", "effect": "moved off when it is back"}
+            {
+                "step": "wait",
+                "object": one,
+                "reason": f"stored only on {server}",
+                "effect": f"moves when {server} is online",
+            }
             for one in names
         ]
 
 
 def _jetstream_off(seen: PodSet, server: str) -> str:
     return (
-        f"Nothing was touched: {server} answers, only its JetStream is off. Read its log: kubectl -n"
-        f" {seen['namespace']} logs {pods.pod_name(seen, server)} -c nats. If its disk is full, enlarge its claim."
+        f"Nothing was changed: {server} responds, but JetStream is not running on it. Check its log: kubectl -n "
+        f"{seen['namespace']} logs {pods.pod_name(seen, server)} -c nats. If its disk is full, expand its PVC."
     )
 
 
@@ -525,11 +555,11 @@ def _replace_pod(runner: Runner) -> None:
         hold_streams(runner, decision["streams"])
         runner.wipe(server)
         runner.start(server, dead=True)
-    remedy = "See why its pod does not start. Then run this again: it restores what is missing."
+    remedy = "Find out why its pod does not start. Then rerun the runbook to restore the missing data."
     runner.wait(lambda now: cluster.silent(now, server), seconds, remedy, streams=False)
 
     def prove() -> str:
-        runner.wait(cluster.CatchUp(server), seconds, "Read its log. Then run this again.")
+        runner.wait(cluster.CatchUp(server), seconds, "Check the server log, and rerun the runbook.")
         return ""
 
     runner.step("catch_up", server, prove)
@@ -543,8 +573,8 @@ def _need_planned_losses(runner: Runner) -> None:
     held = [one for one in now.get("only_on_dead") or () if server in one["servers"] and not one.get("consumer")]
     if others := [one["name"] for one in held if one["name"] not in runner.decision["accepted"]]:
         raise InputError(
-            f"The claim of {server} was not deleted: it may have the last copy of {listing(others)}. That loss was not"
-            " accepted. Review a new plan first."
+            f"Did not delete the PVC of {server}: it may contain the last replica of {listing(others)}. The confirmed "
+            "plan did not include that loss. Review a new plan first."
         )
 
 
@@ -606,11 +636,11 @@ def conclude(facts: Facts) -> Draft:
         if not decision.get("stays") and server in cluster.members(facts["cluster"]):
             report["next"] = _choices(facts)
     elif action == "choose":
-        ask = f"Start {server} again with its disk if you can. If not, choose a command under next."
+        ask = f"If possible, restart {server} with its disk. Otherwise, choose a command under next."
         report.update(
             {
                 "outcome": "planned",
-                "sentence": f"Nothing was done yet. {decision['why']} {ask}",
+                "sentence": f"Nothing was changed yet. {decision['why']} {ask}",
                 "next": decision["next"],
             }
         )
@@ -618,26 +648,30 @@ def conclude(facts: Facts) -> Draft:
         report.update(
             {
                 "outcome": "planned",
-                "sentence": f"{count(len(report['plan']), 'step')}. Nothing was done yet. Make sure that"
-                f" {server} is off and stays off. Then run the command under next.",
+                "sentence": f"Planned {count(len(report['plan']), 'step')}. Nothing was changed yet. Make sure that "
+                f"{server} is stopped and cannot restart. Then run the command under next.",
                 "next": [commands.run("node_loss", {**again, "node_loss_confirm_dead": server})],
             }
         )
         if decision.get("stays"):
-            what = f"It deletes the claim of {server}" if decision.get("wipe") else "No disk is touched"
+            what = f"It deletes the PVC of {server}" if decision.get("wipe") else "It does not wipe any disk"
             report["sentence"] = (
-                f"{count(len(report['plan']), 'step')}. Nothing was done yet. To do them, run the command under"
-                f" next. {what}."
+                f"Planned {count(len(report['plan']), 'step')}. Nothing was changed yet. To confirm, run the command "
+                f"under next. {what}."
             )
         elif action == "evacuate" or (action == "remove" and disk != "lost"):
-            first = "make sure that it stays off, and " if action == "remove" else ""
+            first = "make sure that it cannot restart, and " if action == "remove" else ""
             report["sentence"] = (
-                f"{count(len(report['plan']), 'step')}. Nothing was done yet. Start {server} again with its"
-                f" disk if you can. If not, {first}run the command under next."
+                f"Planned {count(len(report['plan']), 'step')}. Nothing was changed yet. If possible, restart "
+                f"{server} with its disk. Otherwise, {first}run the command under next."
             )
     elif facts.get("check_mode"):
         report.update(
-            {"outcome": "planned", "changed": True, "sentence": f"{count(len(report['plan']), 'step')} to do."}
+            {
+                "outcome": "planned",
+                "changed": True,
+                "sentence": f"Would repair the loss of {server} in {count(len(report['plan']), 'step')}.",
+            }
         )
     else:
         report.update({"outcome": "done", **_done(facts, server, action, report)})
@@ -652,20 +686,20 @@ def conclude(facts: Facts) -> Draft:
 def _nothing(facts: Facts, server: str) -> str:
     picture = ran(facts.get("cluster"))
     if facts["decision"].get("stays"):
-        return f"{server} runs, and no stream that has a backup is empty."
+        return f"{server} is running, and no backed-up stream is empty."
     if comparison.missing(facts) or comparison.is_down(facts):
-        return f"{server}: this runbook has nothing left to do. {cluster.arithmetic(picture)}"
+        return f"This runbook has no remaining steps for {server}. {cluster.arithmetic(picture)}"
     if server in cluster.members(picture):
-        held = "other servers have everything that it holds"
-        return f"{server} stays a member, and {held}. Nothing to do. {cluster.arithmetic(picture)}"
-    return f"{server} is not a member any more, and nothing is left to restore. {cluster.arithmetic(picture)}"
+        held = "all its data is replicated on other servers"
+        return f"{server} remains in the meta group, and {held}. {cluster.arithmetic(picture)}"
+    return f"{server} was already removed, and no stream needs a restore. {cluster.arithmetic(picture)}"
 
 
 def _results(facts: Facts, server: str) -> list[ResultEntry]:
     found = [*(facts.get("steps") or ()), *loss.removal(ran(facts.get("removed")), server)]
     evacuated = ran(facts.get("evacuated"))
     if evacuated:
-        whole = f"its copies are on live servers now{cluster.whole_again(evacuated.get('whole'))}"
+        whole = f"replicas moved to live servers{cluster.whole_again(evacuated.get('whole'))}"
         detail = str(evacuated.get("msg")) if has_failed(evacuated) else whole
         found.insert(0, result_entry("evacuate", server, status_of(evacuated), detail, evacuated))
     return found
@@ -675,26 +709,28 @@ def _done(facts: Facts, server: str, action: str, report: Draft) -> Draft:
     after = ran(facts.get("after"))
     # The credentials of an account do not show the copies.
     short = cluster.short_of_copies(after) if after.get("scope") != "account" else []
-    health = f"{listing(short)} not whole." if short else "every stream is whole."
+    health = f"Under-replicated: {listing(short)}." if short else "All streams are fully replicated."
     if after.get("scope") == "account":
-        health = "the copies were not counted: that needs the system account."
+        health = "Checking the replicas requires system account credentials."
     if comparison.missing(facts) or (comparison.is_down(facts) and not short):
-        health = "not every stream is whole."
+        health = "Recovery is incomplete."
     if action == "evacuate":
         if not cluster.server_of(after, server).get("alive"):
             waits = listing(one["name"] for one in facts.get("decision", {}).get("held") or ())
             return {
-                "sentence": f"{server} stays a member, and was not back in time; {health} Only it holds:"
-                f" {waits or 'nothing'}. Start it with its disk. Then its streams move by themselves. Do not"
-                " remove it.",
+                "sentence": f"Timed out waiting for {server}, which remains in the meta group. "
+                f"{health}{f' {server} has the only replica of {waits}.' if waits else ''} Do not remove "
+                f"{server}. Start it with its disk, and its streams move automatically.",
                 "next": [commands.run("node_loss", {"node_loss_server": server})],
             }
-        return {"sentence": f"{server} is back, and its streams moved to other servers with all data; {health}"}
-    lost, what = report.get("lost") or [], "is back" if facts["decision"].get("stays") else "was removed"
+        return {
+            "sentence": f"{server} is online again, and its streams moved to other servers without data loss. {health}"
+        }
+    lost, what = report.get("lost") or [], "Recovered" if facts["decision"].get("stays") else "Removed"
     if not lost:
-        nothing = "" if comparison.missing(facts) else " and nothing was lost"
-        return {"sentence": f"{server} {what}{nothing}; {health}"}
-    return {"sentence": f"{server} {what}; {health}{loss.describe(lost)}"}
+        nothing = "" if comparison.missing(facts) else " without data loss"
+        return {"sentence": f"{what} {server}{nothing}. {health}"}
+    return {"sentence": f"{what} {server}. {health}{loss.describe(lost)}"}
 
 
 RUNBOOK = Runbook(

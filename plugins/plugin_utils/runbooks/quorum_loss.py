@@ -45,14 +45,17 @@ if t.TYPE_CHECKING:
 
 
 # Until a survivor has written a snapshot, servers with empty disks take its streams for new ones.
-FIRST = "Copy its store_dir, and let it run alone for 90 seconds before you start a server with an empty disk."
-_ROUTES = "Give each empty server routes to all members, also to itself, or they can form a cluster without it."
+FIRST = "Copy each survivor's store_dir. Let each run for 90 seconds before you start a server with an empty disk."
+_ROUTES = (
+    "Configure each empty server with routes to all members, including itself. Otherwise, empty servers can "
+    "form a separate cluster."
+)
 _RESTORE: Step = {
     "step": "restore",
-    "object": "what only they held",
-    "reason": "streams on empty disks come back empty",
+    "object": "streams only on dead servers",
+    "reason": "recreated empty on new disks",
 }
-_RESTORE_REMOVED: Step = {**_RESTORE, "reason": "it comes back empty"}
+_RESTORE_REMOVED: Step = {**_RESTORE, "reason": "recreated empty after the removal"}
 # Seconds. Servers write a snapshot of the meta group once a minute.
 _SNAPSHOT, _ELECTION, _STREAMS = 120, 18, 90
 
@@ -186,7 +189,7 @@ def decide(facts: Facts) -> Decision:
     if decision["led"]:
         return _with_leader(decision, facts, dead, members, silent)
     if routes.too_small(picture):
-        raise InputError(f"Nothing was touched. {routes.to_add(picture)}")
+        raise InputError(f"Nothing was changed. {routes.to_add(picture)}")
     # An earlier run may have started some of them, with empty disks.
     decision["dead"] = [one for one in dead if one in silent or one in decision["survivors"] or one not in members]
     _check_names(decision["dead"], members, silent, _nameless(picture))
@@ -195,7 +198,7 @@ def decide(facts: Facts) -> Decision:
     if has_failed(rescue) and (not old or refusal_words(rescue) - {"unsupported_by_server"}):
         raise InputError(_refusal(rescue))
     decision["plan"] = [
-        {"step": "save", "object": f"{one['account']} > {one['stream']}", "reason": "its only copy is on a survivor"}
+        {"step": "save", "object": f"{one['account']} > {one['stream']}", "reason": "only replica is on a survivor"}
         for one in decision["save"]
     ]
     _plan_copies(decision, facts)
@@ -212,8 +215,8 @@ def _confirmed(dead: t.Sequence[str], confirm: t.Any) -> bool:
         return False
     if given != list(dead):
         raise InputError(
-            f"quorum_loss_confirm_dead is {', '.join(given)}; to confirm it must be {', '.join(dead)}. Nothing was"
-            " touched."
+            f"quorum_loss_confirm_dead is {', '.join(given)}. To confirm, set it to {', '.join(dead)}. Nothing was "
+            "changed."
         )
     return True
 
@@ -228,13 +231,13 @@ def _check_names(
     if not left and len(others) <= len(open_ones) and not set(others) & set(members):
         return
     alive = [one for one in others if one in members]
-    text = f"quorum_loss_dead is {', '.join(dead) or 'empty'}; it must be all members that do not answer:"
-    text += f" {', '.join(silent)}."
+    text = f"quorum_loss_dead is {', '.join(dead) or 'empty'}, but it must list exactly the unresponsive members:"
+    text += f" {', '.join(silent) or 'none'}."
     if alive:
-        text += f" {', '.join(alive)} answers."
+        text += f" Still responding: {', '.join(alive)}."
     # The command with all of them makes the plan. Nothing is confirmed by it.
     raise InputError(
-        f"{text} Nothing was touched.", {"quorum_loss_dead": (list(dead), list(silent))} if silent else None
+        f"{text} Nothing was changed.", {"quorum_loss_dead": (list(dead), list(silent))} if silent else None
     )
 
 
@@ -248,7 +251,7 @@ def _refusal(rescue: Rescue) -> str:
     others = [one["why"] for one in rescue.get("refusals") or () if one["word"] != "unsupported_by_server"]
     why = str(rescue.get("msg"))
     if others and "unsupported_by_server" in refusal_words(rescue):
-        why = f"Refused, and nothing was touched: {' '.join(others)} {rescue.get('arithmetic') or ''}".strip()
+        why = f"Nothing was changed. {' '.join(others)} {rescue.get('arithmetic') or ''}".strip()
     if "stale_survivor" in refusal_words(rescue):
         return f"STALE SURVIVOR. {why}"
     return why
@@ -267,17 +270,19 @@ def _plan_copies(decision: Decision, facts: Facts) -> None:
     """The copy is a precaution. A survivor without space for it must not keep the cluster down."""
     for server, copy in facts.get("copies", {}).items():
         if copy["problem"]:
-            decision["warnings"].append(f"The store of {server} is not copied before the repair. {copy['problem']}")
+            decision["warnings"].append(
+                f"Cannot copy the store of {server}, so the repair skips this precaution. {copy['problem']}"
+            )
         else:
             decision["stores"][server] = cluster.server_of(facts["cluster"], server).get("store_dir", "")
             decision["plan"].append(
-                {"step": "copy", "object": server, "reason": "it has survived", "effect": copy["effect"]}
+                {"step": "copy", "object": server, "reason": "protects the survivor's data", "effect": copy["effect"]}
             )
 
 
 def _plan_rescue(decision: Decision, facts: Facts, _picture: Picture) -> None:
     decision["action"] = "rescue"
-    effect = "what has no backup is lost; without a leader, nobody can list all of it"
+    effect = "streams without a backup are lost; listing them all requires a meta leader"
     decision["plan"] += fence.steps(facts, decision["dead"])
     decision["plan"] += [_rescue_step(facts), *_removals(decision["dead"]), {**_RESTORE_REMOVED, "effect": effect}]
 
@@ -287,8 +292,8 @@ def _rescue_step(facts: Facts) -> Step:
     return {
         "step": "rescue",
         "object": "meta group",
-        "reason": f"new leader from {', '.join(rescue.get('survivors') or ()) or 'the survivors'}",
-        "effect": f"{rescue.get('quorum_needed')} instead of {needed} votes, for 5 minutes",
+        "reason": f"elects a meta leader from {', '.join(rescue.get('survivors') or ()) or 'the survivors'}",
+        "effect": f"lowers the quorum from {needed} votes to {rescue.get('quorum_needed')} for 5 minutes",
     }
 
 
@@ -302,9 +307,7 @@ def _plan_new_pods(decision: Decision, facts: Facts, *, rescue: bool) -> None:
         {"action": "start", "wipe": True, "rescue": facts["rescue_options"] if rescue else {}, "release": release}
     )
     decision["evidence"] += [pods.describe(seen, one) for one in dead]
-    decision["plan"] += [
-        {"step": "fence", "object": one, "reason": "it must not start before its turn"} for one in dead
-    ]
+    decision["plan"] += [{"step": "fence", "object": one, "reason": "servers must start one at a time"} for one in dead]
     decision["plan"] += [
         *([_rescue_step(facts)] if rescue else []),
         *(step for one in dead for step in pods.new_disk_steps(seen, one)),
@@ -314,7 +317,7 @@ def _plan_new_pods(decision: Decision, facts: Facts, *, rescue: bool) -> None:
 
 
 def _removals(dead: t.Iterable[str]) -> list[Step]:
-    return [{"step": "remove", "object": one, "reason": "its replicas move to other servers"} for one in dead]
+    return [{"step": "remove", "object": one, "reason": "lets the cluster reassign its replicas"} for one in dead]
 
 
 def _plan_removals(decision: Decision, facts: Facts, dead: list[str]) -> None:
@@ -336,24 +339,31 @@ def _plan_restart(decision: Decision, facts: Facts, picture: Picture) -> None:
     version = ".".join(map(str, line))
     starts = facts.get("starts", {})
     missing = [one for one in dead if one not in starts]
-    problems = [f"You have to start {name}. {one['problem']}" for name, one in starts.items() if one["problem"]]
-    then = " Wait until the streams have leaders before you start the next." if line < (2, 12) and len(dead) > 1 else ""
+    problems = [f"Start {name} manually. {one['problem']}" for name, one in starts.items() if one["problem"]]
+    then = (
+        " Wait until the streams have leaders before you start the next server."
+        if line < (2, 12) and len(dead) > 1
+        else ""
+    )
     decision["manual"] = [
-        f"1. Keep {', '.join(survivors)} running. Do not restart it: it has the data. {FIRST} {_ROUTES}",
+        f"1. Keep {', '.join(survivors)} running. Do not restart a survivor: it has the data. {FIRST} {_ROUTES}",
         *(
-            f"{index}. Start {one} under its OLD name, with its disk, or with an empty one if the disk is gone."
+            f"{index}. Start {one} under its ORIGINAL name. Use an empty disk only if its disk is lost."
             + (then if index == 2 else "")
             for index, one in enumerate(dead, 2)
         ),
-        f"{len(dead) + 2}. Without a leader, never add servers with new names. Four of them elect an empty cluster.",
-        f"{len(dead) + 3}. When all are there, they elect a leader within 10 s. Then run this again.",
+        (
+            f"{len(dead) + 2}. Never add servers with new names while there is no meta leader. Four of them form an "
+            "empty cluster."
+        ),
+        f"{len(dead) + 3}. Once all servers are running, they elect a meta leader within 10 s. Then rerun the runbook.",
     ]
     decision["plan"] += [
         {
             "step": "start",
             "object": one,
-            "reason": f"nats-server {version} has no rescue",
-            "effect": "the old name can vote",
+            "reason": f"nats-server {version} does not support rescue",
+            "effect": "votes again under its original name",
         }
         for one in dead
     ]
@@ -362,8 +372,8 @@ def _plan_restart(decision: Decision, facts: Facts, picture: Picture) -> None:
     decision["action"] = "manual" if missing or problems else "start"
     if missing:
         decision["warnings"].append(
-            f"nats-server {version} has no rescue, and there is no start command for {', '.join(missing)} in"
-            " quorum_loss_commands, and no inventory host. You have to start them."
+            f"Start {', '.join(missing)} manually: found no inventory host, and no start command in "
+            f"quorum_loss_commands. nats-server {version} does not support meta group rescue."
         )
 
 
@@ -382,16 +392,16 @@ def _with_leader(decision: Decision, facts: Facts, dead: list[str], members: lis
         _plan_removals(decision, facts, left)
     elif left:
         raise InputError(
-            f"Nothing was touched: the quorum is not lost. {cluster.arithmetic(picture)} For each dead server, one"
-            f" after the other: {commands.run('node_loss', {'node_loss_server': left[0]})}"
+            f"Nothing was changed: the cluster still has quorum. {cluster.arithmetic(picture)} Repair one dead server "
+            f"at a time: {commands.run('node_loss', {'node_loss_server': left[0]})}"
         )
     else:
         loss.need_previews(facts)
-        decision["plan"] = loss.restore_steps(facts, "it is empty since its server was lost")
+        decision["plan"] = loss.restore_steps(facts, "empty since its server was lost")
         if decision["plan"]:
             decision["action"] = "restore"
         elif alive and len(alive) == len(dead):
-            decision["warnings"].append(f"{', '.join(alive)} is back.")
+            decision["warnings"].append(f"Online again: {', '.join(alive)}.")
     return decision
 
 
@@ -419,7 +429,7 @@ def _start_servers(runner: Runner) -> None:
             runner.wipe(server)
         runner.start(server, dead=True)
         _admit(runner, server, last=server == dead[-1])
-    remedy = "Read the logs of the servers. Then run this again."
+    remedy = "Check the server logs, and rerun the runbook."
     runner.wait(_no_leader, runner.own["wait_leader"], remedy, streams=False)
     runner.release(decision.get("release") or ())
     # The restore must not wait for ever. The report names what is still missing.
@@ -434,10 +444,11 @@ def _wait_for_snapshot(runner: Runner) -> None:
     """An empty server takes a stream that is in the log of the meta group, but in no snapshot, for a new one. Two such
     servers then elect a leader without its messages."""
     survivors = ", ".join(runner.decision["survivors"])
-    why = f"{survivors} did not write the last changes of the meta group to a snapshot"
+    why = f"{survivors} had not written the latest meta group changes to a Raft snapshot"
     remedy = (
-        "No server was started: servers with empty disks could elect leaders without the messages of the streams. Look"
-        ' for "snapshot" in the survivors\' logs, and at the free space of their disks. Then run this again.'
+        "No server was started, because servers with empty disks could elect stream leaders that have no "
+        'messages. Search each survivor\'s log for "snapshot", and check its free disk space. Then rerun the '
+        "runbook."
     )
     runner.wait(lambda now: why if now["meta"]["unsnapshotted"] else "", _SNAPSHOT, remedy, streams=False)
 
@@ -453,7 +464,7 @@ def _elect_leader(runner: Runner) -> None:
 
 def _admit(runner: Runner, server: str, *, last: bool) -> None:
     """See that a server which has just started cannot outvote the survivors, before the next one starts."""
-    remedy = "Read its log. Then run this again."
+    remedy = "Check the server log, and rerun the runbook."
     picture = runner.wait(lambda now: cluster.silent(now, server), runner.own["wait_leader"], remedy, streams=False)
     empty = set(cluster.members(picture)) - {*cluster.voters(picture), *cluster.dead_members(picture)}
     if not empty - {server}:
@@ -473,7 +484,7 @@ def _admit(runner: Runner, server: str, *, last: bool) -> None:
 
 
 def _no_leader_or_size(picture: Picture) -> str:
-    return _no_leader(picture) or ("a server counts too few members" if routes.too_small(picture) else "")
+    return _no_leader(picture) or ("a server reports too few meta group members" if routes.too_small(picture) else "")
 
 
 def look_again(ask: Ask, own: Variables, facts: Facts) -> None:
@@ -552,18 +563,18 @@ def conclude(facts: Facts) -> Draft:
         report["next"] = cluster.next_after_failure(facts, "quorum_loss", again)
     elif action == "none":
         broken = _describe_leaderless(_leaderless(comparison.last_seen(facts)))
-        nothing = "" if comparison.is_down(facts) or _lacks_messages(facts) else ", and nothing is left to do"
+        nothing = "" if comparison.is_down(facts) or _lacks_messages(facts) else ", and no repair steps remain"
         report.update(
             {
                 "outcome": "nothing_to_do",
-                "sentence": f"There is a leader{nothing}. {cluster.arithmetic(facts['cluster'])}{broken}",
+                "sentence": f"The cluster has a meta leader{nothing}. {cluster.arithmetic(facts['cluster'])}{broken}",
             }
         )
     elif action == "manual":
         report.update(
             {
                 "outcome": "refused" if decision["confirmed"] else "planned",
-                "sentence": f"Nothing was touched. Only you can do this: {' '.join(decision['manual'])}",
+                "sentence": f"Nothing was changed. This repair requires manual steps: {' '.join(decision['manual'])}",
                 "next": [f"# {line}" for line in decision["manual"]] + [commands.run("quorum_loss", again)],
             }
         )
@@ -571,25 +582,31 @@ def conclude(facts: Facts) -> Draft:
         report.update(
             {
                 "outcome": "planned",
-                "sentence": f"{count(len(report['plan']), 'step')}. Nothing was done yet. Make sure that"
-                f" {', '.join(dead)} {'is' if len(dead) == 1 else 'are'} off for good: a server that is only cut off"
-                " would lose its data. Then run the command under next.",
+                "sentence": f"Planned {count(len(report['plan']), 'step')}. Nothing was changed yet. Make sure that "
+                f"{', '.join(dead)} {'is' if len(dead) == 1 else 'are'} permanently down: a server that "
+                "is only partitioned would lose its data. Then run the command under next.",
                 "next": [confirmed],
             }
         )
         if decision.get("wipe") and decision["dead"]:
             report["sentence"] = (
-                f"{count(len(report['plan']), 'step')}. Nothing was done yet. If a pod can start with its"
-                f" claim, let it: that loses nothing. The command under next deletes the claims of {', '.join(dead)}."
+                f"Planned {count(len(report['plan']), 'step')}. Nothing was changed yet. If a pod can start with its "
+                "existing PVC, let it start to avoid data loss. The command under next deletes the "
+                f"{'PVC' if len(dead) == 1 else 'PVCs'} of {', '.join(dead)}."
             )
         elif action == "start":
             report["sentence"] = (
-                f"{count(len(report['plan']), 'step')}. Nothing was done yet. To start {', '.join(dead)} under"
-                " the old names, run the command under next."
+                f"Planned {count(len(report['plan']), 'step')}. Nothing was changed yet. To start {', '.join(dead)} "
+                f"under {'its original name' if len(dead) == 1 else 'their original names'}, run the command under "
+                "next."
             )
     elif facts.get("check_mode"):
         report.update(
-            {"outcome": "planned", "changed": True, "sentence": f"{count(len(report['plan']), 'step')} to do."}
+            {
+                "outcome": "planned",
+                "changed": True,
+                "sentence": f"Would recover from the quorum loss in {count(len(report['plan']), 'step')}.",
+            }
         )
     else:
         report.update({"outcome": "done", "sentence": _done(facts, report)})
@@ -622,12 +639,15 @@ def _left_out(facts: Facts) -> str:
     if "after" not in facts:
         return ""
     if not after.get("meta"):
-        return f"It is not proven that the cluster is back: {sentence_of(after)}"
+        return f"Cannot verify that the cluster has recovered: {sentence_of(after)}"
     if cluster.left_out(after):
         return cluster.left_out(after)
     gone = [one for one in facts["decision"].get("survivors") or () if one not in cluster.voters(after)]
     if gone:
-        return f"{listing(gone)} had the data, and does not vote now. Keep its disk. {cluster.arithmetic(after)}"
+        return (
+            f"The surviving data is on {listing(gone)}, which can no longer vote in the meta group. Do not wipe "
+            f"that data. {cluster.arithmetic(after)}"
+        )
     ends = {(one["account"], one["stream"]): one.get("last_seq", 0) for one in after["streams"]}
     short = [
         f"{one['account']} > {one['stream']}"
@@ -637,8 +657,8 @@ def _left_out(facts: Facts) -> str:
     if not short:
         return ""
     return (
-        f"There is a leader, but the survivors had more of {listing(short)} than the cluster has now. Do not"
-        " restart them, and copy their stores. Then run the command under next."
+        f"The cluster has a meta leader, but is missing messages of {listing(short)} that a survivor had. Do not "
+        "restart any survivor. Copy each survivor's store, and then run the command under next."
     )
 
 
@@ -658,9 +678,8 @@ def _describe_leaderless(waiting: t.Sequence[str]) -> str:
     if not waiting:
         return ""
     return (
-        f" But {listing(waiting)}"
-        f" {'has no leader and takes' if len(waiting) == 1 else 'have no leader and take'} no messages. Start a server"
-        " with a new name: that brings a leader within seconds."
+        f" However, {listing(waiting)} {'has' if len(waiting) == 1 else 'have'} no leader and cannot accept "
+        "messages. Start a server with a new name. A leader is then elected within seconds."
     )
 
 
@@ -675,12 +694,14 @@ def _results(facts: Facts) -> list[ResultEntry]:
     found += early
     rescued = ran(facts.get("rescued"))
     if rescued:
-        detail = str(rescued.get("msg")) if has_failed(rescued) else f"leader {rescued.get('leader')}"
+        detail = str(rescued.get("msg")) if has_failed(rescued) else f"leader: {rescued.get('leader')}"
         found.append(result_entry("rescue", "meta group", status_of(rescued), detail, rescued))
     found += (facts.get("steps") or [])[len(early) :]
     for removed in ran(facts.get("removed")).get("results") or ():
         detail = (
-            str(removed.get("msg")) if has_failed(removed) else f"members {', '.join(removed.get('members') or ())}"
+            str(removed.get("msg"))
+            if has_failed(removed)
+            else f"remaining members: {', '.join(removed.get('members') or ())}"
         )
         found.append(result_entry("remove", str(removed.get("item")), status_of(removed), detail, removed))
     return found
@@ -692,18 +713,22 @@ def _done(facts: Facts, report: Draft) -> str:
     waiting = _leaderless(after)
     led: Picture = {**after, "streams": [one for one in after.get("streams") or () if one["leader"]]}
     short = cluster.short_of_copies(led)
-    text = f"There is a leader again. {cluster.arithmetic(after)}" if after.get("meta") else "There is a leader again."
+    text = (
+        f"Restored the meta group quorum. {cluster.arithmetic(after)}"
+        if after.get("meta")
+        else "Restored the meta group quorum."
+    )
     if stopped and facts.get("decision", {}).get("action") == "start":
         text += (
-            f" But {listing(stopped)} have no quorum: servers with empty disks may have elected one of"
-            " themselves. Do not touch the survivors' disks; stop the others, empty their disks, start them all"
-            " again, then run this again."
+            f" However, {listing(stopped)} {'has' if len(stopped) == 1 else 'have'} no quorum: a server with an "
+            "empty disk may have been elected. Do not modify any survivor's disk. Stop the replacement servers, "
+            "wipe their disks and restart them all. Then rerun the runbook."
         )
     elif short:
         names = listing(short)
-        text += f" These streams work, but have too few copies: {names}. Add servers: they take the copies."
+        text += f" Available but under-replicated: {names}. Add servers to restore the missing replicas."
     elif after.get("streams") and not comparison.is_down(facts) and not _lacks_messages(facts):
-        text += " Every stream is whole."
+        text += " All streams are fully replicated."
     text += _describe_leaderless(waiting)
     return text + loss.describe(report.get("lost") or [])
 

@@ -126,9 +126,8 @@ def chosen(facts: Facts) -> tuple[list[str], list[str]]:
     others = [one for one in servers if one not in members]
     if others:
         raise InputError(
-            f"Nothing was touched: {text.listing(others)} of the StatefulSet is not a member of this cluster,"
-            f" which has {', '.join(members)}. Correct jetstream_kubernetes, or name the servers in"
-            " replace_disks_servers."
+            f"Nothing was changed: the StatefulSet runs {text.listing(others)}, but the cluster members are "
+            f"{', '.join(members)}. Correct jetstream_kubernetes, or list the servers in replace_disks_servers."
         )
     # A server has a new id after each start. One that has restarted since may be meant again.
     todo = [one for one in servers if note["replaced"].get(one, "-") != cluster.server_of(picture, one)["id"]]
@@ -148,10 +147,11 @@ def decide(facts: Facts, todo: t.Sequence[str]) -> Decision:
         if has_failed(preview):
             raise InputError(sentence_of(preview))
         plan += [
-            {"step": "move", "object": one, "reason": f"only {server} has it"} for one in preview.get("streams") or ()
+            {"step": "move", "object": one, "reason": f"stored only on {server}"}
+            for one in preview.get("streams") or ()
         ]
         disk = facts["effects"][server]
-        plan.append({"step": "replace", "object": server, "reason": "the others have all its data", "effect": disk})
+        plan.append({"step": "replace", "object": server, "reason": "other servers have all its data", "effect": disk})
     at_risk = [one for each in (facts.get("previews") or {}).values() for one in each.get("sources_at_risk") or ()]
     return {
         "servers": facts["servers"],
@@ -173,7 +173,8 @@ def _need_votes(facts: Facts, todo: t.Sequence[str]) -> None:
     picture, meta = facts["cluster"], facts["cluster"]["meta"]
     if todo and meta["size"] - 1 < meta["needed"]:
         raise InputError(
-            f"Nothing was touched: without one server the meta group stops. {cluster.arithmetic(picture)} Add a server."
+            "Nothing was changed: the meta group would lose quorum if one server stopped. "
+            f"{cluster.arithmetic(picture)} Add a server."
         )
     # A move gives a stream two replicas for a while, and the next move ends one that was killed.
     moving = {one for preview in (facts.get("previews") or {}).values() for one in preview.get("streams") or ()}
@@ -185,8 +186,8 @@ def _need_votes(facts: Facts, todo: t.Sequence[str]) -> None:
     ]
     if pairs:
         raise InputError(
-            f"Nothing was touched: {text.listing(pairs)} would stop, because two replicas need both servers. Give"
-            " them three replicas, and run this again."
+            f"Nothing was changed: {text.listing(pairs)} would lose quorum, because two replicas require both "
+            "servers. Raise the replica count to 3, and rerun the runbook."
         )
 
 
@@ -225,11 +226,13 @@ def _replace(runner: Runner, server: str) -> str:
     def prove() -> str:
         picture = maintenance.wait_for_catch_up(runner, server)
         if old and _disk(runner, server) == old:
-            raise InputError(f"{server} runs on its old claim. See what else uses that claim, and run this again.")
+            raise InputError(
+                f"{server} restarted with its old PVC. Find out what else uses that PVC, and rerun the runbook."
+            )
         back = cluster.server_of(picture, server)
         ids.append(back["id"])
         streams, consumers = text.count(back["streams"], "stream"), text.count(back["consumers"], "consumer")
-        return f"it has {streams} and {consumers} again"
+        return f"{streams} and {consumers} caught up"
 
     maintenance.stop_safely(runner, server, empty)
     old = _disk(runner, server)
@@ -248,15 +251,20 @@ def _write_note(runner: Runner, finished: dict[str, str], stopped: str) -> None:
     checked(runner.ask(WRITE, {"files": {_note_path(runner.own): note}}))
 
 
+def _disks(servers: t.Sequence[str]) -> str:
+    return f"the {'disk' if len(servers) == 1 else 'disks'} of {', '.join(servers)}"
+
+
 def conclude(facts: Facts) -> Draft:
     """The report."""
-    names = ", ".join(facts.get("servers") or ())
+    servers = facts.get("servers") or ()
     return maintenance.conclude(
         "replace_disks",
         facts,
-        planned=f"to give {', '.join(facts.get('decision', {}).get('todo') or ()) or names} new disks",
-        done=f"New disks, with all copies caught up: {names}.",
-        nothing=f"An earlier run has replaced the disks of {names}. To do it again, delete {facts.get('note_path')}.",
+        planned=f"to replace {_disks(facts.get('decision', {}).get('todo') or servers)}",
+        done=f"Replaced {_disks(servers)}. All replicas have caught up.",
+        nothing=f"An earlier run replaced {_disks(servers)}. To repeat the replacement, delete "
+        f"{facts.get('note_path')}.",
     )
 
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 import typing as t
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError, one_of
-from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import and_more, count, is_or_are, listing
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import and_more, count, listing
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.model import is_queue
 
@@ -70,8 +70,8 @@ def decide(facts: Facts) -> RestoreDecision:
     backups = restoring.backups_of(facts, variable="restore_streams")
     sources = restoring.chosen_sources(facts, backups)
     evidence = [
-        f"{one['account']} > {one['stream']}: {count(one['messages'], 'message')}, backup found current"
-        f" {one.get('current_at') or one.get('finished_at')}, {one.get('verified') or 'never'} checked."
+        f"{one['account']} > {one['stream']}: {count(one['messages'], 'message')}, recovery point "
+        f"{one.get('current_at') or one.get('finished_at')}, verification: {one.get('verified') or 'none'}."
         for one in backups[:20]
     ]
     decision: RestoreDecision = {
@@ -92,21 +92,23 @@ def _sources(facts: Facts) -> list[Source]:
     name = facts.get("stream_name") or ""
     restoring.check_options(facts.get("options") or {}, "restore_options")
     if facts.get("set") and facts.get("before"):
-        raise InputError("restore_set and restore_before exclude each other: name a set, or a moment.")
+        raise InputError(
+            "restore_set and restore_before are mutually exclusive. Specify a backup set or a point in time."
+        )
     if into:
         one_of(into, accounts, "restore_into")
         if not chosen:
-            raise InputError("restore_into needs restore_account: name the account whose streams to restore into it.")
+            raise InputError("restore_into requires restore_account. Set it to the account that was backed up.")
     elif chosen:
         one_of(chosen, accounts, "restore_account")
     if "stored" in facts:
-        variable = "restore_account" if chosen else "an account of restore_accounts"
+        variable = "restore_account" if chosen else "an account in restore_accounts"
         for account in [chosen] if chosen else accounts:
             restoring.check_stored(account, facts["stored"], str(facts["repository"]), variable)
     streams = facts.get("streams") or []
     if name and (not chosen or len(streams) != 1 or "*" in streams[0]):
         raise InputError(
-            "restore_stream_name needs restore_account and the one stream in restore_streams, without a glob."
+            "restore_stream_name requires restore_account and exactly one stream in restore_streams, without wildcards."
         )
     return [{"account": one, "into": into or one, "stream_name": name} for one in ([chosen] if chosen else accounts)]
 
@@ -130,7 +132,7 @@ def _judge(facts: Facts, backups: t.Sequence[SourceBackup]) -> RestoreDecision:
     plan = restoring.plan_of(previews, backups)
     if failures:
         more = and_more(len(failures) - 1)
-        raise InputError(f"Nothing was touched. {failures[0][0]}: {failures[0][1]}{more}")
+        raise InputError(f"Nothing was changed. {restoring.describe_failure(*failures[0])}{more}")
     # Replacing a stream that never had a message loses nothing.
     replaces = facts.get("on_conflict") != "replace_empty"
     replaced = [step["object"] for step in plan if step["step"] == "replace" and replaces]
@@ -179,36 +181,36 @@ def conclude(facts: Facts) -> Draft:
         report.update({"acted": bool(runs), "next": [commands.run("restore", again)] if runs else []})
         astray = [one for run in shown for one in run["result"].get("stray_copies") or ()]
         report["next"] = strays.steps(astray, str(facts.get("saved_in"))) or report["next"]
-        report["failure"] = facts.get("failure") or (
-            f"{len(failures)} of {count(len(report['results']), 'stream')} not restored; the others are done."
-            f" {failures[0][0]}: {failures[0][1]}"
-        )
+        report["failure"] = facts.get("failure") or restoring.describe_failures(runs)
         return restoring.close(report, facts, runs)
     if not plan:
         report.update({"outcome": "nothing_to_do", "changed": False, "sentence": _nothing_to_restore(facts, rows)})
     elif not decision.get("confirmed"):
         names = decision["missing"]
         what, verb = (
-            f"{count(len(names), 'stream')} would be deleted and replaced: {listing(names, 4)}.",
-            "replace them",
+            f"Would delete and replace {count(len(names), 'stream')}: {listing(names, 4)}.",
+            "confirm",
         )
         if facts.get("on_conflict") == "merge":
-            what, verb = f"A merge may bring finished jobs back into {listing(names, 4)}: see the plan.", "merge"
+            what, verb = (
+                f"Merging may redeliver acknowledged messages in {listing(names, 4)}. Review the plan.",
+                "merge",
+            )
         report.update(
             {
                 "outcome": "planned",
                 "changed": False,
-                "sentence": f"{what} Nothing was done yet. To {verb}, run the command under next.",
+                "sentence": f"{what} Nothing was changed yet. To {verb}, run the command under next.",
                 "next": [commands.run("restore", {**again, "restore_replace_confirm": names})],
             }
         )
     elif check:
-        report["sentence"] = f"{count(len(plan), 'stream')} would be restored.{restoring.describe_merges(shown)}"
+        report["sentence"] = f"Would restore {count(len(plan), 'stream')}.{restoring.describe_merges(shown)}"
     else:
         messages = sum(int(row["messages"] or 0) for row in rows if row["status"] in restoring.CHANGED)
         same = len(rows) - len(plan)
-        rest = f"; {same} others were intact or left out" if same > 0 else ""
-        report["sentence"] = f"{count(len(plan), 'stream')} restored and compared ({count(messages, 'message')}){rest}."
+        rest = f" Left {count(same, 'other stream')} unchanged." if same > 0 else ""
+        report["sentence"] = f"Restored and verified {count(len(plan), 'stream')} ({count(messages, 'message')}).{rest}"
         report["sentence"] += restoring.describe_merges(runs)
     if plan:
         report["sentence"] += restoring.describe_lacking(restoring.lacking(shown)) + restoring.describe_skipped(rows)
@@ -220,12 +222,12 @@ def _nothing_to_restore(facts: Facts, rows: t.Sequence[Row]) -> str:
     skipped = [row for row in rows if row["status"] == "skipped"]
     lacking = restoring.lacking(facts.get("runs") or facts.get("previews") or [])
     same = len(rows) - len(skipped) - len(lacking)
-    text = f"Nothing to restore: {count(same, 'stream')} {is_or_are(same)} as in the backup."
+    text = restoring.nothing_to_restore(same)
     if facts.get("on_conflict") == "merge":
         text = restoring.nothing_to_merge(same + len(lacking))
     text += restoring.describe_lacking(lacking) + restoring.describe_skipped(rows)
     if {"restore_account", "restore_streams", "restore_exclude"} & restoring.chosen_variables(facts, "restore").keys():
-        text += " This run looked only at the chosen streams."
+        text += " Only the selected streams were checked."
     return text
 
 

@@ -148,13 +148,13 @@ def decide(facts: Facts) -> Decision:
     }
     _check(facts, picture, removal, server)
     if has_failed(disk):
-        raise InputError(f"{disk.get('msg')} Nothing was touched.")
+        raise InputError(f"{disk.get('msg')} Nothing was changed.")
     names = {(one["account"], one["stream"]) for one in decision["saved"]}
     unknown = sorted({account for account, _stream in names} - set(facts.get("accounts") or ()))
     if unknown:
         raise InputError(
-            f"The disk has streams of {listing(unknown)}, but salvage_accounts has no entry of that name. Add"
-            " it, or name the account of the directory in salvage_account_names."
+            f"The disk contains streams of {listing(unknown)}, which salvage_accounts does not list. Add each "
+            "account, or map its directory to an account name in salvage_account_names."
         )
     loss.need_previews(facts)
     if removal.get("needed"):
@@ -172,18 +172,18 @@ def decide(facts: Facts) -> Decision:
         {
             "step": "save",
             "object": f"{ids.get(one['account'], one['account'])} > {one['stream']}",
-            "reason": f"it is on the disk of {server}",
+            "reason": f"found on the disk of {server}",
             "effect": size(one["bytes"]) + (f", {count(one['consumers'], 'consumer')}" if one["consumers"] else ""),
         }
         for one in decision["saved"]
     ]
     if facts.get("unfetched"):
         names = {(one["account"], one["stream"]) for one in decision["held"] if not one.get("consumer")}
-        effect = "check mode has not read it, so it may lack some of these streams"
-        save = [{"step": "fetch", "object": server, "reason": "its store is on its host", "effect": effect}]
-    remove: list[Step] = [{"step": "remove", "object": server, "reason": "its replicas move to other servers"}]
+        effect = "not read in check mode, so some planned streams may be missing"
+        save = [{"step": "fetch", "object": server, "reason": "store is still on the server's host", "effect": effect}]
+    remove: list[Step] = [{"step": "remove", "object": server, "reason": "lets the cluster reassign its replicas"}]
     back: list[Step] = [
-        {"step": "restore", "object": f"{account} > {name}", "reason": "it is empty once its server is removed"}
+        {"step": "restore", "object": f"{account} > {name}", "reason": "empty after the server is removed"}
         for account, name in sorted(names)
     ]
     remove = remove if decision["action"] == "remove" else []
@@ -192,7 +192,7 @@ def decide(facts: Facts) -> Decision:
     decision["warnings"] += details(
         Note(
             "data_lost",
-            f"{one['name']} is not on the disk: it is lost, or in a backup.",
+            f"{one['name']} is not on the disk. It is lost unless it has a backup.",
             cause="not_on_disk",
             account=one["account"],
             stream=one["stream"],
@@ -204,9 +204,7 @@ def decide(facts: Facts) -> Decision:
 
 
 def _danger(server: str) -> str:
-    return (
-        f"DO NOT START {server} AGAIN IN ITS CLUSTER: ONCE REMOVED, IT EMPTIES ITS DISK WITHIN 2 SECONDS OF ITS START."
-    )
+    return f"DO NOT RESTART {server} IN ITS CLUSTER. ONCE REMOVED, IT DELETES ITS DATA WITHIN 2 SECONDS OF STARTING."
 
 
 def _check(facts: Facts, picture: Picture, removal: Removal, server: str) -> None:
@@ -214,7 +212,9 @@ def _check(facts: Facts, picture: Picture, removal: Removal, server: str) -> Non
     if cluster.server_of(picture, server).get("alive"):
         raise InputError(cluster.why_alive(picture, server))
     if "server_online" in why:
-        raise InputError(f"{server} has not been silent for long enough to be dead. Run this again.")
+        raise InputError(
+            f"{server} has not been unresponsive long enough to count as dead. Wait, and rerun the runbook."
+        )
     if has_failed(removal):
         raise InputError(str(removal.get("msg")))
     if not removal.get("needed") and not facts.get("earlier") and not facts.get("confirm"):
@@ -259,27 +259,33 @@ def conclude(facts: Facts) -> Draft:
         report.update(
             {
                 "outcome": "nothing_to_do",
-                "sentence": f"Everything on the disk of {server} is back already. Nothing to do.",
+                "sentence": f"All streams on the disk of {server} are already restored.",
             }
         )
     elif not decision["confirmed"]:
         report.update(
             {
                 "outcome": "planned",
-                "sentence": f"{count(len(report['plan']), 'step')}. Nothing was done yet. Make sure that"
-                f" {server} is off and stays off. Then run the command under next.",
+                "sentence": f"Planned {count(len(report['plan']), 'step')}. Nothing was changed yet. Make sure that "
+                f"{server} is stopped and cannot restart. Then run the command under next.",
                 "next": [commands.run("salvage", {**again, "salvage_confirm_dead": server})],
             }
         )
     elif facts.get("check_mode"):
         report.update(
-            {"outcome": "planned", "changed": True, "sentence": f"{count(len(report['plan']), 'step')} to do."}
+            {
+                "outcome": "planned",
+                "changed": True,
+                "sentence": f"Would salvage {server} in {count(len(report['plan']), 'step')}.",
+            }
         )
     else:
         report.update(_done(facts, server, decision, recovered))
     seen = loss.by_stream(recovered or loss.recoveries(facts, "previews"))
     if behind := listing(" > ".join(key) for key, one in seen.items() if one["status"] == "behind"):
-        verdict.close(report, broken=[f"the saved messages of {behind} are not restored, because it has newer ones"])
+        verdict.close(
+            report, broken=[f"the salvaged messages of {behind} were not restored because newer messages exist"]
+        )
     comparison.add_to_report(facts, report, again, about=[server])
     fence.add_to_report(facts, report)
     return report
@@ -306,9 +312,9 @@ def _done(facts: Facts, server: str, decision: Decision, recovered: t.Sequence[R
     ]
     whole = [f"{account} > {name}" for account, name in sorted(good)]
     number = count(len(whole), "stream")
-    text = f"{number} of {server} back, with everything that its disk had: {listing(whole)}."
+    text = f"Restored {number} from the disk of {server}{f': {listing(whole)}' if whole else ''}."
     if lost:
-        text += f" Not on it: {listing(map(loss.name_of, lost))}."
+        text += f" Not recovered: {listing(map(loss.name_of, lost))}."
     left = [saved[key] for key, one in streams.items() if one["status"] == "behind" and key in saved]
     return {
         "outcome": "done",

@@ -69,7 +69,7 @@ def chosen(facts: Facts, known: t.Sequence[str]) -> tuple[list[str], list[str]]:
     """
     picture, seen, asked = facts["cluster"], facts.get("kubernetes"), facts["asked"]
     if not asked:
-        raise InputError("scale_down_servers is empty: give the names of the servers that leave.")
+        raise InputError("scale_down_servers is empty. List the servers to remove.")
     members = cluster.members(picture)
     for name in asked:
         if not (seen and pods.is_pod(seen, name)):
@@ -92,8 +92,8 @@ def _need_last_pods(seen: PodSet, asked: t.Sequence[str], members: t.Container[s
     last = seen["servers"][len(seen["servers"]) - len(running) :]
     if running != last:
         raise InputError(
-            f"Nothing was touched: a StatefulSet gives up only its last pods. These are {', '.join(last)}, not"
-            f" {', '.join(running)}.",
+            f"Nothing was changed: a StatefulSet removes its highest-numbered pods first. Specify {', '.join(last)} "
+            f"instead of {', '.join(running)}.",
             {"scale_down_servers": (list(asked), last)},
         )
 
@@ -106,26 +106,26 @@ def decide(facts: Facts, leaving: t.Sequence[str]) -> Decision:
     stay = [one for one in members if one not in leaving]
     if leaving and len(stay) < 2:
         raise InputError(
-            f"Nothing was touched: a cluster needs two servers or more, and {text.count(len(stay), 'server')} would"
-            " be left. For a single server, back up and restore."
+            f"Nothing was changed: a cluster requires at least 2 servers, but {text.count(len(stay), 'server')} would "
+            "remain. To migrate to a standalone server, back up and restore."
         )
     if has_failed(preview):
         raise InputError(sentence_of(preview))
     release = [one for one in held if one not in leaving]
     plan = pods.release_steps(release)
     plan += [
-        {"step": "move", "object": one, "reason": "a server that leaves has a copy"}
+        {"step": "move", "object": one, "reason": "has a replica on a server to be removed"}
         for one in preview.get("streams") or ()
     ]
     for server in leaving:
-        plan += fence.steps(facts, [server], "if it started again, it would be a member again")
+        plan += fence.steps(facts, [server], "would rejoin the cluster if restarted")
         step: Step = {"object": server, "effect": facts["effects"].get(server, "")}
         if server in members:
-            plan.append({**step, "step": "remove", "reason": "it is stopped and holds nothing alone"})
+            plan.append({**step, "step": "remove", "reason": "once stopped, with all its data on other servers"})
         else:
-            plan.append({**step, "step": "stop", "reason": "it is not a member any more"})
+            plan.append({**step, "step": "stop", "reason": "already removed from the meta group"})
     warnings: Warnings = (
-        [] if len(stay) != 2 or not leaving else ["Two servers are left. They survive the loss of none."]
+        [] if len(stay) != 2 or not leaving else ["Only 2 servers remain. The cluster loses quorum if either fails."]
     )
     warnings += details(warn_of_sources(preview.get("sources_at_risk") or ()))
     replicas = len([one for one in seen["servers"] if one not in leaving]) if seen else None
@@ -134,15 +134,17 @@ def decide(facts: Facts, leaving: t.Sequence[str]) -> Decision:
             {"step": "scale", "object": seen["statefulset"], "reason": f"to {text.count(replicas or 0, 'pod')}"}
         )
         warnings.append(
-            f"Set config.cluster.replicas to {replicas} in the chart's values, or Helm or Argo CD starts these pods"
-            " again. Pause a self-healing Argo CD until then."
+            f"Set config.cluster.replicas to {replicas} in the chart values. Otherwise, Helm or Argo CD recreates the "
+            "removed pods. Pause Argo CD self-healing until then."
         )
         if seen["claim"]:
             claims = " ".join(pods.claim_name(seen, one) for one in sorted(leaving))
-            warnings.append(f"Their claims stay. Afterwards: kubectl -n {seen['namespace']} delete pvc {claims}")
+            warnings.append(
+                f"PVCs are kept. To clean up after the scale-down: kubectl -n {seen['namespace']} delete pvc {claims}"
+            )
     elif leaving:
         warnings.append(
-            f"Keep {', '.join(sorted(leaving))} off: a removed server that starts again becomes a member again."
+            f"Keep {', '.join(sorted(leaving))} stopped. A removed server rejoins the cluster if it restarts."
         )
     return {
         "servers": facts["servers"],
@@ -190,7 +192,7 @@ def _remove(runner: Runner, server: str) -> str:
     own = runner.own
     options = {"accounts": own["accounts"], "require_spare": True, "wait_timeout": own["wait_timeout"]}
     removed = checked(runner.ask(PEER_REMOVE, {"peer": server, **options}))
-    return f"members {', '.join(removed['members'])}"
+    return f"remaining members: {', '.join(removed['members'])}"
 
 
 def conclude(facts: Facts) -> Draft:
@@ -199,9 +201,9 @@ def conclude(facts: Facts) -> Draft:
     report = maintenance.conclude(
         "scale_down",
         facts,
-        planned=f"to take {names} out of the cluster",
-        done=f"{names} left the cluster, and the others have all copies.",
-        nothing=f"The cluster is already without {names}.",
+        planned=f"to remove {names} from the cluster",
+        done=f"Removed {names} from the cluster. All replicas are on the remaining servers.",
+        nothing=f"The cluster no longer includes {names}.",
     )
     fence.add_to_report(facts, report)
     return report

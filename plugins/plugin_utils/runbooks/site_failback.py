@@ -77,8 +77,8 @@ def decide(facts: Facts) -> Decision:
     for one in preview["streams"]:
         if one["action"] == "rejoined":
             own = count(one["diverged_messages"], "message")
-            reason = f"{own} only on {there}, saved first" if one["diverged_messages"] else ""
-            effect = f"a mirror of {here} from sequence {one['common_seq'] + 1} on{sites.not_deleted(one)}"
+            reason = f"{own} only on {there}, backed up first" if one["diverged_messages"] else ""
+            effect = f"mirrors {here} from sequence {one['common_seq'] + 1}{sites.not_deleted(one)}"
             decision["plan"].append(
                 {"step": "rejoin", "object": sites.label(facts, one["stream"]), "reason": reason, "effect": effect}
             )
@@ -91,7 +91,7 @@ def decide(facts: Facts) -> Decision:
     ]
     if facts["switch"]:
         decision["streams"] = [glob.escape(one["successor"]) for one in preview["streams"]]
-        effect = f"{there} takes its messages again"
+        effect = f"{there} accepts messages again"
         decision["plan"] += [
             {"step": "switch", "object": sites.label(facts, one["stream"]), "effect": effect}
             for one in preview["streams"]
@@ -109,7 +109,7 @@ def diverged(facts: Facts, rejoined: Rejoin) -> list[tuple[str, str]]:
     found = []
     for one in rejoined.get("streams") or ():
         for each in one["diverged"]:
-            also = f"; {facts['here']} has stored the same message too" if each["here"] else ""
+            also = f"; the same message is also stored on {facts['here']}" if each["here"] else ""
             text = f"{each['subject']}, {moment(each['time'])}, {size(each['size'])}{also}"
             found.append((f"{sites.label(facts, one['stream'])} {each['sequence']}", text))
     return found
@@ -141,24 +141,26 @@ def conclude(facts: Facts) -> Draft:
         report["next"] = [commands.run("site_failback", again)] if rejoined else []
         return sites.close(report, facts, switched)
     if not decision["plan"]:
-        text = f"{here} has taken over no stream of {there}, so nothing is to do."
+        text = f"Nothing to fail back: no mirror of {there} was promoted on {here}."
         if any(one.get("reason") for one in preview.get("streams") or ()):
-            text = f"{there} has taken streams back. To finish that, run this with site_failback_switch=true."
+            text = (
+                f"A failback to {there} is unfinished. To resume it, rerun the runbook with site_failback_switch=true."
+            )
         elif preview.get("error") != "nothing_promoted":
-            text = f"{there} mirrors the streams of {here} already. Nothing was to do."
+            text = f"{there} already mirrors the streams of {here}."
         report.update({"outcome": "nothing_to_do", "sentence": text, "changed": False})
     elif not rejoined:
         _planned(report, decision, preview, again, str(there))
     elif switched:
-        text = f"{there} has its streams back, and {here} mirrors them. {sites.module_sentence(switched, there)}"
+        text = f"Failed back to {there}. {here} is now the standby site. {sites.module_sentence(switched, there)}"
         if rejoined["diverged_messages"]:
-            text += f" {count(rejoined['diverged_messages'], 'message')} that only {there} had are saved."
+            text += f" Backed up {count(rejoined['diverged_messages'], 'message')} that existed only on {there}."
         report.update({"outcome": "done", "sentence": text})
     else:
-        report.update({"outcome": "done", "sentence": f"{there} is the standby site now. {rejoined['msg']}"})
+        report.update({"outcome": "done", "sentence": f"{there} is now the standby site. {rejoined['msg']}"})
         # A pasted command has the variables of this run, which switched nothing.
         switch = commands.run("site_failback", {**again, "site_failback_switch": "true"})
-        report["next"] = [f"# To switch back: {switch}"]
+        report["next"] = [f"# To complete the failback: {switch}"]
     return sites.close(report, facts, switched)
 
 
@@ -171,33 +173,31 @@ def _planned(report: Draft, decision: Decision, preview: Rejoin, again: Json, th
     rejoins = [one for one in decision["plan"] if one["step"] == "rejoin"]
     number = count(len(decision["streams"] or rejoins), "stream")
     own = int(preview.get("diverged_messages") or 0)
-    text = (
-        f"{number} would go back to {there}." if decision["streams"] else f"{number} would become mirrors on {there}."
-    )
+    text = f"Would fail back {number} to {there}." if decision["streams"] else f"Would mirror {number} on {there}."
     if own:
-        text += f" {count(own, 'message')} {is_or_are(own)} only there, and would be saved first."
+        text += f" {count(own, 'message')} {is_or_are(own)} only on {there} and would be backed up first."
     if decision["confirmed"]:
         report.update({"outcome": "planned", "changed": True, "sentence": text})
         return
     report["next"] = [commands.run("site_failback", again)]
     report.update(
-        {"outcome": "planned", "sentence": f"{text} Nothing was done yet. To do it, run the command under next."}
+        {"outcome": "planned", "sentence": f"{text} Nothing was changed yet. To confirm, run the command under next."}
     )
 
 
 def _rejoined(facts: Facts, done: Rejoin) -> list[ResultEntry]:
     found = []
     for one in done.get("streams") or ():
-        text = one.get("reason") or f"the same as {facts['here']} up to sequence {one['common_seq']}"
+        text = one.get("reason") or f"matches {facts['here']} up to sequence {one['common_seq']}"
         if one["action"] == "unchanged" and not one.get("reason"):
-            text = f"a mirror of {facts['here']} already"
+            text = f"already mirrors {facts['here']}"
         if one["diverged_messages"]:
-            text += f"; {count(one['diverged_messages'], 'message')} of its own"
+            text += f"; {count(one['diverged_messages'], 'diverged message')}"
         if one["republished"]:
-            text += f", {one['republished']} published again"
+            text += f", {one['republished']} republished"
         text += sites.not_deleted(one)
         if one["saved"]:
-            text += f"; the old stream is saved in {one['saved']}"
+            text += f"; safety backup: {one['saved']}"
         status = "done" if one["action"] == "rejoined" else str(one["action"])
         found.append(result_entry("rejoin", sites.label(facts, one["stream"]), status, text))
     return found

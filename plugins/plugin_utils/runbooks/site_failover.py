@@ -56,18 +56,21 @@ def decide(facts: Facts) -> Decision:
     decision: Decision = {"there": there, "answers": bool(other.get("answers")), "action": "none", "evidence": []}
     decision.update({"plan": sites.promotions(facts, streams), "streams": sites.planned_streams(streams)})
     if not decision["plan"] and facts["preview"].get("changed"):
-        effect = f"its old streams take no messages; {facts['here']} has them"
-        decision["plan"] = [{"step": "fence", "object": there, "reason": "it has returned", "effect": effect}]
+        effect = f"blocks publishers on its streams; {facts['here']} stays active"
+        decision["plan"] = [{"step": "fence", "object": there, "reason": "site is reachable again", "effect": effect}]
     if decision["plan"]:
         decision["action"] = "promote"
     decision["confirmed"] = cluster.check_confirmation("site_failover_confirm", facts.get("confirm"), there)
     if decision["answers"]:
-        text = f"{there} answers. The run takes the subjects away from its streams first."
+        text = f"{there} is reachable. The runbook first removes the subjects from its streams to block publishers."
         if decision["plan"] and decision["plan"][0]["step"] == "promote":
-            text += f" If {there} is well, use this instead, which loses nothing: {commands.run('site_switch', {})}"
+            text += (
+                f" If {there} is healthy, use a switchover instead to avoid data loss: "
+                f"{commands.run('site_switch', {})}"
+            )
         decision["warnings"] = [text]
     elif decision["plan"]:
-        decision["evidence"] = [f"{there} does not answer, on any address and over the link."]
+        decision["evidence"] = [f"{there} does not respond at any address or over the link between the sites."]
     return decision
 
 
@@ -83,9 +86,9 @@ def conclude(facts: Facts) -> Draft:
     report.update({"plan": decision.get("plan") or [], "evidence": decision.get("evidence") or []})
     report["streams"] = sites.rows(facts, (done or preview).get("streams") or ())
     if done:
-        success = f"{facts['here']} has taken over from {there}."
+        success = f"Failed over from {there} to {facts['here']}."
         sites.add_takeover(report, facts, done, "site_failover")
-        sites.add_ending(report, facts, done, success=success, back=f"When {there} is back")
+        sites.add_ending(report, facts, done, success=success, back=f"When {there} is online again")
     if facts.get("failure"):
         report.update({"failure": facts["failure"], "acted": bool(done)})
     if done or facts.get("failure"):
@@ -94,8 +97,8 @@ def conclude(facts: Facts) -> Draft:
     if not decision["plan"]:
         report.update({"outcome": "nothing_to_do", "sentence": str(preview["msg"])})
     elif not decision["confirmed"]:
-        off = "" if decision["answers"] else f" Make sure that all servers of {there} are off and stay off."
-        text = f"{preview['msg']} Nothing was done yet.{off}"
+        off = "" if decision["answers"] else f" Make sure that all servers of {there} are stopped and cannot restart."
+        text = f"{preview['msg']} Nothing was changed yet.{off}"
         report.update({"outcome": "planned", "sentence": f"{text} Then run the command under next." if off else text})
         report["next"] = [commands.run("site_failover", again)]
     else:

@@ -51,7 +51,7 @@ def decide(facts: Facts) -> BaseDecision:
             "step": _STEPS[one["action"]],
             "object": sites.label(facts, one["stream"]),
             "effect": f"{one['mirror']} on {facts['here']}",
-            "reason": f"{text.count(one['seeded'], 'message')} from the backup" if one["seeded"] else "",
+            "reason": f"seeded with {text.count(one['seeded'], 'message')} from backup" if one["seeded"] else "",
         }
         for one in preview["mirrors"]
         if one["action"] in _STEPS
@@ -68,24 +68,29 @@ def conclude(facts: Facts) -> Draft:
     report: Draft = {"verb": "site_setup", "plan": decision.get("plan") or [], "changed": bool(done.get("changed"))}
     report["results"] = [_result(facts, one) for one in done.get("mirrors") or ()]
     report["warnings"] = module_warnings(seen)
-    report["evidence"] = [f"Not copied: {one}" for one in seen.get("not_copied") or ()]
+    report["evidence"] = [f"Not mirrored: {one}" for one in seen.get("not_copied") or ()]
     report["details"] = {key: seen[key] for key in ("mirrors", "refused") if key in seen}
     if facts.get("failure") or has_failed(done):
         report.update({"failure": facts.get("failure") or sentence_of(done), "acted": bool(done)})
         report["next"] = [commands.run("site_setup", {})] if done else []
         return report
     number = text.count(len(preview["mirrors"]), "stream")
-    where = f"from {facts['there']} on {facts['here']}" if facts["there"] else f"on {facts['here']}"
-    report["next"] = [f"{commands.run('site_sync', {})}   # at a short interval, for the positions of consumers"]
+    where = f"from {facts['there']} to {facts['here']}" if facts["there"] else f"to {facts['here']}"
+    report["next"] = [f"{commands.run('site_sync', {})}   # run frequently to sync consumer positions"]
     if done:
-        report["sentence"] = f"{number} {where} mirrored. {done['msg']}"
+        report["sentence"] = f"Set up mirroring of {number} {where}. {done['msg']}"
         report["outcome"] = "done" if done["changed"] else "nothing_to_do"
     elif decision["plan"]:
         report.update(
-            {"outcome": "planned", "changed": True, "sentence": f"{preview['msg']} Nothing was done yet.", "next": []}
+            {
+                "outcome": "planned",
+                "changed": True,
+                "sentence": f"{preview['msg']} Nothing was changed yet.",
+                "next": [],
+            }
         )
     else:
-        report.update({"outcome": "nothing_to_do", "sentence": f"{number} {where} mirrored already."})
+        report.update({"outcome": "nothing_to_do", "sentence": f"Mirroring of {number} {where} is already set up."})
     bare = [sites.label(facts, one["stream"]) for one in seen.get("refused") or ()]
     return verdict.close(report, broken=[verdict.named("stream_not_mirrored", bare)] if bare else [])
 

@@ -30,8 +30,8 @@ _MIRRORS = ("current", "behind", "purged", "stranded")
 # Findings about streams that have no mirror.
 _UNMIRRORED = ("stream_not_mirrored", "stream_left_out")
 _EXCHANGED = (
-    "Run site_setup with its site and origin exchanged, and correct its origin_domain. If a stream needs no mirror,"
-    " add it to exclude."
+    "Run site_setup with site and origin swapped, and adjust origin_domain. If a stream needs no mirror, "
+    "add it to exclude."
 )
 #: What to run for a finding.
 _NEXT = {
@@ -122,14 +122,14 @@ def findings(lag: Lag) -> list[Finding]:
     bare = [one["mirror"] for one in rows if one["state"] == "promoted"]
     unseen = sites.why_unseen(lag.get("back"))
     if bare and not unseen:
-        why = lag["forth"]["origin_silence"] or "The other site answers, and has no mirrors of them."
+        why = lag["forth"]["origin_silence"] or "The primary site responds, but does not mirror the promoted streams."
         found.append(
             {
                 "id": "standby_missing",
                 "severity": "warning",
                 "objects": bare,
-                "detail": f"{lag['here']} has taken over, and no site stands by. {why}",
-                "remedy": "When the other site is back, make it the standby site.",
+                "detail": f"{lag['here']} is now the active site and has no standby. {why}",
+                "remedy": "When the primary site is online, make it the standby with site_failback.",
             }
         )
     named: list[Finding] = [{**one, "objects": [sites.label(lag, name) for name in one["objects"]]} for one in found]
@@ -144,7 +144,11 @@ def _unmirrored_here(lag: Lag, finding: Finding) -> list[Finding]:
     selector = Selector([*known, *finding["objects"]], lag.get("streams") or ["*"])
     names = [name for name in finding["objects"] if name not in known and name in selector]
     if finding["severity"] != "info":
-        finding = {**finding, "detail": f"The loss of {lag['here']} would lose them.", "remedy": _EXCHANGED}
+        finding = {
+            **finding,
+            "detail": f"Streams without a mirror are lost if {lag['here']} is lost.",
+            "remedy": _EXCHANGED,
+        }
     return [{**finding, "objects": names}] if names else []
 
 
@@ -164,13 +168,15 @@ def describe_lag(lag: Lag) -> str:
     proven = [one for one in rows if one["proven"] and one["state"] in _MIRRORS]
     behind = sum(one["lag_messages"] or 0 for one in proven)
     oldest = max((one["lag_seconds"] or 0.0 for one in proven), default=0.0)
-    text = f"{len(proven)} of {count(len(rows), 'stream')} with a proven mirror"
+    text = (
+        f"Verified mirroring for {f'{len(proven)} of ' if len(proven) < len(rows) else ''}{count(len(rows), 'stream')}"
+    )
     if behind:
-        text += f": {count(behind, 'message')} behind, the oldest since {duration(oldest)}"
+        text += f": {count(behind, 'message')} behind, maximum lag {duration(oldest)}"
     elif proven:
-        text += ", which lacks nothing"
+        text += ", with no lag"
     bare = _unmirrored(findings(lag))
-    return f"{text}. Without a mirror: {listing(bare, 5)}." if bare else f"{text}."
+    return f"{text}. Not mirrored: {listing(bare, 5)}." if bare else f"{text}."
 
 
 def decide(facts: Facts) -> Decision:
@@ -201,7 +207,7 @@ def conclude(facts: Facts) -> Draft:
         verdict.as_warning(one) for one in found if (one["id"], one["severity"]) == ("mirror_holds_origin", "info")
     ]
     if unseen := sites.why_unseen(other):
-        report["warnings"].append(f"The mirrors on the other site could not be examined: {unseen}")
+        report["warnings"].append(f"Cannot inspect the mirrors on the primary site: {unseen}")
     report["streams"] = rows
     report["details"] = {"findings": found, "site": lag["here"]}
     report["next"] = next_for(grave)
@@ -209,8 +215,12 @@ def conclude(facts: Facts) -> Draft:
     if grave:
         first = grave[0]
         numbers = [(sum(one["severity"] == word for one in grave), word) for word in ("critical", "warning")]
-        counts = " and ".join(f"{number} {word}" for number, word in numbers if number)
-        report["sentence"] += f" {counts}. Worst: {verdict.named(first['id'], first['objects'])}. {first['detail']}"
+        counts = " and ".join(
+            count(number, "critical finding" if word == "critical" else word) for number, word in numbers if number
+        )
+        report["sentence"] += (
+            f" {counts}. Most severe: {verdict.named(first['id'], first['objects'])}. {first['detail']}"
+        )
         verdict.close(report, grave[1:])
     report["outcome"] = "done" if grave else "nothing_to_do"
     missed = _missed(facts, rows, _unmirrored(found, ["stream_not_mirrored"]))
@@ -222,9 +232,9 @@ def conclude(facts: Facts) -> Draft:
 
 def _lag(one: SiteRow) -> str:
     if not one["lag_messages"]:
-        return f"{one['site']} has every message, up to {one['last_seq']}"
-    seconds = "" if one["lag_seconds"] is None else f", the oldest since {duration(one['lag_seconds'])}"
-    return f"{one['site']} lacks {count(one['lag_messages'], 'message')}{seconds}"
+        return f"{one['site']} is up to date at sequence {one['last_seq']}"
+    seconds = "" if one["lag_seconds"] is None else f", lag {duration(one['lag_seconds'])}"
+    return f"{one['site']} is {count(one['lag_messages'], 'message')} behind{seconds}"
 
 
 def _missed(facts: Facts, rows: t.Sequence[SiteRow], bare: t.Sequence[str]) -> str:
@@ -236,7 +246,7 @@ def _missed(facts: Facts, rows: t.Sequence[SiteRow], bare: t.Sequence[str]) -> s
     if not late and not bare:
         return ""
     names = listing([*(str(one["stream"]) for one in late), *bare], 3)
-    return f"It is not proven that the mirrors lack at most {duration(limit)}: {names}."
+    return f"The mirror lag of {names} exceeds {duration(limit)} or cannot be verified."
 
 
 RUNBOOK = Runbook(look, conclude)

@@ -46,7 +46,7 @@ def decide(facts: Facts) -> TakeoverDecision:
     # A run that was killed after a promotion leaves only the demotion to do.
     for one in (each for each in streams if each["action"] == "promoted" or each.get("demoted")):
         name = sites.label(facts, one["stream"])
-        plan.append({"step": "demote", "object": name, "effect": f"{facts['there']} mirrors it"})
+        plan.append({"step": "demote", "object": name, "effect": f"becomes a mirror on {facts['there']}"})
     return {
         "plan": plan,
         "streams": sites.planned_streams(streams),
@@ -65,9 +65,9 @@ def conclude(facts: Facts) -> Draft:
     report: Draft = {"verb": "site_switch", "plan": decision.get("plan") or [], "changed": False}
     report["streams"] = sites.rows(facts, (done or preview).get("streams") or ())
     if done:
-        success = f"{here} has the streams now, and {there} mirrors them."
+        success = f"{here} is now the active site, and {there} is the standby."
         sites.add_takeover(report, facts, done, "site_switch")
-        sites.add_ending(report, facts, done, success=success, back="To switch back")
+        sites.add_ending(report, facts, done, success=success, back="To fail back")
         report["results"] += sites.demotions(facts, done)
     if facts.get("failure"):
         report.update({"failure": facts["failure"], "acted": bool(done)})
@@ -75,12 +75,12 @@ def conclude(facts: Facts) -> Draft:
         return _close(report, facts, done)
     report["warnings"] = module_warnings(preview)
     if not decision["plan"]:
-        report.update({"outcome": "nothing_to_do", "sentence": f"{here} has the streams already. {preview['msg']}"})
+        report.update({"outcome": "nothing_to_do", "sentence": f"{here} is already the active site. {preview['msg']}"})
     elif not decision["confirmed"]:
         report.update(
             {
                 "outcome": "planned",
-                "sentence": f"{preview['msg']} Nothing was done yet. To do it, run the command under next.",
+                "sentence": f"{preview['msg']} Nothing was changed yet. To confirm, run the command under next.",
                 "next": [commands.run("site_switch", again)],
             }
         )

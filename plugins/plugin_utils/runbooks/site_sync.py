@@ -72,7 +72,7 @@ def decide(facts: Facts) -> Decision:
 
 def _step(facts: Facts, one: SyncedStream, where: str) -> Step:
     consumers = count(one["consumers"], "consumer")
-    return {"step": "carry", "object": sites.label(facts, one["stream"]), "effect": f"{consumers} to {where}"}
+    return {"step": "carry", "object": sites.label(facts, one["stream"]), "effect": f"syncs {consumers} to {where}"}
 
 
 def conclude(facts: Facts) -> Draft:
@@ -103,12 +103,12 @@ def conclude(facts: Facts) -> Draft:
     if not runs:
         number = count(len(report["plan"]), "stream")
         report.update({"outcome": "planned" if report["plan"] else "nothing_to_do"})
-        report["sentence"] = f"The positions of {number} would be carried. Nothing was written."
+        report["sentence"] = f"Would sync the consumer positions of {number}. Nothing was changed."
         return _close(facts, report)
     behind = sum(one["behind"] for one in streams)
     lag = f"{count(behind, 'message')} behind" if behind else "up to date"
     report["sentence"] = (
-        f"{count(consumers, 'consumer')} of {count(len(streams), 'stream')} carried. The mirrors are {lag}."
+        f"Synced {count(consumers, 'consumer position')} for {count(len(streams), 'stream')}. Mirroring is {lag}."
     )
     report["outcome"] = "done"
     return _close(facts, report)
@@ -130,9 +130,9 @@ def _close(facts: Facts, report: Draft) -> Draft:
 
 def _without(facts: Facts, left: t.Sequence[str]) -> str:
     """What to do about promoted streams that nobody mirrors."""
-    here, there, command = facts["here"], facts["there"] or "the other site", commands.run("site_failback", {})
+    here, there, command = facts["here"], facts["there"] or "the primary site", commands.run("site_failback", {})
     names = listing(left, 5)
-    return f"{here} took over {names}, and no site mirrors them. To make {there} the standby site, run {command}"
+    return f"No site has mirrored {names} since the promotion on {here}. To make {there} the standby, run {command}"
 
 
 def _warnings(run: SiteSync) -> Warnings:
@@ -146,7 +146,7 @@ def _status(one: SyncedStream) -> str:
 
 def _detail(one: SyncedStream) -> str:
     text = f"{count(one['consumers'], 'consumer')}, {count(one['behind'], 'message')} behind"
-    return f"{text}; consumed messages up to {one['purged_up_to']} deleted" if one["purged_up_to"] else text
+    return f"{text}; purged consumed messages up to sequence {one['purged_up_to']}" if one["purged_up_to"] else text
 
 
 RUNBOOK = Runbook(look, conclude)

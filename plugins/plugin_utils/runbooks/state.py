@@ -10,7 +10,7 @@ import typing as t
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError, one_of
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import account_directory_name, is_address
-from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import count, is_or_are, listing
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import count, listing
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 from ansible_collections.natsops.jetstream.plugins.module_utils._declared.files import SUFFIXES
 
@@ -136,17 +136,19 @@ def _places(ask: Ask, root: str, accounts: list[str], every: list[str]) -> tuple
         elif own[account]:
             first, *more = (f"{root}/{one}" for one in own[account])
             places[account] = first
-            warnings += [f"{account}: {one} was not read, because {first} is there. Join the two." for one in more]
+            warnings += [
+                f"{account}: ignored {one} because {first} takes precedence. Combine the two declarations."
+                for one in more
+            ]
         else:
             raise InputError(
-                f"There is no declaration of the account {account}: neither {root}/{name}.yml nor the directory"
-                f" {root}/{name} exists. Correct state_declared, or write the declaration with"
-                " jetstream_account_export."
+                f"Account {account} has no declaration: neither {root}/{name}.yml nor the directory {root}/{name} "
+                "exists. Correct state_declared, or generate the declaration with jetstream_account_export."
             )
     taken = {one for names in own.values() for one in names}
     rest = [one for one in there if one.lower().endswith(SUFFIXES) and one not in taken]
     if rest and root not in places.values():
-        warnings.append(f"Not read in {root}, because no account of this run has such a name: {listing(rest, 20)}.")
+        warnings.append(f"Ignored files in {root} that match no configured account: {listing(rest, 20)}.")
     return places, warnings
 
 
@@ -223,7 +225,7 @@ def _step(account: str, step: AppliedStep) -> Step:
 
 
 def _short(value: t.Any) -> str:
-    text = "nothing" if value is None else str(value)
+    text = "unset" if value is None else str(value)
     return text if len(text) <= _MOST else f"{text[:_MOST]}..."
 
 
@@ -262,13 +264,15 @@ def conclude(facts: Facts) -> Draft:
     if facts.get("failure") or failures:
         report["failure"] = facts.get("failure") or f"{failures[0]['account']}: {sentence_of(failures[0]['result'])}"
         report["acted"] = bool(runs)
-        return verdict.close(report, broken=[f"{run['account']} is not as declared either" for run in failures[1:]])
+        return verdict.close(
+            report, broken=[f"account {run['account']} also differs from its declaration" for run in failures[1:]]
+        )
     if missing:
         prune = {"state_prune": True} if facts.get("prune") else {}
         report["next"] = [commands.run("state", {**prune, "state_confirm": missing})]
     left = [one for one in found if not _is_applied(runs, one)]
     report["sentence"] = _sentence(facts, left, runs, bool(missing))
-    impossible = [verdict.because("no plan is possible", one) for one in decision.get("impossible") or ()]
+    impossible = [verdict.because("cannot plan the changes", one) for one in decision.get("impossible") or ()]
     unread = [verdict.because("some declarations", one) for one in facts.get("unread") or ()]
     verdict.close(report, broken=impossible, unchecked=unread)
     if any(one["kind"] in (facts.get("fail_on") or ()) for one in left) and not check:
@@ -294,14 +298,14 @@ def _is_applied(runs: t.Sequence[ApplyRun], one: AccountDifference) -> bool:
 
 def _sentence(facts: Facts, left: t.Sequence[AccountDifference], runs: t.Sequence[ApplyRun], more: bool) -> str:
     steps = sum(len(run["result"].get("steps") or ()) for run in runs)
-    made = f"{count(steps, 'change')} made in {listing([run['account'] for run in runs], 3)}. " if runs else ""
+    made = f"Applied {count(steps, 'change')} to {listing([run['account'] for run in runs], 3)}. " if runs else ""
     where = "the newest backups" if facts.get("against") == "backup" else "the servers"
     if not left:
         number = len(facts.get("accounts") or ())
-        return f"{made}{count(number, 'account')} {is_or_are(number)} as declared, compared with {where}."
+        return f"{made}{where.capitalize()} match the declared state of {count(number, 'account')}."
     names = listing([f"{one['account']} > {one['object']} ({one['kind']})" for one in left], 3)
-    text = f"{made}{count(len(left), 'difference')} between the declaration and {where}: {names}."
-    return f"{text} To make it as declared, run the command under next." if more else text
+    text = f"{made}Found {count(len(left), 'difference')} between the declaration and {where}: {names}."
+    return f"{text} To apply the declaration, run the command under next." if more else text
 
 
 def outputs(_own: Variables, decision: Decision) -> list[Output]:

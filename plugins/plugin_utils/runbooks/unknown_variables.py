@@ -60,10 +60,10 @@ def unknown_variables(
         nearest = meant or (_nearest(name, options) if own else _without_prefix(verb, name, options, typed))
         if not (own or nearest):
             continue
-        sentence = f"The runbook {verb} has no variable {name}.{f' Did you mean {nearest}?' if nearest else ''}"
+        sentence = f"The {verb} runbook has no variable {name}.{f' Did you mean {nearest}?' if nearest else ''}"
         harms = verb not in HARMLESS or meant.startswith(_RETENTION)
         (refusals if meant and harms else warnings).append(sentence)
-    remedy = " Correct the name; if the variable is one of your own, rename it. Nothing was touched."
+    remedy = " Correct the name, or rename the variable if it is your own. Nothing was changed."
     return Unknown(warnings, " ".join(refusals) + remedy if refusals else "")
 
 
@@ -131,7 +131,7 @@ def cut_values(verb: str, arguments: t.Iterable[str]) -> str:
             name = _NAME.match(word)
             if name and not _NAME.match(after) and (name[1].startswith(f"{verb}_") or name[1] in SHARED):
                 return (
-                    f"The value of {name[1]} has a space, and Ansible drops all that follows it. Put the value in"
-                    f" quotes of its own: -e \"{name[1]}='…'\". Nothing was touched."
+                    f"Ansible truncates the value of {name[1]} at its first space. Quote the value: -e "
+                    f"\"{name[1]}='…'\". Nothing was changed."
                 )
     return ""

@@ -87,14 +87,17 @@ def conclude(facts: Facts) -> Draft:
             results.append(result_entry("check", account, "failed", sentence_of(found), found))
             continue
         newest = [one for one in found.get("sets") or () if one.get("newest")]
-        if trouble := newest[0].get("trouble") if newest else "there is no finished set":
+        if trouble := newest[0].get("trouble") if newest else "no finished backup set exists":
             bad.append(f"{account}: {trouble}")
             results.append(result_entry("check", account, "failed", trouble, found))
             continue
         bad += damaged_newer_sets(found)
         missing = sorted(n for n, one in (newest[0].get("streams") or {}).items() if one.get("status") != "current")
         if not newest[0].get("complete"):
-            bad.append(f"{account}: the set {newest[0]['set']} is not complete: {listing(missing, 5)}")
+            bad.append(
+                f"{account}: backup set {newest[0]['set']} is incomplete, with no current backup of "
+                f"{listing(missing, 5)}"
+            )
         for one in found.get("backups") or ():
             total += 1
             left += one.get("level") == "none"
@@ -102,29 +105,31 @@ def conclude(facts: Facts) -> Draft:
             if one.get("valid"):
                 continue
             name = f"{account} > {one.get('stream') or one['path']}"
-            text = "; ".join(p["message"] for p in problems[:3]) or "it is not valid"
+            text = "; ".join(p["message"] for p in problems[:3]) or "the backup is invalid"
             bad.append(f"{name}: {text}")
             results.append(result_entry("check", name, "failed", text))
-        results.append(result_entry("check", account, "done", f"set {newest[0]['set']}", found))
+        results.append(result_entry("check", account, "done", f"backup set {newest[0]['set']}", found))
         finished = moment(newest[0]["finished_at"])
-        evidence.append(f"{account}: the set {newest[0]['set']} was finished {finished}.")
+        evidence.append(f"{account}: backup set {newest[0]['set']} finished at {finished}.")
         since = [one["since"] for one in found.get("backups") or () if one.get("valid") and one.get("increments")]
         if since:
             streams = count(len(since), "stream")
-            evidence.append(f"{account}: {streams} can be restored to any moment since {moment(max(since))}.")
+            evidence.append(f"{account}: {streams} can be restored to any point in time since {moment(max(since))}.")
     report.update({"results": results, "evidence": evidence})
-    unchecked = [verdict.because(count(left, "backup"), "the time was up")] if left else []
+    unchecked = [verdict.because(count(left, "backup"), "time limit reached")] if left else []
     if left:
-        warnings.append(f"{count(left, 'backup')} not checked now: the time was up. The next run checks them first.")
+        warnings.append(f"Reached the time limit with {count(left, 'backup')} not verified. The next run starts there.")
     report["warnings"] = warnings
     if facts.get("failure") or bad:
-        what = f"{count(len(bad), 'finding')}. {listing(bad, 3)}"
+        what = f"Verification found {count(len(bad), 'problem')}. {listing(bad, 3)}"
         # The run changes nothing, but it does not refuse either: the backups are wrong.
         report.update({"failure": facts.get("failure") or what, "acted": not facts.get("failure")})
         report["next"] = [commands.run("backup", {})]
         return verdict.close(report, unchecked=unchecked)
     accounts = count(len(facts.get("accounts") or ()), "account")
-    report["sentence"] = f"{count(total - left, 'backup')} of {accounts} checked ({facts['level']}). None is damaged."
+    report["sentence"] = (
+        f"Verified {count(total - left, 'backup')} in {accounts} (level {facts['level']}). Found no damage."
+    )
     report["outcome"] = "done"
     return verdict.close(report, unchecked=unchecked)
 

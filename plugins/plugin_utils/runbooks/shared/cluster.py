@@ -20,21 +20,24 @@ from .modules import has_failed, ran, refusal_words
 from .results import Change, Finding, Group, Peer, Picture, Server
 
 SYSTEM_USER = (
-    "Give those in jetstream_system. If the servers have no such user, as with the Helm chart's defaults, add an"
-    " account with one, and name it in system_account: see examples/kubernetes/values.yml."
+    "Set jetstream_system to the credentials of a system account user. If none exists, as with the Helm "
+    "chart defaults, add an account with a user and configure it as system_account. See "
+    "examples/kubernetes/values.yml."
 )
 
 
 def need_picture(cluster: Picture) -> None:
     """Raise InputError with the reason if there is no picture of a cluster."""
     if not cluster or has_failed(cluster):
-        raise InputError(sentence_of(cluster) if cluster else "Nothing is known about the cluster.")
+        raise InputError(sentence_of(cluster) if cluster else "The cluster state is unavailable.")
     if cluster.get("scope") != "cluster":
-        raise InputError(f"These are not credentials of the system account. {SYSTEM_USER}")
+        raise InputError(f"The credentials do not belong to the system account. {SYSTEM_USER}")
     if not cluster.get("meta"):
-        raise InputError("This is a standalone server, or a cluster without JetStream: there is no membership.")
+        raise InputError(
+            "This runbook requires a JetStream cluster, but found a standalone server or a cluster without JetStream."
+        )
     if left_out(cluster):
-        raise InputError(f"Nothing was touched. {left_out(cluster)}")
+        raise InputError(f"Nothing was changed. {left_out(cluster)}")
 
 
 def label(member: Peer) -> str:
@@ -97,34 +100,34 @@ def check_confirmation(name: str, value: t.Any, wanted: str) -> bool:
     if not value:
         return False
     if str(value) != wanted:
-        raise InputError(f"{name} is {str(value)!r}; to confirm it must be {wanted!r}. Nothing was touched.")
+        raise InputError(f"{name} is {str(value)!r}. To confirm, set it to {wanted!r}. Nothing was changed.")
     return True
 
 
 def arithmetic(cluster: Picture) -> str:
     """The votes of the meta group, in a sentence."""
     meta = cluster["meta"]
-    leader = f"led by {meta['leader']}" if meta.get("leader") else "without a leader"
+    leader = f"leader {meta['leader']}" if meta.get("leader") else "no leader"
     return (
-        f"Meta group: {text.count(meta['size'], 'member')} ({', '.join(members(cluster))}),"
-        f" {meta['live_voters']} {text.answer(meta['live_voters'])}, {text.needed(meta['needed'])}; {leader}."
+        f"Meta group: {text.count(meta['size'], 'member')} ({', '.join(members(cluster))}), "
+        f"{text.count(meta['live_voters'], 'voter')} online, quorum {meta['needed']}, {leader}."
     )
 
 
 def whole_again(number: int | None) -> str:
     """The end of a result that says how many replicated streams and consumers have all their copies, if any do."""
-    return f"; {text.streams_or_consumers(number)} with all replicas" if number else ""
+    return f"; {text.streams_or_consumers(number)} fully replicated" if number else ""
 
 
 def why_alive(cluster: Picture, name: str) -> str:
     """Why a server is not dead, and what to do with it instead."""
     if server_of(cluster, name).get("jetstream") is False:
         return (
-            f"Nothing was touched: {name} answers, only its JetStream is off. Read its log, and start it again with its"
-            " disk. If that is not possible, stop it, and run this again."
+            f"Nothing was changed: {name} responds, but JetStream is not running on it. Check its log, and restart "
+            "it with its disk. If that fails, stop it and rerun the runbook."
         )
     empty = commands.run("evacuate", {"evacuate_server": name})
-    return f"Nothing was touched: {name} answers: it is alive. To empty it: {empty}"
+    return f"Nothing was changed: {name} still responds. To evacuate a live server: {empty}"
 
 
 def need_quorum(cluster: Picture, *results: Change) -> None:
@@ -134,11 +137,11 @@ def need_quorum(cluster: Picture, *results: Change) -> None:
     """
     meta = cluster["meta"]
     if not meta["has_quorum"]:
-        raise InputError(f"Nothing was touched: {arithmetic(cluster)} {quorum_lost(cluster)}")
+        raise InputError(f"Nothing was changed. {arithmetic(cluster)} {quorum_lost(cluster)}")
     if not meta["leader"] or any({"no_quorum", "no_meta_leader"} & refusal_words(one) for one in results):
         raise InputError(
-            f"Nothing was touched: {arithmetic(cluster)} An election is under way, or has just ended. Run this again in"
-            " half a minute. If it lasts, look at the routes between the servers."
+            f"Nothing was changed. {arithmetic(cluster)} A leader election is in progress or has just finished. Retry "
+            "in 30 seconds. If this persists, check the cluster routes."
         )
 
 
@@ -151,16 +154,14 @@ def quorum_lost(cluster: Picture) -> str:
         if one["alive"] and server_of(cluster, label(one)).get("jetstream") is False
     ]
     dead = dead_members(cluster)
-    text = "The quorum is lost."
+    text = "The meta group has lost quorum."
     if off:
-        text += f" JetStream is off on {', '.join(off)}: read the log there, and start it again."
+        text += f" JetStream is not running on {', '.join(off)}. Check the log of each affected server, and restart it."
     if dead:
         missing = meta["needed"] - meta["live_voters"]
         which = ", ".join(dead) if missing >= len(dead) else f"{missing} of {', '.join(dead)}"
-        text += (
-            f" Start {which} again with {'its disk' if missing == 1 else 'their disks'}: that brings the quorum back."
-        )
-        text += f" If {'it is' if len(dead) == 1 else 'they are'} gone for good: {quorum_command(cluster)}"
+        text += f" To regain quorum, restart {which} with {'its disk' if 1 in (missing, len(dead)) else 'their disks'}."
+        text += f" If {'it is' if len(dead) == 1 else 'they are'} permanently lost: {quorum_command(cluster)}"
     return text
 
 
@@ -187,7 +188,8 @@ def next_after_failure(
 def short_of_copies(cluster: Picture) -> list[str]:
     """Streams that do not have all their copies on live members, with the number of copies."""
     return [
-        f"{stream['account']} > {stream['stream']} ({stream['live_replicas']} of {stream['num_replicas']})"
+        f"{stream['account']} > {stream['stream']} ({stream['live_replicas']} of "
+        f"{text.count(stream['num_replicas'], 'replica')})"
         for stream in cluster.get("streams") or ()
         if not stream["whole"]
     ]
@@ -200,11 +202,12 @@ def stopped_streams(cluster: Picture) -> list[Note]:
         dead = dead_replicas(stream)
         if dead and not stream["has_quorum"]:
             missing = stream["needed"] - stream["live_replicas"]
-            back = "it is" if len(dead) == 1 else f"{missing} of them {'is' if missing == 1 else 'are'}"
+            back = "it restarts" if len(dead) == 1 else f"{missing} of them {'restarts' if missing == 1 else 'restart'}"
             message = (
-                f"{stream['account']} > {stream['stream']} is stopped now: {stream['live_replicas']} of"
-                f" {stream['num_replicas']} copies answer, {text.needed(stream['needed'])}. It goes on when"
-                f" {' and '.join(dead)} {'is' if len(dead) == 1 else 'are'} removed, or when {back} back with the disk."
+                f"{stream['account']} > {stream['stream']} is unavailable: it has {stream['live_replicas']} of "
+                f"{text.count(stream['num_replicas'], 'replica')} online and needs {stream['needed']}. It "
+                f"resumes when {' and '.join(dead)} {text.is_or_are(len(dead))} removed, or when {back} with "
+                "the data intact."
             )
             found.append(
                 Note("replicas_missing", message, cause="no_quorum", account=stream["account"], stream=stream["stream"])
@@ -249,7 +252,7 @@ def repair_steps(picture: Picture, servers: t.Iterable[str]) -> list[str]:
         step
         for name in sorted(set(servers))
         for step in (
-            f"# Start {name} with its disk. If the disk is gone, this shows the plan:",
+            f"# Start {name} with its disk. If the disk is lost, review the repair plan:",
             commands.run("node_loss", {"node_loss_server": name, "node_loss_disk": "lost"}),
         )
     ]
@@ -257,7 +260,7 @@ def repair_steps(picture: Picture, servers: t.Iterable[str]) -> list[str]:
 
 def silent(picture: Picture, server: str) -> str:
     """The words for a server that does not answer; nothing if it does."""
-    return "" if server_of(picture, server).get("alive") else f"{server} does not answer"
+    return "" if server_of(picture, server).get("alive") else f"{server} does not respond"
 
 
 def leaderless(picture: Picture) -> str:
@@ -265,7 +268,7 @@ def leaderless(picture: Picture) -> str:
     if not picture["meta"]["leader"]:
         return "the meta group has no leader"
     names = [label for label, group in groups(picture) if not group["leader"]]
-    return f"there is no leader of {text.listing(names)}" if names else ""
+    return f"no leader is elected for {text.listing(names)}" if names else ""
 
 
 class CatchUp:
@@ -285,13 +288,13 @@ class CatchUp:
             return silent(picture, name)
         unlisted = [label(one) for one in picture["servers"] if one["alive"] and one["member"] and not one["listed"]]
         if unlisted:
-            return f"the streams of {text.listing(unlisted)} are not listed"
+            return f"the streams on {text.listing(unlisted)} cannot be listed"
         if not picture["meta"]["leader"] or name not in voters(picture):
-            return f"{name} does not have the log of the meta group"
+            return f"{name} has not received the meta group log"
         late = [f"{label} ({why})" for label, group in groups(picture) if (why := self._of_copy(label, group, name))]
         if late:
             return f"{name} has not caught up with {text.listing(late)}"
-        return "" if server["health"] == "ok" else f"{name} reports {server['health'] or 'no health'}"
+        return "" if server["health"] == "ok" else f"the health status of {name} is {server['health'] or 'unknown'}"
 
     def _of_copy(self, label: str, group: Group, name: str) -> str:
         own = next((one for one in group["replicas"] if one["name"] == name), None)
@@ -299,7 +302,7 @@ class CatchUp:
             return ""
         mark = self._marks.setdefault(label, max(one["last_seq"] or 0 for one in group["replicas"]))
         if not own["present"] or own["pending"]:
-            return "no copy yet"
+            return "no replica yet"
         if not group["leader"]:
             return "no leader"
-        return f"at {own['last_seq']} of {mark}" if own["last_seq"] < mark else ""
+        return f"at sequence {own['last_seq']} of {mark}" if own["last_seq"] < mark else ""

@@ -48,11 +48,11 @@ def failure_of(verb: str, server: str, result: Command, wait_timeout: float) -> 
     """Why a command failed; empty if it succeeded. It never repeats the command, which may have a password in it."""
     if result.get("rc") == 0:
         return ""
-    name = f"The command {verb} of {server}"
+    name = f"The {verb} command for {server}"
     if result.get("rc") in TIMED_OUT:
         return (
-            f"{name} did not end within {timeout_of(verb, wait_timeout):g} s. Correct it, or give the runbook a longer"
-            " wait_timeout."
+            f"{name} timed out after {timeout_of(verb, wait_timeout):g} s. Fix the command, or raise the runbook's "
+            "wait_timeout."
         )
     why = str(result.get("stderr") or sentence_of(result))[-_LONGEST:].strip().rstrip(".")
-    return f"{name} failed: {why}. Correct it, and run this again."
+    return f"{name} failed: {why}. Fix the cause, and rerun the runbook."

@@ -95,7 +95,7 @@ def _known_on_host(ask: Ask, own: ClusterVariables, picture: str) -> tuple[Json,
         try:
             reports.append(files.read(ask, path))
         except InputError as exc:
-            unread.append(verdict.not_checked("the losses that were accepted earlier", str(exc)))
+            unread.append(verdict.not_checked("previously accepted losses", str(exc)))
     options["given_up"] += given_up.restored_by(reports)
     return {**options, "last_picture": picture if taken else None}, max(taken, default=None), unread[:1]
 
@@ -138,7 +138,7 @@ def compare(ask: Ask, own: ClusterVariables, facts: ClusterFacts) -> None:
         options["place"], backups = None, {}
         result = poll(lambda: ask(CLUSTER_INFO, options), whole, tries)
     if result.get("error") in _UNUSABLE and options["last_picture"] in (picture_path(own), own["repository"]):
-        warnings.append(f"The run went on without the last picture: {sentence_of(result)}")
+        warnings.append(f"Continued without the saved cluster state: {sentence_of(result)}")
         unchecked.append(verdict.not_checked(SAVED_STATE, sentence_of(result)))
         options["last_picture"] = None
         result = poll(lambda: ask(CLUSTER_INFO, options), whole, tries)
@@ -209,12 +209,12 @@ def add_to_report(
         why = sentence_of(result)
         if not claims:
             return verdict.close(report, [verdict.not_checked("whether messages are missing", why)])
-        text = f"But the streams could not be compared with the backups, so messages may be missing: {why}"
+        text = f"Cannot compare the streams with the backups, so messages may be missing: {why}"
         report.update({"outcome": "failed", "sentence": f"{report.get('sentence') or ''} {text}".strip()})
         report["next"] = [*report.get("next", []), commands.run(verb, again)]
         return report
     if not compared.get("sources") and not unchecked:
-        text = "There is no backup and no last picture. So the run could not check whether messages are missing."
+        text = "Cannot check for missing messages: there is no backup and no saved cluster state."
         report["warnings"] = [*report.get("warnings", []), text]
         unchecked = [verdict.not_checked("whether messages are missing", "no backup and no saved cluster state")]
     found, left = missing(facts), [*_left_broken(facts, about, planned=not claims), *unchecked]
@@ -231,7 +231,7 @@ def add_to_report(
     if dead:
         report["next"] = [*report.get("next", []), *cluster.repair_steps(result, dead)]
     if is_down(facts):
-        text = "".join(f" But {one}" for one in cluster.stopped_streams(result)[:1])
+        text = "".join(f" However, {one}" for one in cluster.stopped_streams(result)[:1])
         report.update({"outcome": "failed", "sentence": f"{report.get('sentence') or ''}{text}".strip()})
         report["next"] = [*report.get("next", []), commands.run("assess", {}), commands.run(verb, again)]
     if found:
@@ -294,7 +294,7 @@ def _fail(report: Draft, found: t.Sequence[Finding], compared: Comparison, verb:
     result = ran(compared.get("look"))
     labels = list(dict.fromkeys(str(one["objects"][0]) for one in found))
     names = listing(labels)
-    text = f"But messages are missing in {names}. Run the commands under next. Until then, this runbook fails."
+    text = f"Messages are missing from {names}. This runbook fails until that is resolved. Run the commands under next."
     report.update({"outcome": "failed", "sentence": f"{report.get('sentence') or ''} {text}".strip()})
     report["results"] = [
         *report.get("results", []),
@@ -303,7 +303,7 @@ def _fail(report: Draft, found: t.Sequence[Finding], compared: Comparison, verb:
     report["details"] = {**report.get("details", {}), "missing": labels}
     restores = restores_for(one for one in found if one["id"] in _RESTORABLE)
     nowhere = [
-        f"# Start a server that fits the placement of {one['objects'][0]}, then: {commands.run('assess', {})}"
+        f"# Start a server that matches the placement of {one['objects'][0]}, then: {commands.run('assess', {})}"
         for one in found
         if one["id"] == _NOWHERE
     ]
@@ -315,10 +315,12 @@ def _fail(report: Draft, found: t.Sequence[Finding], compared: Comparison, verb:
         for server in one.get("servers") or ()
     }
     gone = {name: commands.run("node_loss", {"node_loss_server": name, "node_loss_disk": "lost"}) for name in dead}
-    starts = [f"# Start {name} with its disk. If it is gone: {command}" for name, command in sorted(gone.items())]
+    starts = [f"# Start {name} with its disk. If the disk is lost: {command}" for name, command in sorted(gone.items())]
     # A stray copy does not go away by a confirmation.
     lost = list(dict.fromkeys(one["objects"][0] for one in found if one["id"] not in strays.STRAYS))
-    given_up = [f"# If that is right: {commands.run(verb, {**again, f'{verb}_given_up': lost})}"] if lost else []
+    given_up = (
+        [f"# To accept the loss instead: {commands.run(verb, {**again, f'{verb}_given_up': lost})}"] if lost else []
+    )
     again_or_not = [commands.run(verb, again), *given_up]
     saves = strays.steps(result.get("stray_copies") or (), str(compared.get("saved_in")))
     report["next"] = [*report.get("next", []), *saves, *restores, *nowhere, *starts, *again_or_not]

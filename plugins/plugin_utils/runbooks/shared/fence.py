@@ -12,7 +12,7 @@ from ..report import Draft, Step
 from .facts import ClusterFacts
 from .steps import NOT_STARTED, NOT_STOPPED, UNREACHABLE
 
-_REASON = "if it started again, it would empty its disk"
+_REASON = "would delete its data if restarted"
 
 
 def steps(facts: ClusterFacts, servers: t.Iterable[str], reason: str = _REASON) -> list[Step]:
@@ -36,7 +36,7 @@ def add_to_report(facts: ClusterFacts, report: Draft) -> None:
         failed = [one for one in facts.get("steps", ()) if one["status"] in (NOT_STARTED, NOT_STOPPED, UNREACHABLE)]
         report["warnings"] = [*report["warnings"], *(one["detail"] for one in failed if one["step"] != "fence")]
         problems = {one["object"]: one["detail"] for one in failed if one["step"] == "fence"}
-        form = "{} was not fenced: stop and disable its service yourself. {}"
+        form = "{} was not fenced. Stop and disable its service manually. {}"
     else:
         planned = {one["object"] for one in report["plan"] if one["step"] == "fence"}
         problems = {name: one["problem"] for name, one in facts.get("fences", {}).items() if name in planned}

@@ -39,5 +39,5 @@ def _state_of(ask: Ask, path: str) -> FileState:
 
 
 def _unreadable(path: str, why: str, state: FileState) -> InputError:
-    owner = f" It belongs to {state['pw_name']}." if state.get("pw_name") else ""
+    owner = f" It is owned by {state['pw_name']}." if state.get("pw_name") else ""
     return InputError(f"Cannot read {path}: {why.strip().rstrip('.')}.{owner} Check its owner and mode.")

@@ -82,7 +82,7 @@ class HostedServer:
         """Stop, start, wipe or copy it. `store`: the directory that the server has reported."""
         if verb in ("wipe", "copy"):
             target = self._change_store(verb, store)["target"]
-            return f"the data is kept in {self.host.name}:{target}" if target else "its store is empty already"
+            return f"the data is kept in {self.host.name}:{target}" if target else "the store is already empty"
         # Disabled, it stays off after a reboot too.
         state, boot = ("started", "enabled") if verb == "start" else ("stopped", "disabled")
         self._change_service({"state": state, "enabled": verb == "start"})
@@ -105,22 +105,24 @@ class HostedServer:
             other = hosted_server(self._own, name)
             if other and other.location == self.location:
                 raise InputError(
-                    f"Nothing was touched: the inventory gives {self._server} and {name} the same service,"
-                    f" {self._service} on {self.location[0]}. Correct ansible_host, ansible_connection or"
-                    " jetstream_service."
+                    f"Nothing was changed: the inventory maps {self._server} and {name} to the same service, "
+                    f"{self._service} on {self.location[0]}. Correct ansible_host, ansible_connection or "
+                    "jetstream_service."
                 )
 
     def _change_service(self, state: Json, *, check: bool = False) -> Result:
         done = self.host.run(SERVICE, {"name": self._service, **state}, self._timeout("stop"), check=check)
-        remedy = "Check jetstream_service, and that the login can become root."
+        remedy = "Check jetstream_service, and that the remote user can become root."
         return self._checked(done, f"control the service {self._service}", remedy)
 
     def _change_store(self, verb: str, reported: str, *, check: bool = False) -> ServerStore:
         if not reported:
-            raise HostError(f"{self._server} has not confirmed its store directory. Start it, and run this again.")
+            raise HostError(
+                f"{self._server} has not reported its store directory. Start the server, and rerun the runbook."
+            )
         options = {"operation": verb, "store_dir": self.host.variable("jetstream_store_dir"), "reported": reported}
         done = self.host.run(SERVER_STORE, options, self._timeout("wipe" if check else verb), check=check)
-        remedy = f"Or give it a {verb} command in jetstream_commands."
+        remedy = f"Alternatively, define a {verb} command for the server in jetstream_commands."
         return self._checked(done, f"{verb} the store of {self._server}", remedy)
 
     def _timeout(self, verb: str) -> float:
@@ -132,7 +134,7 @@ class HostedServer:
         cause = " ".join(sentence_of(result).split()).rstrip(".: ")
         if result.get("error") == "host_unreachable":
             raise UnreachableError(f"{cause}.")
-        raise HostError(f"Cannot {what} on the host {self.host.name}: {cause}. {remedy}".strip())
+        raise HostError(f"Cannot {what} on host {self.host.name}: {cause}. {remedy}".strip())
 
 
 def hosted_server(own: ClusterVariables, server: str) -> HostedServer | None:

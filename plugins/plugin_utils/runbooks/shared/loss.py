@@ -75,7 +75,7 @@ def need_store(ask: Ask, own: ClusterVariables) -> bool:
     """Whether the repository is an object store with backups. Raises InputError for one that cannot be read."""
     stored = stored_backups(ask, own) if store_options(own) else {}
     if why := unreadable(stored):
-        raise InputError(f"Nothing was touched: the repository cannot be read. {why}")
+        raise InputError(f"Nothing was changed: the repository cannot be read. {why}")
     return bool(stored.get("sets"))
 
 
@@ -89,7 +89,7 @@ def why_unplanned(facts: LossFacts) -> str:
 def need_previews(facts: LossFacts) -> None:
     """Raise InputError unless it is known what can be restored."""
     if why := why_unplanned(facts):
-        raise InputError(f"Nothing was touched: it is not known what can be restored. {why}")
+        raise InputError(f"Nothing was changed: cannot determine which streams can be restored. {why}")
 
 
 def accepted(held: t.Iterable[Holding], unknown: t.Iterable[str] = ()) -> list[str]:
@@ -99,7 +99,10 @@ def accepted(held: t.Iterable[Holding], unknown: t.Iterable[str] = ()) -> list[s
 
 def warn_of_unknown(accounts: t.Sequence[str], servers: str) -> list[str]:
     """A warning if the plan accepts losses that it cannot list."""
-    warning = f"It is not known what only {servers} held in {text.listing(accounts)}. The removal gives it up."
+    warning = (
+        f"Cannot determine which streams of {text.listing(accounts)} exist only on {servers}. Confirming the "
+        "removal accepts their loss."
+    )
     return [warning] if accounts else []
 
 
@@ -153,7 +156,7 @@ def removal(removed: Removal, server: str) -> list[ResultEntry]:
     """The entry of a report's results for the removal of a server, if it ran."""
     if not removed:
         return []
-    left = f"members now: {', '.join(removed.get('members') or ())}{whole_again(removed.get('whole'))}"
+    left = f"remaining members: {', '.join(removed.get('members') or ())}{whole_again(removed.get('whole'))}"
     detail = str(removed.get("msg")) if has_failed(removed) else left
     return [result_entry("remove", server, status_of(removed), detail, removed)]
 
@@ -212,33 +215,33 @@ def _stream(key: Key, known: Holding, restored: RecoveredStream) -> Loss:
     if count is None:
         reason += "; the number of later messages is unknown"
     else:
-        reason += f"; the last picture saw sequence {last}"
+        reason += f"; last known sequence {last}"
     return _entry(*key, since=restored["since"], messages=count, reason=reason)
 
 
 def _unrestored(key: Key, known: Holding, seen: RecoveredStream | None, older: Backup | None) -> Loss:
     if seen is None and older:
-        reason = f"it is empty now; set {older['set']} has it, see next"
+        reason = f"now empty; restore it from the older set {older['set']} (see next)"
         return _entry(*key, since=older.get("started_at"), messages=known.get("last_seq"), reason=reason)
     if seen is None:
-        return _entry(*key, since=None, messages=known.get("last_seq"), reason="no backup: it is empty now")
+        return _entry(*key, since=None, messages=known.get("last_seq"), reason="no backup; the stream is now empty")
     last = known.get("last_seq")
     count = max(int(last) - int(seen["last_seq"]), 0) if last else None
     if str(seen["status"]) in (*_MISSING, "absent", "would_restore"):
         count = int(seen["messages"]) + (count or 0)
     why = {
-        "behind": "it took new messages before the restore, so the backup did not replace it",
-        "failed": f"it is not restored: {seen['reason']}",
-        "would_restore": "its backup is there, and not restored yet",
+        "behind": "not restored: the stream has already accepted new messages",
+        "failed": f"not restored: {seen['reason']}",
+        "would_restore": "backup exists, but is not restored yet",
     }.get(str(seen["status"]), str(seen["reason"]))
     return _entry(*key, since=seen["since"], messages=count, reason=why)
 
 
 def _consumer(key: tuple[str, str, str], moved: RecoveredConsumer | None) -> Loss:
     if moved and moved["status"] in ("moved", "would_move"):
-        reason = f"position of the backup: it continues at sequence {moved['seq']}, and delivers later messages again"
+        reason = f"position restored from backup; redelivers from sequence {moved['seq']}"
     else:
-        reason = f"its position is lost: {(moved or {}).get('reason') or 'it starts from the beginning'}"
+        reason = f"position lost: {(moved or {}).get('reason') or 'delivery restarts from the beginning'}"
     return _entry(*key, since=None, messages=None, reason=reason)
 
 
@@ -249,16 +252,16 @@ def describe(lost: t.Sequence[Loss]) -> str:
     return "".join(
         [
             _describe_kind("Lost since the backup", [one for one in streams if one["since"]]),
-            _describe_kind("Lost, without a backup", [one for one in streams if not one["since"]]),
-            f" Restored from the backup: {back}. Messages that came later are lost, if there were any." if back else "",
-            _describe_kind("These consumers lost their position", [one for one in lost if one["consumer"]]),
+            _describe_kind("Lost without a backup", [one for one in streams if not one["since"]]),
+            f" Restored {back} from backup. Any messages published after the backup are lost." if back else "",
+            _describe_kind("Consumer position lost", [one for one in lost if one["consumer"]]),
         ]
     )
 
 
 def _describe_kind(what: str, lost: t.Sequence[Loss]) -> str:
     counts = [int(one["messages"]) for one in lost if one["messages"]]
-    known = f", {text.count(sum(counts), 'message')} as far as known" if counts else ""
+    known = f" ({text.count(sum(counts), 'known message')})" if counts else ""
     return f" {what}{known}: {text.listing(map(name_of, lost))}." if lost else ""
 
 
@@ -270,15 +273,17 @@ def results(facts: LossFacts, recovered: t.Sequence[Recovery]) -> list[ResultEnt
     for (account, name), one in sorted(by_stream(recovered).items()):
         detail = (
             one["reason"]
-            or f"{text.count(one['messages'], 'message')}, up to sequence {one['last_seq']},"
-            f" of {text.moment(one['since'])}"
+            or f"{text.count(one['messages'], 'message')}, up to sequence {one['last_seq']}, as of "
+            f"{text.moment(one['since'])}"
         )
         found.append(result_entry("restore", f"{account} > {name}", one["status"], detail))
     for item in recovered:
         for moved in item.get("consumers") or ():
             target = f"{item['account']} > {moved['stream']} > {moved['consumer']}"
             found.append(
-                result_entry("consumer", target, moved["status"], moved["reason"] or f"continues at {moved['seq']}")
+                result_entry(
+                    "consumer", target, moved["status"], moved["reason"] or f"resumes at sequence {moved['seq']}"
+                )
             )
     return found
 

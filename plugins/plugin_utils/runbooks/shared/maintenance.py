@@ -59,7 +59,7 @@ def confirmed(verb: str, facts: MaintenanceFacts) -> bool:
     given, servers = sorted(set(map(str, facts["confirm"] or ()))), sorted(facts["servers"])
     if given and given != servers:
         raise InputError(
-            f"{verb}_confirm is {', '.join(given)}; to confirm it must be {', '.join(servers)}. Nothing was touched."
+            f"{verb}_confirm is {', '.join(given)}. To confirm, set it to {', '.join(servers)}. Nothing was changed."
         )
     return bool(given)
 
@@ -87,26 +87,26 @@ def need_whole(facts: MaintenanceFacts, off: t.Collection[str]) -> None:
     others = [one for one in dead if one not in off]
     if others:
         raise InputError(
-            f"Nothing was touched: {others[0]} does not answer, and another server must not stop now. Bring it back"
-            f" first: {commands.run('node_loss', {'node_loss_server': others[0]})}"
+            f"Nothing was changed: {others[0]} does not respond, so stopping another server is unsafe. Recover it "
+            f"first: {commands.run('node_loss', {'node_loss_server': others[0]})}"
         )
     seen = facts.get("kubernetes")
     if seen:
         pods.need_down(seen, [one for one in off if not cluster.server_of(picture, one).get("alive")])
     if seen and seen["rolling"] and not dead:
         raise InputError(
-            "Nothing was touched: the StatefulSet is restarting its pods. Wait for the end: kubectl -n"
-            f" {seen['namespace']} rollout status statefulset/{seen['statefulset']}"
+            "Nothing was changed: a StatefulSet rollout is in progress. Wait for it to finish: kubectl -n "
+            f"{seen['namespace']} rollout status statefulset/{seen['statefulset']}"
         )
     why = "" if dead else why_not_whole(picture)
     if why:
-        raise InputError(f"Nothing was touched: {why} Mend that first: {commands.run('assess', {})}")
+        raise InputError(f"Nothing was changed: {why} Fix that first. For details: {commands.run('assess', {})}")
     ids = picture.get("account_ids") or {}
     unknown = sorted(set(picture["accounts"]) - {ids.get(one, one) for one in facts["accounts"]})
     if unknown:
         raise InputError(
-            f"Nothing was touched: jetstream_accounts has no entry for {text.listing(unknown)}. Only an account can"
-            " prove that none of its streams is left alone on a stopped server. Add it, with its credentials."
+            f"Nothing was changed: jetstream_accounts has no entry for {text.listing(unknown)}. Add credentials for "
+            "every account. They are required to verify that no stream exists only on a stopped server."
         )
 
 
@@ -118,7 +118,7 @@ def why_not_whole(picture: Picture) -> str:
     # An evacuation that was killed leaves moves, which the next one ends.
     short = [one for one in picture["streams"] if one["live_replicas"] < one["num_replicas"] and not one["desired"]]
     names = cluster.short_of_copies({"streams": short})
-    return f"{text.listing(names)} {text.is_or_are(len(names))} not whole." if names else ""
+    return f"{text.listing(names)} {text.is_or_are(len(names))} under-replicated." if names else ""
 
 
 def stop_safely(runner: Runner, server: str, empty: t.Callable[[], str]) -> None:
@@ -138,38 +138,40 @@ def stop_safely(runner: Runner, server: str, empty: t.Callable[[], str]) -> None
         if not why and not alone:
             return
         if not runner.supervisor.can("start", server):
-            raise InputError(f"{server} is stopped, but {why or alone}. Start it with its disk, and run this again.")
+            raise InputError(
+                f"Stopped {server}, but {why or alone}. Start {server} with its disk, and rerun the runbook."
+            )
         runner.start(server)
         if why:
             break
         wait_for_catch_up(runner, server)
         why, off = alone, False
     raise InputError(
-        f"{server} was stopped, but {why}. It was started again with its disk. Correct that, and run this again."
+        f"Stopped {server}, but {why}. Restarted {server} with its disk. Fix the cause, and rerun the runbook."
     )
 
 
 def wait_for_catch_up(runner: Runner, *servers: str) -> Picture:
     """The picture in which the servers have all their copies. Raises InputError."""
-    remedy = "No other server was stopped. Read its log, or give it more time. Then run this again."
+    remedy = "No other server was stopped. Check the server log, or allow more time. Then rerun the runbook."
     return runner.wait(cluster.CatchUp(*servers), runner.own["wait_timeout"], remedy)
 
 
 def _unsettled(runner: Runner, picture: Picture, server: str) -> str:
     if cluster.server_of(picture, server).get("alive"):
-        return "it still answers, so the stop may have hit another server"
+        return "it still responds, so the wrong server may have been stopped"
     others = [one for one in cluster.dead_members(picture) if one not in (server, *runner.decision["off"])]
     if others:
-        return f"{text.listing(others)} does not answer either"
+        return f"{text.listing(others)} {text.is_or_are(len(others))} also unresponsive"
     for word in ("streams_not_listed", "dead_server_holdings_unknown"):
         if found := cluster.finding(picture, word):
-            return f"it is not proven that the others have everything ({found['detail'].rstrip('.')})"
+            return f"cannot verify that other servers have all its data ({found['detail'].rstrip('.')})"
     return cluster.leaderless(picture)
 
 
 def _alone(picture: Picture) -> str:
     names = [one["name"] for one in picture["only_on_dead"] if not one["ephemeral"]]
-    return f"only it has {text.listing(names)}" if names else ""
+    return f"it has the only replica of {text.listing(names)}" if names else ""
 
 
 def look_again(ask: Ask, own: MaintenanceVariables, facts: MaintenanceFacts) -> None:
@@ -196,12 +198,18 @@ def conclude(verb: str, facts: MaintenanceFacts, *, planned: str, done: str, not
     elif not report["plan"]:
         report.update({"outcome": "nothing_to_do", "sentence": nothing})
     elif not decision["confirmed"]:
-        sentence = f"{count} {planned}. Nothing was done yet. To do them, run the command under next."
+        sentence = f"Planned {count} {planned}. Nothing was changed yet. To confirm, run the command under next."
         report.update({"outcome": "planned", "sentence": sentence, "next": [go_on]})
     elif facts.get("check_mode"):
-        report.update({"outcome": "planned", "changed": True, "sentence": f"{count} to do."})
+        report.update({"outcome": "planned", "changed": True, "sentence": f"Would run {count} {planned}."})
     elif why := why_not_whole(after):
-        report.update({"failure": f"{done} But {why}", "acted": True, "next": [commands.run("assess", {})]})
+        report.update(
+            {
+                "failure": f"{done} However, the final health check failed: {why}",
+                "acted": True,
+                "next": [commands.run("assess", {})],
+            }
+        )
     else:
         report.update({"outcome": "done", "sentence": f"{done} {cluster.arithmetic(after)}"})
     return comparison.add_to_report(facts, report, again, about=servers)

@@ -43,8 +43,8 @@ def check(given: t.Any) -> None:
     named = isinstance(given, dict) and all(given.get(key) and isinstance(given[key], str) for key in _OPTIONS[:2])
     if not named or set(given) - set(_OPTIONS):
         raise InputError(
-            "jetstream_kubernetes must have namespace and statefulset, and may have kubeconfig and context. Such as:"
-            " {namespace: nats, statefulset: nats}."
+            "jetstream_kubernetes requires namespace and statefulset, and also accepts kubeconfig and context. "
+            "Example: {namespace: nats, statefulset: nats}."
         )
 
 
@@ -125,37 +125,37 @@ def describe(seen: PodSet, server: str) -> str:
     """The state of a server's pod, as a sentence."""
     pod = seen["pods"].get(server)
     state = "does not exist" if pod is None else f"is {pod['state']}"
-    by = f", and held back by a run of {pod['held_by'][0]}" if pod and pod["held_by"] else ""
-    return f"The pod {pod_name(seen, server)} in {seen['namespace']} {state}{by}."
+    by = f". A {pod['held_by'][0]} run has blocked its restart with a finalizer" if pod and pod["held_by"] else ""
+    return f"Pod {pod_name(seen, server)} in namespace {seen['namespace']} {state}{by}."
 
 
 def new_disk_steps(seen: PodSet, server: str) -> list[Step]:
     """The plan for a dead server whose disk is given up."""
-    effect = f"deletes the claim {claim_name(seen, server)}, and its data unless the volume is retained"
+    effect = f"deletes PVC {claim_name(seen, server)}, and its data unless the volume is retained"
     return [
-        {"step": "wipe", "object": server, "reason": "its disk is lost", "effect": effect},
-        {"step": "start", "object": server, "reason": "under its old name, with a new claim"},
+        {"step": "wipe", "object": server, "reason": "disk is lost", "effect": effect},
+        {"step": "start", "object": server, "reason": "rejoins under its original name with a new PVC"},
     ]
 
 
 def release_steps(servers: t.Iterable[str]) -> list[Step]:
     """The plan for pods that a killed run has left held back."""
-    return [{"step": "release", "object": one, "reason": "an earlier run has left it held back"} for one in servers]
+    return [{"step": "release", "object": one, "reason": "an earlier run blocked the pod's restart"} for one in servers]
 
 
 def need_pods(seen: PodSet, servers: t.Iterable[str], *, claims: bool = True) -> None:
     """Raise InputError unless the StatefulSet runs these servers, and with `claims` unless their disks are known."""
-    where = f"the StatefulSet {seen['statefulset']} in {seen['namespace']}"
+    where = f"StatefulSet {seen['statefulset']} in namespace {seen['namespace']}"
     others = [one for one in servers if one not in seen["servers"]]
     if others:
         raise InputError(
-            f"Nothing was touched: {where} does not run {', '.join(others)}. It runs"
-            f" {', '.join(seen['servers']) or 'no server'}. Correct the name, or jetstream_kubernetes."
+            f"Nothing was changed: {where} does not run {', '.join(others)}. It runs "
+            f"{', '.join(seen['servers']) or 'no server'}. Correct the server name or jetstream_kubernetes."
         )
     if claims and not seen["claim"]:
         raise InputError(
-            f"Nothing was touched: it is not known which claim of {where} has the streams. It needs a single volume"
-            " claim template, or one whose name ends with -js, as in the Helm chart."
+            f"Nothing was changed: cannot determine which PVC of {where} stores the streams. It needs a single volume "
+            "claim template, or one whose name ends with -js, as in the Helm chart."
         )
 
 
@@ -164,9 +164,9 @@ def need_down(seen: PodSet, servers: t.Iterable[str]) -> None:
     ready = [one for one in servers if (seen["pods"].get(one) or {}).get("ready")]
     if ready:
         raise InputError(
-            f"Nothing was touched: {ready[0]} does not answer, but its pod in {seen['namespace']} is ready. It has"
-            " just started or died, it is cut off from the others, or jetstream_kubernetes leads to another cluster."
-            " Check the context of kubectl, and run this again in a minute."
+            f"Nothing was changed: {ready[0]} does not respond, but its pod in namespace {seen['namespace']} is "
+            "ready. The server has just started or failed, it is partitioned, or jetstream_kubernetes points to "
+            "another cluster. Check the kubectl context, and retry in a minute."
         )
 
 
@@ -184,8 +184,8 @@ def with_pod_remedies(found: t.Sequence[Finding], facts: ClusterFacts) -> list[F
     dead = cluster.dead_members(picture) if picture.get("meta") else []
     names = " ".join(pod_name(seen, one) for one in dead)
     remedy = (
-        f"See why the pod does not start: kubectl -n {seen['namespace']} describe pod {names}. If it starts with its"
-        " claim, nothing is lost. If the volume is gone, the runbook node_loss gives it a new one."
+        f"Find out why the pod does not start: kubectl -n {seen['namespace']} describe pod {names}. If it starts "
+        "with its existing PVC, no data is lost. If the volume is lost, replace it with the node_loss runbook."
     )
     # Without a quorum, each remedy says to get that back first.
     fits = dead and picture["meta"]["has_quorum"]

@@ -53,8 +53,8 @@ def check_repository(verb: str, own: BaseVariables) -> None:
     address = is_address(str(own.get("repository") or ""))
     if own.get("as_of") and not address:
         raise InputError(
-            f"{verb}_as_of needs an S3 bucket that keeps versions, and {verb}_repository is a directory. Give the"
-            f" address of the bucket, or leave {verb}_as_of out."
+            f"{verb}_as_of requires a versioned S3 bucket, but {verb}_repository is a directory. Set it to the bucket "
+            f"URL, or unset {verb}_as_of."
         )
 
 
@@ -63,7 +63,7 @@ def damaged_newer_sets(info: Backups) -> list[str]:
     sets = info.get("sets") or ()
     newest = max((one["set"] for one in sets if one.get("newest")), default="")
     return [
-        f"the newer set {one['set']} of {one['account']} cannot be used ({one['trouble'].rstrip('.')})"
+        f"the newer backup set {one['set']} of account {one['account']} is unusable ({one['trouble'].rstrip('.')})"
         for one in sets
         if one.get("damaged") and one["set"] > newest
     ]
@@ -75,8 +75,8 @@ def account_names(ask: Ask, own: BaseVariables, variable: str) -> list[str]:
         name = checked(ask(INFO, {"streams": []})).get("account")
         if not name:
             raise InputError(
-                f"{variable} is empty, and the server does not say which account the connection belongs to. Give the"
-                f" account's name and its connection options in {variable}."
+                f"{variable} is empty, and the server does not report the connection's account. Add the account name "
+                f"and its connection options to {variable}."
             )
         return [str(name)]
     return [str(one["name"]) for one in own["accounts"]]
@@ -136,7 +136,8 @@ def full_backups(account: str, streams: t.Iterable[Transfer]) -> list[str]:
         if one.get("full_reason"):
             names.setdefault(one["full_reason"], []).append(one["stream"])
     sentences = [
-        f"{account} > {listing(each)}: a full backup in place of an increment: {why}." for why, each in names.items()
+        f"{account} > {listing(each)}: full backup instead of an incremental backup: {why}."
+        for why, each in names.items()
     ]
     return sentences[:_MOST]
 

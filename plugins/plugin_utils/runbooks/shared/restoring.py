@@ -281,7 +281,9 @@ def _explain_conflicts(runs: t.Sequence[RestoreRun], previews: t.Sequence[Restor
     for run in runs:
         for one in streams_of(run):
             if one.get("error") == "stream_exists" and label(run, one) not in failed:
-                one["reason"] = "it was created or changed after the plan, so it was left alone. Review a new plan."
+                one["reason"] = (
+                    "the stream was created or changed after the plan, so it was not overwritten. Review a new plan."
+                )
 
 
 def chosen_variables(facts: t.Mapping[str, object], verb: str) -> Json:
@@ -294,7 +296,7 @@ def check_options(options: Json, name: str) -> None:
     """Raise InputError for an option that is not passed on."""
     odd = sorted(set(options) - set(OPTIONS))
     if odd:
-        raise InputError(f"{name} has no option {', '.join(odd)}; it takes {', '.join(OPTIONS)}.")
+        raise InputError(f"{name} does not support {', '.join(odd)}. Valid options: {', '.join(OPTIONS)}.")
 
 
 def check_stored(account: str, stored: t.Sequence[str], repository: str, name: str) -> None:
@@ -326,7 +328,9 @@ def backups_of(facts: RestoreFacts, *, variable: str) -> list[SourceBackup]:
         one_of(name, sorted(known), variable)
     found = [one for name, one in zip(names, every) if name in selector]
     if not found:
-        raise InputError(f"No stream of the backups matches {variable}; they have {text.listing(sorted(known), 20)}.")
+        raise InputError(
+            f"No backed-up stream matches {variable}. Available streams: {text.listing(sorted(known), 20)}."
+        )
     return found
 
 
@@ -364,7 +368,7 @@ def lacking(runs: t.Sequence[RestoreRun]) -> list[str]:
 
 def describe_lacking(names: t.Sequence[str]) -> str:
     """The end of a sentence about the streams of `lacking`; empty without any."""
-    return f" Messages of the backup are gone from {text.listing(names, 4)}: see the warnings." if names else ""
+    return f" Some backed-up messages are no longer in {text.listing(names, 4)}. See the warnings." if names else ""
 
 
 def close(report: Draft, facts: RestoreFacts, runs: t.Sequence[RestoreRun], broken: t.Iterable[str] = ()) -> Draft:
@@ -423,31 +427,31 @@ def plan_of(runs: t.Sequence[RestoreRun], backups: t.Sequence[Backup]) -> list[S
             if one["status"] == "would_merge":
                 effect = _merge_effect(one["merge"], done=False)
             elif lost:
-                effect += f"; {text.count(lost.get('messages', 0), 'message')} of the live stream are deleted"
+                effect += f"; deletes {text.count(lost.get('messages', 0), 'live message')}"
             kept = one.get("safety_backup") or {}
             if kept:
                 effect += f", after a safety backup to {kept.get('path')} ({text.size(kept.get('bytes') or 0)})"
             step = one["status"].removeprefix("would_")
-            where = f"set {source['set']}" if source["set"] else "the backup"
-            where += f" of {source['account']}" if source["account"] != source["into"] else ""
+            where = f"backup set {source['set']}" if source["set"] else "backup"
+            where += f" of account {source['account']}" if source["account"] != source["into"] else ""
             plan.append({"step": step, "object": label(run, one), "reason": where, "effect": effect})
     return plan
 
 
 def _merge_effect(merge: Merge, *, done: bool) -> str:
     """What a merge does to its stream, or has done."""
-    parts = [f"{text.count(merge['returned'], 'message')} {'returned' if done else 'to return'}"]
+    parts = [f"{text.count(merge['returned'], 'message')} {'restored' if done else 'to restore'}"]
     parts[0] += f", {text.count(merge['kept'], 'live message')} kept"
     if moved := merge.get("renumbered"):
         old, new = (f"{moved[f'{word}first_seq']} to {moved[f'{word}last_seq']}" for word in ("", "new_"))
-        parts.append(f"the live sequences {old} {'are now' if done else 'become'} {new}")
+        parts.append(f"live sequences {old} {'are now' if done else 'become'} {new}")
     if merge.get("redelivered"):
-        parts.append(f"consumers get {text.count(merge['redelivered'], 'message')} of an earlier merge")
+        parts.append(f"consumers receive {text.count(merge['redelivered'], 'message')} from an earlier merge")
     if merge["jobs_again"]:
-        parts.append(f"up to {text.count(merge['jobs_again'], 'finished job')} may come again")
-    parts += [f"{limit} keeps {text.count(number, 'message')} out" for limit, number in merge["removed"].items()]
+        parts.append(f"up to {text.count(merge['jobs_again'], 'acknowledged message')} may be redelivered")
+    parts += [f"{limit} excludes {text.count(number, 'message')}" for limit, number in merge["removed"].items()]
     if done:
-        parts.append(f"publishers were held for {merge['held_seconds']:.1f} s")
+        parts.append(f"publishers were blocked for {merge['held_seconds']:.1f} s")
     return "; ".join(parts)
 
 
@@ -466,7 +470,7 @@ def lost_before_merges(runs: t.Sequence[RestoreRun]) -> list[Loss]:
             "consumer": None,
             "since": None,
             "messages": one["merge"]["lost"],
-            "reason": f"removed, and newer than the backup: {text.sequences(one['merge']['lost_sequences'])}",
+            "reason": f"published after the backup, then deleted: {text.sequences(one['merge']['lost_sequences'])}",
         }
         for run in runs
         for one in streams_of(run)
@@ -489,24 +493,32 @@ def describe_merges(runs: t.Sequence[RestoreRun]) -> str:
         )
     )
     held = [one["held_seconds"] for one in merges.values() if "held_seconds" in one]
-    said = f" {'Merged' if held else 'To merge'}: {text.listing(merges, 4)}, with {text.count(returned, 'message')} of"
-    said += f" the backup and {text.count(kept, 'live message')}."
+    said = f" {'Merged' if held else 'Would merge'} {text.count(returned, 'backed-up message')}"
+    said += f" with {text.count(kept, 'live message')} in {text.listing(merges, 4)}."
     if moved := [name for name, one in merges.items() if one.get("renumbered")]:
-        said += f" The live messages of {text.listing(moved, 4)} {'have' if held else 'get'} new sequences."
-    said += f" Up to {text.count(jobs, 'finished job')} may come again." if jobs else ""
-    said += f" Limits keep {text.count(out, 'message')} out." if out else ""
+        said += (
+            f" The live messages in {text.listing(moved, 4)} {'have' if held else 'would get'} new sequence numbers."
+        )
+    said += f" Up to {text.count(jobs, 'acknowledged message')} may be redelivered." if jobs else ""
+    said += f" Stream limits exclude {text.count(out, 'message')}." if out else ""
     if lost := sum(one.get("lost", 0) for one in merges.values()):
-        said += f" {text.count(lost, 'removed message')} came after the backup, and cannot return."
+        said += f" Cannot restore {text.count(lost, 'deleted message')} published after the backup."
     skipping = [
         label(run, one) for run in runs for one in streams_of(run) if "messages_skipped" in one.get("warning_kinds", ())
     ]
-    said += f" Consumers of {text.listing(skipping, 4)} skip returned messages: see the warnings." if skipping else ""
-    return said + (f" Publishers were held for at most {max(held):.1f} s." if held else "")
+    said += f" Consumers of {text.listing(skipping, 4)} skip restored messages. See the warnings." if skipping else ""
+    return said + (f" Publishers were blocked for at most {max(held):.1f} s." if held else "")
+
+
+def nothing_to_restore(same: int) -> str:
+    """The summary of a restore without a plan. `same`: the number of streams that match their backups."""
+    match = "matches its backup" if same == 1 else "match their backups"
+    return f"Nothing to restore: {text.count(same, 'stream')} {match}." if same else "Nothing to restore."
 
 
 def nothing_to_merge(streams: int) -> str:
     """The sentence of a merge without a plan. Such streams can have more than their backups, and limits less."""
-    return f"Nothing to merge: {text.count(streams, 'stream')} compared, and no message has to return."
+    return f"Nothing to merge: compared {text.count(streams, 'stream')} and found no messages to restore."
 
 
 def failures_of(runs: t.Sequence[RestoreRun]) -> list[tuple[str, str]]:
@@ -520,6 +532,20 @@ def failures_of(runs: t.Sequence[RestoreRun]) -> list[tuple[str, str]]:
     return found
 
 
+def describe_failure(name: str, why: str) -> str:
+    """An entry of `failures_of` as a sentence. Most module errors already say what cannot be done."""
+    return f"{'' if why.startswith('Cannot ') else 'Cannot restore '}{name}: {why.rstrip('.')}."
+
+
+def describe_failures(runs: t.Sequence[RestoreRun]) -> str:
+    """The summary of restores with at least one failure. A failure can be that of an entire account."""
+    (name, why), *others = failures_of(runs)
+    done = sum(one["status"] in _DONE for run in runs for one in streams_of(run))
+    summary = describe_failure(name, why)
+    summary += f" {text.count(len(others), 'other restore')} also failed." if others else ""
+    return summary + (f" Restored {text.count(done, 'stream')}." if done else "")
+
+
 def results_of(runs: t.Sequence[RestoreRun]) -> list[ResultEntry]:
     """The results for a report."""
     results = [result_entry("restore", name, "failed", reason) for name, reason in failures_of(runs)]
@@ -531,7 +557,7 @@ def results_of(runs: t.Sequence[RestoreRun]) -> list[ResultEntry]:
                     detail = _merge_effect(one["merge"], done=True)
                 kept = (one.get("safety_backup") or {}).get("path")
                 if kept:
-                    detail += f"; the old stream is saved in {kept}"
+                    detail += f"; safety backup: {kept}"
                 detail += _moment((one.get("selected") or {}).get("moment") or {})
                 results.append(result_entry("restore", label(run, one), one["status"], detail))
     return results
@@ -540,10 +566,10 @@ def results_of(runs: t.Sequence[RestoreRun]) -> list[ResultEntry]:
 def _moment(lies: Moment) -> str:
     """Which moment a stream with increments was restored to."""
     if not lies or lies["exact"]:
-        return f"; exactly as it was {text.moment(lies['from'])}" if lies else ""
+        return f"; exact state at {text.moment(lies['from'])}" if lies else ""
     return (
-        f"; as it was between {text.moment(lies['from'])} and {text.moment(lies['to'])}. What was deleted or"
-        " acknowledged between them may differ"
+        f"; state between {text.moment(lies['from'])} and {text.moment(lies['to'])}; deletions and "
+        "acknowledgements in that interval may differ"
     )
 
 

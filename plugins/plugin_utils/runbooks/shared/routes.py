@@ -15,7 +15,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base import tex
 from . import cluster
 from .results import Picture, Server
 
-_SELF = "List every member in cluster.routes, also the server itself."
+_SELF = "List every member in cluster.routes, including the server itself."
 
 
 def warning(picture: Picture) -> str:
@@ -29,9 +29,9 @@ def warning(picture: Picture) -> str:
     if not few:
         return ""
     return (
-        f"The meta group has {size} members, but {text.listing(few)} {'has' if len(few) == 1 else 'have'} fewer"
-        f" routes than that. If {min(few.values())} servers come back with empty disks, they can form a cluster"
-        f" without the others, and without any stream. {_SELF}"
+        f"The meta group has {size} members, but {text.listing(few)} {'has' if len(few) == 1 else 'have'} fewer "
+        f"routes than that. After a restart with empty disks, {text.count(min(few.values()), 'server')} could form "
+        f"a separate cluster with no streams. {_SELF}"
     )
 
 
@@ -45,10 +45,11 @@ def to_add(picture: Picture) -> str:
     names = too_small(picture)
     counted = min(cluster.server_of(picture, one)["meta_size"] for one in names)
     return (
-        f"{', '.join(names)} started with an empty disk, and counts {counted} members of the meta group (cluster_size)."
-        f" There are {picture['meta']['size']}. With another empty server it could form a cluster without any stream."
-        f" Give each dead server routes to {', '.join(cluster.members(picture))}: {_SELF} Then stop {', '.join(names)}"
-        " and empty its disk once more, because it has stored that number. Then run this again."
+        f"{', '.join(names)} started with an empty disk and reported a meta group size (cluster_size) of {counted} "
+        f"instead of {picture['meta']['size']}. Starting another empty server could form a separate cluster with "
+        f"no streams. Configure each dead server with routes to {', '.join(cluster.members(picture))}. {_SELF} "
+        f"Then stop and wipe {', '.join(names)} again, because the wrong size is stored on disk. Finally, rerun "
+        "the runbook."
     )
 
 

@@ -35,8 +35,8 @@ from .variables import BaseVariables
 
 #: A publisher that sends again what the other site has acknowledged.
 WINDOW = (
-    "The de-duplication windows start empty. If a publisher sends a message again that {there} has acknowledged, it is"
-    " stored a second time."
+    "The duplicate windows start empty. If a publisher resends a message that {there} already acknowledged, "
+    "it is stored twice."
 )
 _CHANGES = ("promoted", "rejoined")
 _LEFT_OUT = ("refused", "failed")
@@ -81,7 +81,7 @@ def shared_options(own: SiteVariables) -> Json:
 def need_origin(own: SiteVariables) -> None:
     if not own["origin"]:
         name = f"{own['verb']}_origin"
-        raise InputError(f"{name} is empty: give the connection options of the other site, or set jetstream_origin.")
+        raise InputError(f"{name} is empty. Set it or jetstream_origin to the connection options of the origin site.")
 
 
 def name_sites(ask: Ask, own: SiteVariables, facts: SiteFacts, *, both: bool = True) -> None:
@@ -92,10 +92,12 @@ def name_sites(ask: Ask, own: SiteVariables, facts: SiteFacts, *, both: bool = T
         return
     other = ask(INFO, {}, own["origin"])
     if has_failed(other):
-        raise InputError(f"The other site does not answer, and nothing was changed. {sentence_of(other)}")
+        raise InputError(f"Nothing was changed: cannot query the origin site. {sentence_of(other)}")
     facts["there"] = _name(other)
     if facts["there"] == facts["here"] and not _apart(found, other):
-        raise InputError(f"{own['verb']}_site and {own['verb']}_origin lead to the same site, {facts['here']}.")
+        raise InputError(
+            f"{own['verb']}_site and {own['verb']}_origin both point to site {facts['here']}. Correct one of them."
+        )
 
 
 def _name(found: Info) -> str:
@@ -122,7 +124,7 @@ def safety_options(ask: Ask, own: DemotionVariables, facts: SiteFacts) -> Json:
         why = str(exc)
     if why:
         remedy = f"If its disk is not persistent, set {own['verb']}_safety_path."
-        facts["fallbacks"] = [f"Safety backups stay on this host. {remedy} The repository cannot take them. {why}"]
+        facts["fallbacks"] = [f"The repository is unavailable, so safety backups stay on this host. {remedy} {why}"]
         return {"safety_path": None}
     # The servers may know the account by its id, and the repository by its name.
     known = (
@@ -217,21 +219,21 @@ def promotions(facts: SiteFacts, streams: t.Iterable[PromotedStream]) -> list[St
 
 
 def _takes(one: PromotedStream, deletes: str) -> str:
-    text = f"takes {listing(one['subjects'], 3) or 'no subjects'}"
+    text = f"listens on {listing(one['subjects'], 3) or 'no subjects'}"
     if one.get("deleted"):
-        text += f"; {deletes} {count(one['deleted'], 'message')} as its origin did"
+        text += f"; {deletes} {count(one['deleted'], 'message')} to match the origin stream"
     return f"{text}{not_deleted(one)}"
 
 
 def not_deleted(one: MovedStream) -> str:
     """The end of a detail: the messages that one site has, and the other had deleted."""
-    return f"; not_deleted: {sequences(one['not_deleted'])}" if one.get("not_deleted") else ""
+    return f"; deletions not applied: {sequences(one['not_deleted'])}" if one.get("not_deleted") else ""
 
 
 def _missing(lost: Missing) -> str:
     number = int(lost.get("messages") or 0)
     if not number:
-        which = "the last messages" if lost.get("since") else "messages"
+        which = "recent messages" if lost.get("since") else "messages"
         return f"{which} may be missing" if lost and not lost["exact"] else ""
     return f"{'' if lost['exact'] else 'at least '}{count(number, 'message')} missing"
 
@@ -262,8 +264,8 @@ def _detail(one: PromotedStream) -> str:
     text += f"; {count(len(consumers) - len(broken), 'consumer')}"
     if one["again"]:
         exact = all(each["exact"] for each in consumers)
-        text += f"; {'' if exact else 'at most '}{count(one['again'], 'message')} come again"
-    return f"{text}; not created: {listing(broken)}" if broken else text
+        text += f"; redelivers {'' if exact else 'at most '}{count(one['again'], 'message')}"
+    return f"{text}; consumers not created: {listing(broken)}" if broken else text
 
 
 def losses(facts: SiteFacts, done: Takeover) -> list[Loss]:
@@ -276,17 +278,17 @@ def losses(facts: SiteFacts, done: Takeover) -> list[Loss]:
             continue
         entry: Loss = {"account": facts["account"], "stream": one["stream"], "messages": lost["messages"] or None}
         if lost["exact"]:
-            entry["reason"] = f"only {facts['there']} has them: {sequences(lost['ranges'])}"
+            entry["reason"] = f"only on {facts['there']}: {sequences(lost['ranges'])}"
         elif not lost["since"] and lost["messages"]:
-            entry["reason"] = "this is the least number: the messages could not be compared"
+            entry["reason"] = "minimum count: the messages could not be compared"
         elif not lost["since"]:
-            entry["reason"] = f"{MAYBE} messages of {facts['there']}, which could not be compared"
+            entry["reason"] = f"{MAYBE} messages on {facts['there']} that could not be compared"
         elif lost["messages"]:
             entry["since"] = lost["since"]
-            entry["reason"] = f"this is the least number: {facts['there']} does not answer"
+            entry["reason"] = f"minimum count: {facts['there']} is unreachable"
         else:
             entry["since"] = lost["since"]
-            entry["reason"] = f"{MAYBE} what {facts['there']} took after that, from sequence {one['last_seq'] + 1} on"
+            entry["reason"] = f"{MAYBE} newer messages on {facts['there']}, from sequence {one['last_seq'] + 1}"
         found.append(entry)
     return sorted(found, key=lambda entry: not entry["messages"])
 
@@ -334,7 +336,7 @@ def demotions(facts: SiteFacts, done: Takeover) -> list[ResultEntry]:
     found = []
     for one in done.get("streams") or ():
         if one.get("demoted"):
-            saved = f"; the old stream is saved in {one['saved']}" if one.get("saved") else ""
+            saved = f"; safety backup: {one['saved']}" if one.get("saved") else ""
             target = label(facts, one["origin"])
-            found.append(result_entry("demote", target, "done", f"a mirror on {facts['there']} now{saved}"))
+            found.append(result_entry("demote", target, "done", f"now a mirror on {facts['there']}{saved}"))
     return found

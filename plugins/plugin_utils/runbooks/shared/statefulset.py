@@ -29,7 +29,7 @@ _READ = [("get", "apps", "statefulsets"), ("get", "", "pods"), ("list", "", "pod
 HOLD = [("patch", "", "pods"), ("delete", "", "pods")]
 WIPE = [("get", "", "persistentvolumeclaims"), ("delete", "", "persistentvolumeclaims")]
 SCALE = [("patch", "apps", "statefulsets/scale")]
-_WITHOUT = "Or leave out jetstream_kubernetes, and give jetstream_commands."
+_WITHOUT = "Alternatively, unset jetstream_kubernetes and set jetstream_commands."
 
 
 class KubernetesResult(Result, total=False):
@@ -59,8 +59,8 @@ class StatefulSet:
             raise
         if not found:
             raise InputError(
-                f"There is no StatefulSet {name} in the namespace {namespace}. Correct jetstream_kubernetes. This lists"
-                " them: kubectl get statefulsets --all-namespaces"
+                f"StatefulSet {name} does not exist in namespace {namespace}. Correct jetstream_kubernetes. To list "
+                "StatefulSets: kubectl get statefulsets --all-namespaces"
             )
         return pods.of_statefulset(found[0])
 
@@ -75,14 +75,14 @@ class StatefulSet:
         """Ask Kubernetes before anything is touched: a run that may stop a pod but not release it does harm."""
         wanted = [*_READ, *rights]
         reviews = [_review(self._given, *one) for one in wanted]
-        answers = self._module("k8s", "ask for the rights", {"definition": reviews}, real=True)["result"]["results"]
+        answers = self._module("k8s", "check permissions", {"definition": reviews}, real=True)["result"]["results"]
         lacking = [
             f"{one[0]} {one[2]}" for one, answer in zip(wanted, answers) if not answer["result"]["status"]["allowed"]
         ]
         if lacking:
             raise InputError(
-                f"Nothing was touched: this user of Kubernetes may not {', '.join(lacking)} in"
-                f" {self._given['namespace']}. Give it the role in examples/kubernetes/repair-rights.yml."
+                f"Nothing was changed: the Kubernetes user has no permission to {', '.join(lacking)} in namespace "
+                f"{self._given['namespace']}. Grant it the role in examples/kubernetes/repair-rights.yml."
             )
 
     def can(self, verb: str, server: str) -> bool:
@@ -90,33 +90,33 @@ class StatefulSet:
 
     def preview(self, verb: str, server: Server, picture: Picture) -> str:  # noqa: ARG002 - as in Supervisor
         """`need_rights` checks whether it will work."""
-        return f"deletes the claim {pods.claim_name(self._set, server['name'])}" if verb == "wipe" else ""
+        return f"deletes PVC {pods.claim_name(self._set, server['name'])}" if verb == "wipe" else ""
 
     def stop(self, server: str, *, dead: bool = False) -> str:
         name, deadline = pods.pod_name(self._set, server), time.monotonic() + _STOP
         while True:
             pod = self._pod(name)
             if not self.can("start", server):
-                return f"the StatefulSet does not start {name} any more"
+                return f"the StatefulSet no longer runs pod {name}"
             if pod and not pod["ending"]:
                 pod = self._hold(name)
             if pod and pod["held_by"] and (pod["stopped"] or dead):
-                return f"the pod {name} is held back"
+                return f"pod {name} is blocked from restarting"
             # A pod that is being deleted takes no finalizer. If its node is gone, it stays without one.
             if pod and pod["stuck"] and dead:
-                return f"the pod {name} is stuck on its node"
+                return f"pod {name} is stuck terminating"
             if time.monotonic() > deadline:
                 raise InputError(
-                    f"The pod {name} has not ended within {_STOP:g} s. Its disk was not touched. See whether its node"
-                    f" is up: kubectl -n {self._set['namespace']} describe pod {name}. Then run this again."
+                    f"Pod {name} did not terminate within {_STOP:g} s. Its disk is unchanged. Check that its node is "
+                    f"up: kubectl -n {self._set['namespace']} describe pod {name}. Then rerun the runbook."
                 )
             time.sleep(_PAUSE)
 
     def wipe(self, server: str, store: str) -> str:  # noqa: ARG002 - the claim is the store
         """Kubernetes keeps the claim until the pod is released. Then the StatefulSet makes a new one."""
         name = pods.claim_name(self._set, server)
-        self._module("k8s", f"delete the claim {name}", self._named("PersistentVolumeClaim", name, state="absent"))
-        return f"the claim {name} is deleted"
+        self._module("k8s", f"delete PVC {name}", self._named("PersistentVolumeClaim", name, state="absent"))
+        return f"deleted PVC {name}"
 
     def start(self, server: str, *, dead: bool = False) -> str:
         name = pods.pod_name(self._set, server)
@@ -127,7 +127,7 @@ class StatefulSet:
         if pod and pod["held_by"]:
             ours = [f"{pods.HELD}{one}" for one in pod["held_by"]]
             self._patch(name, "release", {"$deleteFromPrimitiveList/finalizers": ours})
-        return f"the pod {name} is released{' by force: its node did not answer' if forced else ''}"
+        return f"released pod {name}{' by force: its node did not respond' if forced else ''}"
 
     def disk(self, server: str) -> str:
         """The id of the server's claim; empty if there is none."""
@@ -142,7 +142,7 @@ class StatefulSet:
         return f"{replicas} pods"
 
     def _hold(self, name: str) -> Pod | None:
-        raw = self._patch(name, "hold back", {"finalizers": [self._finalizer]})
+        raw = self._patch(name, "add a finalizer to", {"finalizers": [self._finalizer]})
         if not raw:
             return None
         self._delete(name, raw["metadata"]["uid"])
@@ -151,12 +151,12 @@ class StatefulSet:
     def _patch(self, name: str, what: str, metadata: Json) -> Json:
         options = self._named("Pod", name, state="patched", merge_type="strategic-merge")
         return dict(
-            self._module("k8s", f"{what} the pod {name}", {**options, "definition": {"metadata": metadata}})["result"]
+            self._module("k8s", f"{what} pod {name}", {**options, "definition": {"metadata": metadata}})["result"]
         )
 
     def _delete(self, name: str, uid: str, **more: int) -> None:
         options = self._named("Pod", name, state="absent", delete_options={"preconditions": {"uid": uid}, **more})
-        self._module("k8s", f"delete the pod {name}", options)
+        self._module("k8s", f"delete pod {name}", options)
 
     def _pod(self, name: str) -> Pod | None:
         found = self._read("Pod", name=name)
@@ -180,8 +180,8 @@ class StatefulSet:
             )
         if has_failed(found):
             raise InputError(
-                f"Could not {what} in the Kubernetes namespace {self._given['namespace']}:"
-                f" {sentence_of(found)[:400].rstrip('.')}. docs/setup.md says what the play's host needs."
+                f"Cannot {what} in Kubernetes namespace {self._given['namespace']}: "
+                f"{sentence_of(found)[:400].rstrip('.')}. See docs/setup.md for the backup host requirements."
             )
         return found
 

@@ -113,7 +113,7 @@ class StepRunner(t.Generic[V_co, D_co]):
         """As `watch`, but it raises InputError with `remedy` when the time is over."""
         picture, why = self.watch(lacks, seconds, **options)
         if why:
-            raise InputError(f"After {seconds:g} s, {why}. {remedy}")
+            raise InputError(f"Timed out after {seconds:g} s: {why}. {remedy}")
         return picture
 
 

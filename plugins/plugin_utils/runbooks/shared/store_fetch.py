@@ -40,15 +40,15 @@ def fetch(ask: Ask, own: ClusterVariables, server: str, directory: str, *, membe
         if earlier:
             return False
         raise InputError(
-            f"Nothing was touched: {directory} has no store of a nats-server. Mount or copy it there. Or set"
-            f" jetstream_store_dir for the host {source.host.name}, and the run fetches it."
+            f"Nothing was changed: {directory} does not contain a nats-server store. Mount or copy the store there. "
+            f"To fetch it automatically, set jetstream_store_dir for host {source.host.name}."
         )
     try:
         fingerprint = source.read()["fingerprint"]
     except UnreachableError as exc:
         if earlier:
             return False
-        raise InputError(f"Nothing was touched. {exc} Mount the store of {server} at {directory}.") from None
+        raise InputError(f"Nothing was changed. {exc} Mount the store of {server} at {directory}.") from None
     name = f"{_COPY}{fingerprint}"
     if name == earlier:
         return False
@@ -69,12 +69,12 @@ def fetch(ask: Ask, own: ClusterVariables, server: str, directory: str, *, membe
 def _transfer(ask: Ask, source: HostedServer, fingerprint: str, target: str) -> None:
     first: int | None = 0
     while first is not None:
-        Display().display(f"Fetching the store from {source.host.name}: {first} files so far")
+        Display().display(f"Fetching the store from {source.host.name} (files copied: {first})")
         part = source.read(first)
         if part["fingerprint"] != fingerprint:
             raise InputError(
-                f"Nothing was touched: {source.host.name}:{part['store']} changed while it was copied. Stop and disable"
-                " the service that writes there, and run this again."
+                f"Nothing was changed: {source.host.name}:{part['store']} was modified during the copy. Stop and "
+                "disable the service that writes to it, and rerun the runbook."
             )
         # Ansible removes this directory at the end of the run.
         archive = os.path.join(constants.DEFAULT_LOCAL_TMP, f"store-{os.getpid()}.tar.gz")

@@ -55,7 +55,7 @@ def _of_server(server: str, strays: t.Sequence[StrayCopy], saved_in: str) -> lis
         **({"account_names": names} if names else {}),
     }
     found = [
-        f"# Leave {server} running. If its store is not on this host, copy it here, and give the copy as store_dir.",
+        f"# Leave {server} running. If its store is on another host, copy it here and set store_dir to the copy.",
         commands.module("jetstream_salvage", options),
     ]
     # A stream that has gone on for long is worth more than the copy. Only a person can choose.
@@ -69,8 +69,11 @@ def _of_server(server: str, strays: t.Sequence[StrayCopy], saved_in: str) -> lis
             edit = f"nats stream edit {shlex.quote(one['stream'])} --force --replicas"
             keep = f"{edit} 1 && {edit} {one['num_replicas']}"
             found += [
-                f"# {one['name']} has at least as many messages as the saved copy. To keep them: {keep}",
-                f"# To put the saved copy in their place: {_restore(path, [one])}",
+                (
+                    f"# {one['name']} has at least as many messages as the salvaged replica. To keep the live stream: "
+                    f"{keep}"
+                ),
+                f"# To replace it with the salvaged replica: {_restore(path, [one])}",
             ]
     return found
 

@@ -18,7 +18,7 @@ from .results import Picture, Server
 from .statefulset import StatefulSet
 from .variables import ClusterVariables
 
-_FORM = "Give each command as a list of words, such as {n1: {stop: [docker, stop, n1]}}."
+_FORM = "Specify each command as an argument list, such as {n1: {stop: [docker, stop, n1]}}."
 
 
 class Supervisor(t.Protocol):
@@ -52,7 +52,7 @@ class Machines:
 
     def preview(self, verb: str, server: Server, picture: Picture) -> str:
         hosted = self._hosted(verb, server["name"])
-        return hosted.preview(verb, server, picture) if hosted else f"runs its command {verb}"
+        return hosted.preview(verb, server, picture) if hosted else f"runs the {verb} command"
 
     def stop(self, server: str, *, dead: bool = False) -> str:  # noqa: ARG002 - a machine knows no difference
         return self.run("stop", server)
@@ -60,7 +60,9 @@ class Machines:
     def wipe(self, server: str, store: str) -> str:
         hosted = self._hosted("stop", server)
         if hosted and hosted.is_running():
-            raise HostError(f"{server} was not wiped: its service is running. Find what starts it, and run this again.")
+            raise HostError(
+                f"{server} was not wiped: its service is running. Find out what restarts it, and rerun the runbook."
+            )
         return self.run("wipe", server, store)
 
     def start(self, server: str, *, dead: bool = False) -> str:  # noqa: ARG002 - a machine knows no difference
@@ -81,7 +83,9 @@ class Machines:
         given = self._own["commands"] or {}
         entry = (given.get(server) or {}) if isinstance(given, dict) else None
         if not isinstance(entry, dict):
-            raise InputError(f"Nothing was touched: jetstream_commands has no {verb} of {server}. {_FORM}")
+            raise InputError(
+                f"Nothing was changed: jetstream_commands has no valid {verb} command for {server}. {_FORM}"
+            )
         return entry.get(verb) or []
 
     def _hosted(self, verb: str, server: str) -> HostedServer | None:
@@ -111,15 +115,16 @@ def need_verbs(supervisor: Supervisor, servers: t.Iterable[str], *verbs: str) ->
     if not isinstance(supervisor, Machines):
         return
     lacking = [
-        f"{verb} of {name}"
+        f"{verb} {name}"
         for name in servers
         for verb in verbs
         if not (supervisor.can(verb, name) and isinstance(supervisor.command(verb, name), list))
     ]
     if lacking:
         raise InputError(
-            f"Nothing was touched: jetstream_commands has no {', '.join(lacking)}. {_FORM} Or add each server to the"
-            " inventory, under its name or with jetstream_server_name. On Kubernetes, set jetstream_kubernetes."
+            f"Nothing was changed: jetstream_commands has no valid command to {', '.join(lacking)}. {_FORM} "
+            "Alternatively, add each server to the inventory, under its name or with jetstream_server_name. On "
+            "Kubernetes, set jetstream_kubernetes."
         )
 
 
@@ -128,4 +133,4 @@ def preflight(supervisor: Supervisor, server: Server, picture: Picture, *verbs: 
     try:
         return "; ".join(filter(None, [supervisor.preview(verb, server, picture) for verb in verbs]))
     except HostError as exc:
-        raise InputError(f"Nothing was touched. {exc}") from None
+        raise InputError(f"Nothing was changed. {exc}") from None

@@ -76,7 +76,7 @@ def check_connection(options: t.Any, name: str) -> Json:
         raise InputError(f"{name} must be a dict of connection options ({', '.join(CONNECTION)}).")
     odd = sorted(set(options) - set(CONNECTION))
     if odd:
-        raise InputError(f"{name} has no option {', '.join(odd)}; it takes {', '.join(CONNECTION)}.")
+        raise InputError(f"{name} does not support {', '.join(odd)}. Valid options: {', '.join(CONNECTION)}.")
     return dict(options)
 
 
@@ -88,9 +88,9 @@ def check_accounts(accounts: t.Any, name: str) -> list[Json]:
     for index, entry in enumerate(accounts):
         given = entry.get("name") if isinstance(entry, t.Mapping) else None
         if isinstance(given, (bool, float)):
-            raise InputError(f"{name}[{index}]: YAML has read the name as {given}. Put it in quotes.")
+            raise InputError(f"{name}[{index}]: YAML parsed the name as {given} instead of a string. Quote the name.")
         if not isinstance(given, (str, int)) or not str(given).strip():
-            raise InputError(f"{name}[{index}] has no name: each entry is a dict with the account's name.")
+            raise InputError(f"{name}[{index}] has no name. Each entry must be a dict that includes the account name.")
         own = str(given)
         if any(other["name"] == own for other in found):
             raise InputError(f"{name}: the account {own} is listed twice.")
@@ -113,4 +113,7 @@ def connection_of(
     for entry in accounts:
         if name in (str(entry.get("name")), (ids or {}).get(str(entry.get("name")))):
             return {**shared, **{key: value for key, value in entry.items() if key != "name"}}
-    raise InputError(f"There is no account {name}; there are {', '.join(str(one.get('name')) for one in accounts)}.")
+    raise InputError(
+        f"Account {name} is not configured. Configured accounts: "
+        f"{', '.join(str(one.get('name')) for one in accounts) or 'none'}."
+    )

@@ -18,9 +18,10 @@ _MOST = 6
 #: The findings that say what was not checked, each with its phrase.
 _UNCHECKED = {
     "account_not_checked": "account {objects} ({detail})",
-    "dead_server_holdings_unknown": "which streams of {objects} only the dead servers had",
+    "dead_server_holdings_unknown": "which streams of {objects} exist only on dead servers",
     "not_checked": "{objects} ({detail})",
-    "only_one_account_seen": "the servers, the quorum and all accounts but {objects} (that needs the system account)",
+    "only_one_account_seen": "the servers, the quorum and accounts other than {objects} (requires system account "
+    "credentials)",
     "standby_unseen": "the standby site",
     "streams_not_listed": "the streams on {objects}",
 }
