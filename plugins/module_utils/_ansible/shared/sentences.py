@@ -125,7 +125,10 @@ def _why(one: Json, release_line: str) -> str:
     """The reason in a few words. The warning of the stream has all of them."""
     if one.get("error") == "memory_stream_unsupported":
         return f"memory stream on {release_line}"
-    return cut(str(one.get("reason") or "").partition(":")[0])
+    if one.get("error") == "restore_unfinished":
+        return "unfinished restore"
+    reason = str(one.get("reason") or "").removeprefix(f"Cannot back up stream {one['stream']}: ")
+    return cut(reason.partition(":")[0])
 
 
 def drill_sentence(evidence: Json) -> str:
