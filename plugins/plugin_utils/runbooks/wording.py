@@ -23,7 +23,6 @@ _ASKED = re.compile(rf"\b([Ss]et|[Gg]ive|[Ss]ay|where) ({_NAMES})\b( to merge\b)
 _WITHOUT = (
     (re.compile(r"then set fenced\. Or set frozen_timeout to 130: "), "then rerun the runbook: "),
     (re.compile(r" If they were deleted, set them to 0 in known_states\."), ""),
-    (re.compile(r" They are listed in diverged\."), ""),
     (re.compile(r" The other site is unreachable, so the failover requires confirm: \S+"), ""),
     (re.compile(r'set given_up to "\*"'), 'set backup_given_up to "ACCOUNT > *"'),
 )
