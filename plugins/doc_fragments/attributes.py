@@ -14,11 +14,11 @@ class ModuleDocFragment:
 options: {}
 attributes:
   check_mode:
-    description: Runs in C(check_mode) and predicts C(changed) without modifying anything.
+    description: Can run in C(check_mode) and predict the C(changed) status without modifying the target.
   diff_mode:
-    description: Returns what has changed, or would change in C(check_mode), when in diff mode.
+    description: In diff mode, returns details of what changed, or of what would change in C(check_mode).
   idempotent:
-    description: When run twice in a row with the same arguments, the second run changes nothing.
+    description: The module is idempotent. A second run with the same arguments makes no changes.
 """
 
     ACTIONGROUP = r"""

@@ -14,81 +14,83 @@ class ModuleDocFragment:
 options:
   consumers:
     description:
-      - Whether to back up consumers as well.
-      - Streams with interest or work-queue retention always need their consumers, because the server drops their
-        messages without them.
+      - Whether to include consumers in the backup.
+      - Work queue and interest streams always require their consumers, because the server discards their messages
+        without them.
     type: bool
     default: true
   health_check:
     description:
-      - Whether servers before 2.15 check every message first.
-      - If such a server finds damage, it refuses the snapshot, and forgets the messages behind the damage in the same
-        block. So take a backup without this option first.
-      - O(verify=full) finds the same damage, and changes nothing on the server.
+      - Whether nats-server versions before 2.15 check every message before they take the snapshot.
+      - B(This option can cause data loss.) A server that finds corruption refuses the snapshot and discards the
+        remaining messages in the affected block. Take a backup without this option first.
+      - O(verify=full) detects the same corruption without modifying the server's data.
     type: bool
     default: false
   verify:
     description:
-      - How to check a new backup, and an existing one before it counts as unchanged.
-      - V(quick) checks SHA-256 and size, the frames of the archive, the checksums of uncompressed blocks, and the
-        archive's head and end.
-      - V(full) also decodes every block and compares its checksum, parses every record, and counts the messages. It
-        checks an unchanged backup only once. From then on the SHA-256 proves that the files are still the same.
-      - V(none) checks sizes only.
+      - Verification level for a new backup, and for an existing backup before it is reported as unchanged.
+      - V(quick) verifies the SHA-256 checksum and the size. It also checks the snapshot file's framing, header and
+        trailer, and the checksums of uncompressed blocks.
+      - V(full) also decompresses every block and verifies its checksum, parses every record, and counts the
+        messages. An unchanged backup is fully verified only once. Later runs rely on its SHA-256 checksum.
+      - V(none) checks only file sizes.
     type: str
     choices: [quick, full, none]
     default: quick
   force:
     description:
-      - Whether to transfer unchanged streams too, and to replace a damaged backup of an unknown stream.
-      - Without sets, it also lets the new backup replace one with messages that the stream has lost.
+      - Whether to transfer unchanged streams, and to overwrite a damaged backup whose stream cannot be identified.
+      - Without backup sets, this also allows overwriting a backup that contains messages the stream has lost.
     type: bool
     default: false
   mode:
     description:
-      - What to transfer of a stream that has changed since its last backup.
-      - V(full) transfers all its messages.
-      - V(incremental) transfers only new messages, and notes which ones were deleted. It adds this increment to the
-        earlier backup. The module takes a full backup instead if it cannot prove that the stream still continues the
-        earlier backup. Then it warns, and C(full_reason) of the stream says why.
-      - V(auto) takes an increment only where that is cheaper than a full backup.
-      - The C(nats) command line cannot restore increments. M(natsops.jetstream.jetstream_backup_merge) makes a full backup of
-        them, which it can.
+      - Backup type for a stream that has changed since its last backup.
+      - V(full) transfers all messages.
+      - V(incremental) transfers only new messages, records deletions, and appends both to the existing backup
+        chain. If the module cannot confirm that the stream continues that chain, it warns and takes a full backup.
+        RV(ignore:full_reason) in the stream's result explains why.
+      - V(auto) takes an incremental backup only when it is cheaper than a full backup.
+      - The C(nats) CLI cannot restore incremental backups. To use it, first consolidate them into a full backup
+        with M(natsops.jetstream.jetstream_backup_merge).
     type: str
     choices: [full, incremental, auto]
     default: full
   chain_max:
     description:
-      - The maximum number of increments behind a full backup. Then the run merges them into a new full backup, from its
-        own files. It also does so if the increments are larger than that backup and 64 MiB. V(0) never merges.
-      - Or their maximum size on the disk, with a unit, such as V(2GiB). Then the run merges them at that size, or when there
-        are 10000.
-      - In an object store, a new full backup takes the place of the merge, at the latest after 32 incremental backups.
+      - Maximum number of incremental backups in a backup chain. At this limit, the module consolidates the chain's
+        files into a new full backup. It also does so when the incremental backups exceed both 64 MiB and the size
+        of the full backup. V(0) disables consolidation.
+      - A value with a unit, such as V(2GiB), limits their total size on disk instead. The chain is then
+        consolidated at that size, or at 10,000 incremental backups.
+      - In an object store, the module takes a new full backup instead of consolidating, after at most 32
+        incremental backups.
     type: str
     default: "0"
   chunk_size:
     description:
-      - Size of the pieces that the server sends, in bytes. At least 1024, at most 1048576 and the C(max_payload) that
-        the server has for the account.
-      - By default it is fitted to the stream and the link, and never more than that C(max_payload). If the data goes
-        through a leafnode (with O(domain) or an API prefix), at most 64 KiB.
-      - Every server on the way must accept this size. If a hub gets more than its own C(max_payload), it closes the
-        connection of the whole leafnode, for all clients.
+      - Size of the chunks that the server sends, in bytes, from V(1024) to V(1048576). It must not exceed the
+        account's C(max_payload) on the server.
+      - By default, the size adapts to the stream and the network link, up to C(max_payload). Over a leafnode
+        connection (with O(domain) or an API prefix), the default is at most 64 KiB.
+      - Every server along the route must accept this size. A hub that receives more than its own C(max_payload)
+        closes the leafnode connection, which affects all clients.
     type: int
   window_size:
     description:
-      - How many bytes the server may send before the module acknowledges them, at most 33554432. Servers before
-        2.12.5 use their own value.
-      - The default is fitted to the link. A slow one gets less, and a long one more. Large streams wait for each other if
-        the link has no room for all. Any other value is used as it is, for each stream.
+      - Maximum number of unacknowledged bytes that the server may send, up to V(33554432). Servers before 2.12.5
+        ignore this option and use their own value.
+      - With the default value, the window shrinks on slow links and grows on high-latency links. Large streams are
+        queued if the link cannot carry them all at once. Any other value is a fixed window for each stream.
     type: int
     default: 8388608
   stall_timeout:
-    description: Seconds without data after which the backup fails.
+    description: Fail the backup if no data arrives for this many seconds.
     type: float
     default: 30.0
   timeout:
-    description: Seconds that the transfer of one stream may take; 0 for no limit.
+    description: Timeout for transferring one stream, in seconds. V(0) disables the timeout.
     type: float
     default: 0.0
 """

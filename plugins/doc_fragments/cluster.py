@@ -14,11 +14,12 @@ class ModuleDocFragment:
 options:
   accounts:
     description:
-      - Credentials of accounts, one entry each. Live servers list only streams with a live copy. So the module asks
-        the accounts what a dead server alone held. It must ask before the server is removed.
-      - An entry takes the connection options. If an entry does not say how to reach the servers, the module's own
-        options apply. Entries take nothing from the environment.
-      - Give every account that uses JetStream.
+      - Account credentials, one entry per account. Running servers list only streams that have a live replica. The
+        module therefore queries each account for streams that existed only on a dead server. This works only before
+        that server is removed.
+      - Each entry accepts the connection options. An entry that does not specify how to reach the servers inherits
+        those settings from the module. Entries ignore environment variables.
+      - List every account that uses JetStream.
     type: list
     elements: dict
     suboptions:
@@ -28,23 +29,23 @@ options:
         required: true
       servers:
         description:
-          - Addresses of NATS servers. The module tries them in order, each for O(accounts[].connect_timeout) seconds.
-          - A C(tls://) address requires TLS. An address without a scheme means C(nats://).
+          - NATS server URLs. The module tries them in order, for O(accounts[].connect_timeout) seconds each.
+          - A C(tls://) URL requires TLS. The default scheme is C(nats://).
           - If neither this option nor O(accounts[].context) is set, the module uses C(nats://127.0.0.1:4222).
         type: list
         elements: str
       context:
         description:
-          - A context of the C(nats) command line, by its name or as the path of its JSON file.
-          - Options set here override the context.
+          - Name of a C(nats) CLI context, or path to its JSON file.
+          - Explicitly set options override the context.
         type: str
       user:
         description:
-          - User name.
+          - Username for authentication.
         type: str
       password:
         description:
-          - Password of O(accounts[].user).
+          - Password for O(accounts[].user).
         type: str
       token:
         description:
@@ -52,29 +53,29 @@ options:
         type: str
       credentials:
         description:
-          - Path of a credentials file (JWT and nkey seed) on the host that runs the module.
+          - Path to a credentials file (JWT and NKey seed) on the managed node.
         type: path
       nkey_seed:
         description:
-          - Path of a file with an nkey seed on the host that runs the module.
+          - Path to an NKey seed file on the managed node.
         type: path
       ca_cert:
         description:
-          - Path of a PEM file with the certificate authorities to trust. By default those of the system.
+          - Path to a PEM file of trusted CA certificates. Defaults to the system trust store.
         type: path
       client_cert:
         description:
-          - Path of the client's certificate, with O(accounts[].client_key).
+          - Path to the TLS client certificate. Requires O(accounts[].client_key).
         type: path
       client_key:
         description:
-          - Path of the private key of O(accounts[].client_cert).
+          - Path to the private key for O(accounts[].client_cert).
         type: path
       validate_certs:
-        description: Whether the server's certificate must be valid. Set V(false) only for tests.
+        description: Whether to validate the server's TLS certificate. Use V(false) only for testing.
         type: bool
       tls_first:
-        description: Whether to make the TLS handshake before the server's greeting.
+        description: Whether to perform the TLS handshake before the server sends its C(INFO) message.
         type: raw
       domain:
         description:
@@ -82,29 +83,29 @@ options:
         type: str
       inbox_prefix:
         description:
-          - Prefix of the subjects for answers, if the user's permissions allow only a certain one. By default
-            C(_INBOX).
+          - Prefix for reply subjects, for users whose permissions require a specific inbox. Defaults to C(_INBOX).
         type: str
       connect_timeout:
-        description: Seconds to wait for each server in O(accounts[].servers).
+        description: Connection timeout for each server in O(accounts[].servers), in seconds.
         type: float
       request_timeout:
-        description: Seconds to wait for the answer to one request.
+        description: Timeout for each request, in seconds.
         type: float
   last_picture:
     description:
-      - Path of a JSON file, on the host that runs the module, with an earlier result of
-        M(natsops.jetstream.jetstream_cluster_info). It shows what a server held when it was last seen alive.
-      - With the address of a repository in an object store, it is the state that the runbook C(assess) saved there.
+      - Path to the saved cluster state, a JSON file on the managed node with an earlier result of
+        M(natsops.jetstream.jetstream_cluster_info). It records what each server hosted when it was last online.
+      - If this is the URL of a remote repository, the module reads the cluster state that the C(assess) runbook
+        saved there.
     type: path
   backups:
     description:
-      - Directories of backups on the host that runs the module. Each can be the backup of a stream or an account, or
-        a repository (C(<repository>/<account>/<set>) with C(latest)). In a repository, the newest set of each account
-        counts.
-      - If a stream is in a backup but has no live copy, the dead server may have held it. Backups do not show which
-        server had a stream, or what was created after the backup. So they add to O(accounts) and O(last_picture), and
-        do not replace them.
+      - Backup directories on the managed node. Each can be a stream backup, an account backup, or a repository
+        (C(<repository>/<account>/<set>) with a C(latest) link). In a repository, the module uses each account's
+        newest backup set.
+      - A stream that has a backup but no live replica may have been on the dead server. Backups do not show which
+        server hosted a stream, or which streams were created later. They supplement O(accounts) and
+        O(last_picture), but cannot replace them.
     type: list
     elements: path
     default: []

@@ -17,31 +17,31 @@ requirements:
 options:
   servers:
     description:
-      - Addresses of NATS servers. The module tries them in order, each for O(connect_timeout) seconds.
-      - With a C(tls://) address, O(ca_cert), O(client_cert) or O(tls_first), the module sends nothing to a server
-        without TLS.
-      - An address without a scheme means C(nats://).
+      - NATS server URLs. The module tries them in order, for O(connect_timeout) seconds each.
+      - A C(tls://) URL, O(ca_cert), O(client_cert) or O(tls_first) makes TLS mandatory. The module then sends
+        nothing over an unencrypted connection.
+      - The default scheme is C(nats://).
       - If neither this option nor O(context) is set, the module uses C(nats://127.0.0.1:4222).
-      - An address may contain the user, as in C(nats://user:password@host) or C(nats://token@host). Percent-encode
-        reserved characters. No output shows this part.
+      - A URL can include credentials, as in C(nats://user:password@host) or C(nats://token@host). Percent-encode
+        reserved characters. The credentials never appear in the output.
       - If not set, the value of the environment variable E(NATS_URL) is used.
     type: list
     elements: str
   context:
     description:
-      - A context of the C(nats) command line, by its name or as the path of its JSON file.
-      - Options set here override the context. A token is sent together with the context's credentials, and the
-        context's token together with a login that is set here.
+      - Name of a C(nats) CLI context, or path to its JSON file.
+      - Explicitly set options override the context. An explicit token is sent together with the context's
+        credentials, and the context's token together with explicit credentials.
       - If not set, the value of the environment variable E(NATS_CONTEXT) is used.
     type: str
   user:
     description:
-      - User name. Without O(password) it counts as a token, as in the C(nats) command line.
+      - Username for authentication. Without O(password), it is treated as a token, as in the C(nats) CLI.
       - If not set, the value of the environment variable E(NATS_USER) is used.
     type: str
   password:
     description:
-      - Password of O(user).
+      - Password for O(user).
       - If not set, the value of the environment variable E(NATS_PASSWORD) is used.
     type: str
   token:
@@ -51,43 +51,43 @@ options:
     type: str
   credentials:
     description:
-      - Path of a credentials file (JWT and nkey seed) on the host that runs the module.
-      - For an auth callout, also give O(token), or O(user) and O(password).
-      - It may be a link to a file, because Kubernetes mounts secrets that way. The module refuses a FIFO, such as one
-        from a process substitution.
-      - If the value is not the path of a file, no message shows it. It may be the secret itself.
+      - Path to a credentials file (JWT and NKey seed) on the managed node.
+      - For auth callout, also set O(token), or O(user) and O(password).
+      - Symbolic links are accepted, because Kubernetes uses them to mount secrets. A FIFO, for example from process
+        substitution, is rejected.
+      - A value that is not a file path never appears in messages, because it might be the secret itself.
       - If not set, the value of the environment variable E(NATS_CREDS) is used.
     type: path
   nkey_seed:
     description:
-      - Path of a file with an nkey seed on the host that runs the module.
+      - Path to an NKey seed file on the managed node.
       - If not set, the value of the environment variable E(NATS_NKEY) is used.
     type: path
   ca_cert:
     description:
-      - Path of a PEM file with the certificate authorities to trust. By default those of the system.
-      - As for the C(nats) CLI, an intermediate authority or the server's own certificate is enough.
+      - Path to a PEM file of trusted CA certificates. Defaults to the system trust store.
+      - As with the C(nats) CLI, an intermediate CA certificate or the server's own certificate is sufficient.
       - If not set, the value of the environment variable E(NATS_CA) is used.
     type: path
   client_cert:
     description:
-      - Path of the client's certificate, with O(client_key).
+      - Path to the TLS client certificate. Requires O(client_key).
       - If not set, the value of the environment variable E(NATS_CERT) is used.
     type: path
   client_key:
     description:
-      - Path of the private key of O(client_cert).
+      - Path to the private key for O(client_cert).
       - If not set, the value of the environment variable E(NATS_KEY) is used.
     type: path
   validate_certs:
-    description: Whether the server's certificate must be valid. Set V(false) only for tests.
+    description: Whether to validate the server's TLS certificate. Use V(false) only for testing.
     type: bool
     default: true
   tls_first:
     description:
-      - Whether to make the TLS handshake before the server's greeting. It takes the values of the server's
-        C(handshake_first).
-      - With V(auto) or a duration, the module tries that first, and then TLS after the greeting.
+      - Whether to perform the TLS handshake before the server sends its C(INFO) message. Accepts the same values as
+        the server's C(handshake_first) setting.
+      - With V(auto) or a duration, the module tries a TLS-first handshake, then falls back to TLS after C(INFO).
     type: raw
   domain:
     description:
@@ -96,18 +96,18 @@ options:
     type: str
   inbox_prefix:
     description:
-      - Prefix of the subjects for answers, if the user's permissions allow only a certain one. By default C(_INBOX).
+      - Prefix for reply subjects, for users whose permissions require a specific inbox. Defaults to C(_INBOX).
       - If not set, the value of the environment variable E(NATS_INBOX_PREFIX) is used.
     type: str
   connect_timeout:
     description:
-      - Seconds to wait for each server in O(servers).
-      - If the addresses refuse connections or close them at once, the module tries again for this long. It does so at
-        its start, and each time that its connection is lost. Then it goes on with its work.
+      - Connection timeout for each server in O(servers), in seconds.
+      - If the servers refuse or immediately close connections, the module retries for this long. This applies at
+        startup and after every lost connection. The module resumes its work once it has reconnected.
     type: float
     default: 5.0
   request_timeout:
-    description: Seconds to wait for the answer to one request.
+    description: Timeout for each request, in seconds.
     type: float
     default: 10.0
 """

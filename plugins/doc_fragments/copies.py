@@ -14,50 +14,62 @@ class ModuleDocFragment:
 options:
   recipients:
     description:
-      - Public keys. The copies are encrypted, and each of these keys can open them. Without keys they are plain.
-      - Takes keys of age (C(age1...)) and SSH keys (C(ssh-ed25519 ...), C(ssh-rsa ...)). Post-quantum keys
-        (C(age1pq1...)) need the program C(age) 1.3 or newer on this host.
-      - Give at least two, and keep the secret keys away from this host. Without a secret key nobody can restore.
+      - Public keys used to encrypt the backups at the destination. Any one of the matching private keys decrypts
+        them. If the list is empty, the backups are stored unencrypted.
+      - Accepts age keys (C(age1...)) and SSH keys (C(ssh-ed25519 ...), C(ssh-rsa ...)). Post-quantum keys
+        (C(age1pq1...)) require the C(age) binary, version 1.3 or later, on the managed node.
+      - List at least two keys, and keep the private keys off the managed node. The backups cannot be restored
+        without a private key.
     type: list
     elements: str
     default: []
   metadata_recipients:
     description:
-      - Further public keys that open manifests, indexes and records, but no message data. Needs O(recipients).
-      - A job with only such a secret key takes incremental backups and protects lost streams. It cannot restore.
-      - Releases without this option refuse the sets that are written with it.
+      - Additional public keys whose private keys decrypt manifests, indexes and records, but not message data.
+        Requires O(recipients).
+      - A job that has only a metadata key can take incremental backups and protect the backups of lost streams. It
+        cannot restore them.
+      - Collection releases that predate this option reject backup sets written with it.
     type: list
     elements: str
     default: []
     version_added: 1.1.0
   show_names:
     description:
-      - Write the names of the streams beside each new set without encryption. Then M(natsops.jetstream.jetstream_backup_info)
-        and M(natsops.jetstream.jetstream_backup_report) show them without a key.
-      - Anybody who can read the place sees these names. Sets that are already there stay as they are.
+      - Whether to store the stream names unencrypted with each new backup set.
+        M(natsops.jetstream.jetstream_backup_info) and M(natsops.jetstream.jetstream_backup_report) can then list
+        them without a key.
+      - Anyone with read access to the destination can see these names. Existing sets are not modified.
     type: bool
     default: false
   lock_days:
     description:
-      - Lock the copies for this many days. Until then nobody can delete them for good, whatever credentials he has stolen.
-      - Each run prolongs the lock of all data that the newest set needs, also of unchanged streams.
-      - Needs an S3 bucket with object lock, and the library boto3. The module refuses other places before it sends anything.
+      - Number of days to keep the backups immutable with S3 Object Lock. This protects them from permanent deletion
+        with stolen credentials, subject to O(lock_mode).
+      - Each run extends the lock on all data that the newest backup set references, including unchanged streams.
+      - Requires C(boto3) and an S3 bucket with Object Lock enabled. The module rejects other destinations before it
+        uploads anything.
     type: float
   lock_mode:
     description:
-      - With V(governance), a user with the permission C(s3:BypassGovernanceRetention) can still delete locked copies.
-      - With V(compliance), nobody can, not even the owner of the bucket. A wrong O(lock_days) cannot be corrected then.
-      - S3 does not change the mode of a lock that runs. So after a change, the data of the newest set is sent again.
+      - S3 Object Lock retention mode.
+      - With V(governance), users with the C(s3:BypassGovernanceRetention) permission can still delete locked
+        backups.
+      - With V(compliance), not even the bucket owner can delete them. An excessive O(lock_days) value cannot be
+        corrected afterward.
+      - The mode of an active lock is not changed. After you change this option, the newest backup set's data is
+        uploaded again.
     type: str
     choices: [governance, compliance]
     default: governance
   take_over:
     description:
-      - For a host that replaces another one. A moment, such as V(20261122T101500Z). Sets at the place up to then count as
-        sets of this host. The error names a value that fits.
-      - The option can stay, because later sets of another repository are still refused.
-      - The last set of the other host is kept while it has messages that the new backups lack. If it is encrypted, only
-        a run with O(ignore:identity_file) can find out.
+      - Adopt the backup sets of a host that this one replaces. Sets at the destination up to this timestamp, such
+        as V(20261122T101500Z), are treated as this host's own. When this option is required, the error message
+        suggests a value.
+      - The option is safe to leave set, because later sets from another repository are still rejected.
+      - The previous host's last set is retained while it contains messages that are missing from the new backups.
+        If that set is encrypted, the comparison requires O(ignore:identity_file).
     type: str
     default: ""
 """

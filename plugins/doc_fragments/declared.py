@@ -14,26 +14,30 @@ class ModuleDocFragment:
 options:
   path:
     description:
-      - The declared account on the host that runs the module. It is a file in YAML or JSON, or a directory whose
-        C(.yml), C(.yaml) and C(.json) files are read together. A warning names the other files there.
-        M(natsops.jetstream.jetstream_account_export) writes such files.
-      - Names and texts in such a file stay as they are typed. YAML needs the Python library PyYAML there.
+      - Path to the account declaration (desired state) on the managed node.
+        M(natsops.jetstream.jetstream_account_export) generates such files.
+      - This is a YAML or JSON file, or a directory whose C(.yml), C(.yaml) and C(.json) files are combined. A
+        warning lists any other files in the directory.
+      - Names and strings in these files are read literally, without type conversion. YAML files require PyYAML on
+        the managed node.
     type: path
   declared:
     description:
-      - The declared account as a value, instead of O(path). It needs no YAML library on the host.
-      - It has the lists C(streams), C(kv_buckets) and C(object_buckets). Each entry has the options of the module for one
-        such object. C(consumers) in an entry lists its consumers. With C(purge_unset), the declaration is complete, and
-        what it leaves out has its default.
-      - Ansible's YAML changes texts such as V(no), V(010) and V(1.10) before the module gets them. Put them in quotes.
+      - Inline account declaration, as an alternative to O(path). It requires no YAML library on the managed node.
+      - It contains the lists C(streams), C(kv_buckets) and C(object_buckets). Each entry accepts the options of the
+        corresponding module, and lists its consumers in C(consumers). With C(purge_unset), the declaration is
+        treated as complete, and omitted fields take their default values.
+      - Quote strings such as V(no), V(010) and V(1.10). Otherwise Ansible's YAML parser converts them before the
+        module receives them.
     type: dict
   streams:
-    description: Names of the streams that count, or globs. The stream of a key-value bucket is C(KV_) and its name.
+    description: Names or glob patterns of the streams to include. A key-value bucket's stream is named
+      C(KV_<bucket>).
     type: list
     elements: str
     default: ["*"]
   exclude:
-    description: Names or globs of streams that do not count.
+    description: Names or glob patterns of the streams to exclude.
     type: list
     elements: str
     default: []

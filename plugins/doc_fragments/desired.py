@@ -14,54 +14,56 @@ class ModuleDocFragment:
 options:
   state:
     description:
-      - V(present) makes it as declared. V(absent) deletes it.
-      - The module does not delete what has messages or consumers, or what other streams copy from. See O(force).
+      - V(present) creates or updates the resource to match the options. V(absent) deletes it.
+      - A stream that has messages or consumers, or that other streams mirror or source, is deleted only with
+        O(force=true).
     type: str
     choices: [present, absent]
     default: present
   purge_unset:
     description:
-      - Whether the declaration is complete. Then each field without an option gets its default.
-      - With V(false), such a field stays as it is.
+      - Whether to treat the declaration as complete, and reset every unspecified field to its default.
+      - With V(false), unspecified fields keep their current values.
     type: bool
     default: false
   allow_data_loss:
     description:
-      - Whether messages may go that do not fit the declaration, for example because of a smaller limit.
-      - With V(false), the module counts these messages and fails.
+      - Whether to allow changes that discard messages, such as lowering a limit.
+      - With V(false), the module fails and reports how many messages would be lost.
     type: bool
     default: false
   recreate:
     description:
-      - What to do if a server cannot change a field of an existing stream.
-      - V(never) names the field and fails.
-      - V(backup) backs the stream up, deletes it, and restores it with the new configuration, its messages and its
-        consumers. Publishers get an error meanwhile, and have to try again. If the restore fails, the module puts the
-        old stream back.
-      - If such a run is killed, run it again with the same O(backup_path). Then the stream comes back from its backup.
+      - How to handle a change to a field that the server cannot update on an existing stream.
+      - V(never) fails and reports the field.
+      - V(backup) backs up the stream, deletes it, and restores its messages and consumers with the new
+        configuration. Publishers receive errors during this time and must retry. If the restore fails, the module
+        rolls back to the original stream.
+      - If the run is killed, run it again with the same O(backup_path) to restore the stream from its backup.
     type: str
     choices: [never, backup]
     default: never
   backup_path:
     description:
-      - Directory for backups of streams before they are deleted, on the host that runs the module. Each backup has its
-        own directory, C(<backup_path>/<account>/<stream>/replaced-<time>). The module never removes one.
-      - With O(state=absent), the stream is backed up only if this is set.
+      - Directory on the managed node for the safety backups taken before streams are deleted. Each is stored in
+        C(<backup_path>/<account>/<stream>/replaced-<time>). The module never deletes them.
+      - With O(state=absent), the stream is backed up only if this option is set.
       - With O(recreate=backup), the default is C(/var/lib/natsops/safety) for root, and
         C(~/.local/state/natsops/safety) for other users.
-      - It must not be inside a backup, or inside the directory of an account with sets.
+      - It must not be inside a backup, or inside an account directory that contains backup sets.
     type: path
   force:
     description:
-      - Whether to delete also what has messages or consumers, what other streams copy from, and what is not restored
-        yet.
-      - If a killed run left only the backup of a stream, V(true) creates an empty stream instead.
+      - Whether to delete a stream even if it has messages or consumers, is mirrored or sourced, or has an
+        unfinished restore.
+      - If an interrupted run left only the stream's backup, V(true) creates an empty stream instead of restoring
+        it.
     type: bool
     default: false
   wait_timeout:
     description:
-      - The longest time to wait until the servers have carried out a change of replicas or placement, in seconds.
-      - After that time the module fails. The servers go on, and the next run waits again.
+      - Maximum time to wait for the servers to complete a replica or placement change, in seconds.
+      - On timeout, the module fails. The servers continue with the change, and the next run resumes waiting.
     type: float
     default: 600.0
     version_added: 1.1.0

@@ -14,13 +14,14 @@ class ModuleDocFragment:
 options:
   identity_file:
     description:
-      - File with secret keys of age or SSH, for an encrypted set. One that fits is enough.
-      - Without a key, the names and the data of the streams stay hidden.
+      - Path to a file of age or SSH private keys for decrypting backup sets. One matching key is sufficient.
+      - Without a key, encrypted stream names and data cannot be read.
     type: path
   identity_command:
     description:
-      - A command that prints the key, such as C(vault kv get -field=key secret/backup). It replaces O(identity_file).
-      - It runs on the host of the module, without a shell and without input, for a minute at most. No output shows what
-        it prints.
+      - Command that prints the private key, such as C(vault kv get -field=key secret/backup). Use it instead of
+        O(identity_file).
+      - The command runs on the managed node without a shell or standard input, and times out after one minute. Its
+        output is never displayed.
     type: str
 """

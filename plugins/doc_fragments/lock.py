@@ -14,35 +14,36 @@ class ModuleDocFragment:
 options:
   lock:
     description:
-      - How to prevent two runs at the same time. Lock files in the directory always protect it on one host.
-      - V(file) uses only these lock files. It is enough if all runs are on one host.
-      - V(kv) also holds an entry in a JetStream key-value bucket of the account while the run lasts. It keeps runs on
-        different hosts apart, such as the execution nodes of a controller. The module does not back up this bucket.
+      - Locking method that prevents concurrent runs. Lock files always protect the directory from other runs on the
+        same host.
+      - V(file) uses only the lock files. This is sufficient if all runs use one host.
+      - V(kv) also holds a lock in a JetStream key-value bucket in the account during the run. Use it for runs on
+        different hosts, such as AWX execution nodes. The lock bucket is not backed up.
     type: str
     choices: [file, kv]
     default: file
   lock_bucket:
     description:
-      - Bucket of the lock. The module creates it if it does not exist. It gets three replicas if the cluster has
-        enough servers.
+      - Key-value bucket that stores the lock. If it does not exist, the module creates it, with three replicas if
+        the cluster has enough servers.
     type: str
     default: natsops-locks
   lock_key:
     description:
-      - Key of the lock in its bucket. If two runs write into different directories and may run at the same time, give
-        them different keys.
+      - Name of the lock's key in O(lock_bucket). Use different keys for jobs that write to different directories
+        and may run concurrently.
     type: str
     default: backup
   lock_expiry:
     description:
-      - Seconds after which the lock of a silent run expires. At least 3.
-      - If a run cannot refresh its lock, it stops itself before that time, with C(error=lock_lost).
+      - Time after which a lock expires unless it is refreshed, in seconds. The minimum is V(3).
+      - A run that cannot refresh its lock aborts before the lock expires, with RV(ignore:error=lock_lost).
     type: float
     default: 60.0
   lock_wait:
     description:
-      - Seconds to wait for the lock of another run. After that the run fails with C(error=locked), and names the
-        holder of the lock.
+      - Maximum time to wait for another run to release the lock, in seconds. On timeout, the module fails with
+        RV(ignore:error=locked) and reports the lock holder.
     type: float
     default: 0.0
 """

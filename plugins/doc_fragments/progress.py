@@ -14,19 +14,21 @@ class ModuleDocFragment:
 options:
   progress:
     description:
-      - How to show progress while the module works. Nothing is shown for a task with C(async).
-      - V(auto) draws one line again and again on a terminal. In logs, in a controller and with several hosts it prints a
-        line every 10 seconds.
-      - V(line) and V(log) choose one of the two. V(none) shows nothing.
-      - If the output of ansible-playbook goes into a pipe or a file, Ansible writes it late. Set the environment variable
-        C(PYTHONUNBUFFERED=1) to see each line at once.
-      - Progress is shown on the connections C(local) and C(ssh), also under Mitogen, with a tested ansible-core.
+      - How to display live progress. Tasks that use C(async) show no progress.
+      - V(auto) updates a single line on a terminal. In logs, in AWX or automation controller, and with multiple
+        hosts, it prints a line every 10 seconds.
+      - V(line) always updates a single line, and V(log) always prints periodic lines. V(none) disables the display.
+      - Ansible buffers its output when C(ansible-playbook) writes to a pipe or a file. Set E(PYTHONUNBUFFERED) to
+        V(1) to see each line immediately.
+      - Progress requires a tested ansible-core version and a C(local) or C(ssh) connection, with or without
+        Mitogen.
     type: str
     choices: [auto, line, log, none]
     default: auto
   progress_file:
     description:
-      - A file on the host for the progress, as JSON lines. The module empties the file first, and keeps it at the end.
-      - By default it is a temporary file.
+      - File on the managed node that receives progress updates in JSON Lines format. The module truncates it at
+        startup and keeps it afterward.
+      - Defaults to a temporary file.
     type: path
 """

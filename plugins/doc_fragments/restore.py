@@ -14,138 +14,140 @@ class ModuleDocFragment:
 options:
   on_conflict:
     description:
-      - What to do if a stream of that name exists and differs from the backup. The module always leaves an identical
-        stream alone.
-      - V(fail) names the differences and fails. V(skip) leaves the stream alone.
-      - V(replace) deletes the stream and restores the backup. Before that, the module verifies the backup, and proves
-        that it can create a stream with the wanted replicas, placement and storage. In check mode, C(lost) in the
-        result says what would be lost.
-      - V(replace_empty) does the same, but only for a stream that never had a message (its C(last_seq) is 0).
-        Applications that create their streams at start leave such streams. For other streams it is the same as
-        V(fail).
-      - V(merge) returns the messages of the backup that the stream lacks, and keeps the live ones, the live consumers
-        and the live configuration. O(until), O(since), O(subjects) and O(exclude_subjects) say which messages return.
-        If the stream was created again, its messages follow those of the backup, with new sequences. C(merge) in the
-        result has the numbers, also in check mode. V(merge) was added in 1.1.0.
-      - Before the module replaces or merges a stream, it takes away the stream's subjects. So no message is
-        acknowledged and then lost. Publishers get an error until the new stream exists, and have to try again.
+      - How to handle an existing stream of the same name that differs from the backup. An identical stream is
+        always left unchanged.
+      - V(fail) fails and lists the differences. V(skip) leaves the stream unchanged.
+      - V(replace) deletes the stream and restores the backup. The module first verifies the backup, and confirms
+        that it can create a stream with the requested replicas, placement and storage. In check mode,
+        RV(ignore:lost) reports what would be lost.
+      - V(replace_empty) replaces a stream only if it has never stored a message (its C(last_seq) is 0). This is
+        typical of streams that applications create at startup. For other streams, it behaves like V(fail).
+      - V(merge) restores the messages that are missing from the stream, and keeps the live messages, consumers and
+        configuration. O(until), O(since), O(subjects) and O(exclude_subjects) select the messages to restore. If
+        the stream was recreated, its live messages are renumbered to follow the restored ones. RV(ignore:merge)
+        reports the counts, including in check mode. V(merge) was added in version 1.1.0.
+      - Before a replacement or merge, the module removes the stream's subjects, so that no message is acknowledged
+        and then lost. Publishers receive errors until the new stream exists, and must retry.
     type: str
     choices: [fail, skip, replace, replace_empty, merge]
     default: fail
   redeliver:
     description:
-      - With O(on_conflict=merge), whether consumers get all returned messages of their subjects again. That includes
-        those that an earlier merge of the same backup returned without this option.
-      - Otherwise they stay where they are. Only in a queue, and in a stream that was created again, they get what they
-        had not finished in the backup.
+      - With O(on_conflict=merge), whether to redeliver all restored messages to the consumers whose subjects match.
+        This includes messages that an earlier merge of the same backup restored without this option.
+      - With V(false), consumers keep their positions. The exceptions are work queue, interest and recreated
+        streams, whose consumers receive the messages that were unacknowledged at backup time.
     type: bool
     default: false
     version_added: 1.1.0
   allow_data_loss:
     description:
-      - With O(on_conflict=merge), whether to merge although the stream's limits have no place for all messages. The
-        oldest ones of the backup then stay out. Otherwise the module counts them, and refuses.
-      - It also allows to merge a stream that copies from a work queue or an interest stream.
+      - With O(on_conflict=merge), whether to proceed when the merged messages would exceed the stream's limits. The
+        oldest messages in the backup are then omitted. With V(false), the module fails and reports how many do not
+        fit.
+      - This also allows merging a stream that mirrors or sources a work queue or interest stream.
     type: bool
     default: false
     version_added: 1.1.0
   system:
     description:
-      - A login of the system account, with the usual connection options. If it does not say how to reach the servers,
-        the module's own options apply.
-      - With it, the module sees stray copies of a stream. Such a copy is ahead of its leader, or the cluster does not
-        know it. Without it, a restore can destroy such a copy, or get no answer.
-      - If the backup has the messages of the stray copy, the module clears the copy. Otherwise it refuses with
-        V(stray_copy), unless O(on_conflict=replace) and O(safety_backup=false) are set.
+      - Connection options for the system account. If they do not specify how to reach the servers, those settings
+        are inherited from the module.
+      - System account access lets the module detect diverged replicas (ahead of the stream leader) and orphaned
+        replicas (unknown to the cluster). Without it, a restore can destroy such a replica, or receive no response.
+      - If the backup contains that replica's messages, the module clears the replica. Otherwise it fails with error
+        code V(stray_copy), unless both O(on_conflict=replace) and O(safety_backup=false) are set.
     type: dict
     version_added: 1.1.0
     suboptions:
       servers:
-        description: Addresses of the NATS servers.
+        description: NATS server URLs.
         type: list
         elements: str
       context:
-        description: A context of the C(nats) command line, by its name or as the path of its JSON file.
+        description: Name of a C(nats) CLI context, or path to its JSON file.
         type: str
       user:
-        description: User name.
+        description: Username for authentication.
         type: str
       password:
-        description: Password of O(system.user).
+        description: Password for O(system.user).
         type: str
       token:
         description: Authentication token.
         type: str
       credentials:
-        description: Path of a credentials file (JWT and nkey seed) on the host that runs the module.
+        description: Path to a credentials file (JWT and NKey seed) on the managed node.
         type: path
       nkey_seed:
-        description: Path of a file with an nkey seed on the host that runs the module.
+        description: Path to an NKey seed file on the managed node.
         type: path
       ca_cert:
-        description: Path of a PEM file with the certificate authorities to trust.
+        description: Path to a PEM file of trusted CA certificates.
         type: path
       client_cert:
-        description: Path of the client's certificate, with O(system.client_key).
+        description: Path to the TLS client certificate. Requires O(system.client_key).
         type: path
       client_key:
-        description: Path of the private key of O(system.client_cert).
+        description: Path to the private key for O(system.client_cert).
         type: path
       validate_certs:
-        description: Whether the server's certificate must be valid. Set V(false) only for tests.
+        description: Whether to validate the server's TLS certificate. Use V(false) only for testing.
         type: bool
       tls_first:
-        description: Whether to make the TLS handshake before the server's greeting.
+        description: Whether to perform the TLS handshake before the server sends its C(INFO) message.
         type: raw
       domain:
-        description: JetStream domain to use over this connection.
+        description: JetStream domain for this connection.
         type: str
       inbox_prefix:
-        description: Prefix of the subjects for answers. By default C(_INBOX).
+        description: Prefix for reply subjects. Defaults to C(_INBOX).
         type: str
       connect_timeout:
-        description: Seconds to wait for each server in O(system.servers).
+        description: Connection timeout for each server in O(system.servers), in seconds.
         type: float
       request_timeout:
-        description: Seconds to wait for the answer to one request.
+        description: Timeout for each request, in seconds.
         type: float
   safety_backup:
     description:
-      - Whether to back up a stream before it is replaced. If the restore then fails, the module puts the old stream
-        back from that backup, with its consumers, and compares it.
-      - The result names the directory in C(safety_backup). The module never removes it.
-      - If the backup is impossible (no room, no permission), the module fails and changes nothing.
-      - Before 2.15, servers make no snapshot of a stream in memory. The module reads its messages instead. Such a server
-        takes that backup back only with file storage.
-      - With V(false) the module replaces the stream without a backup. If the restore then fails, everything in the
-        stream is gone. A merge always needs the backup.
-      - A stream that never had a message needs no safety backup. The module can create it again from its
+      - Whether to back up a stream before replacing it. If the restore fails, the module rolls the stream and its
+        consumers back to this safety backup, and verifies the result.
+      - RV(ignore:safety_backup) reports its location. The module never deletes it.
+      - If the safety backup cannot be taken, for example for lack of space or permissions, the module fails without
+        making changes.
+      - Servers before 2.15 cannot snapshot a memory stream, so the module reads its messages instead. Those servers
+        can restore such a backup only to file storage.
+      - With V(false), a failed replacement loses all data in the stream. A merge always requires a safety backup.
+      - A stream that has never stored a message needs no safety backup, because the module can recreate it from its
         configuration.
     type: bool
     default: true
   safety_path:
     description:
-      - Directory for the safety backups, on the host that runs the module. Each backup has its own directory,
-        C(<safety_path>/<account>/<stream>/replaced-<time>). This module and the C(nats) command line can restore it.
-      - If O(path) is in a writable object store, safety backups go there by default, encrypted like the sets.
-      - Otherwise the default is C(/var/lib/natsops/safety) for root, and C(~/.local/state/natsops/safety) for other users.
-        Without a writable home, that directory is below C(/var/tmp/natsops-<uid>).
-      - It must not be inside a backup, inside the directory of an account with sets, or directly in a repository. It
-        can be beside them.
+      - Directory for safety backups on the managed node. Each is stored in
+        C(<safety_path>/<account>/<stream>/replaced-<time>), and can be restored with
+        M(natsops.jetstream.jetstream_stream_restore) or the C(nats) CLI.
+      - If O(path) is in a writable object store, safety backups are stored there by default, with the same
+        encryption as the backup sets.
+      - Otherwise the default is C(/var/lib/natsops/safety) for root, and C(~/.local/state/natsops/safety) for other
+        users. If the home directory is not writable, the module uses a directory under C(/var/tmp/natsops-<uid>).
+      - It must not be inside a backup, inside an account directory that contains backup sets, or directly in a
+        repository. It can be next to them.
       - If not set, the value of the environment variable E(NATSOPS_SAFETY_PATH) is used.
     type: path
   config:
     description:
-      - Fields of the stream's configuration that override the stored ones. Use the names of the JetStream API. A null
-        removes a field. Times are in nanoseconds, as in the API.
-      - The name, replicas, placement and storage have their own options.
+      - Stream configuration fields that override those in the backup. Use JetStream API field names, with durations
+        in nanoseconds. A V(null) value removes the field.
+      - The stream name, replica count, placement and storage type have dedicated options.
     type: dict
     default: {}
   replicas:
-    description: Number of replicas, instead of the stored one.
+    description: Number of replicas. Overrides the value in the backup.
     type: int
   placement:
-    description: Placement, instead of the stored one.
+    description: Stream placement. Overrides the placement in the backup.
     type: dict
     suboptions:
       cluster:
@@ -157,90 +159,94 @@ options:
         elements: str
   storage:
     description:
-      - Kind of storage, instead of the stored one. V(memory) needs nats-server 2.15 or newer.
+      - Storage type. Overrides the value in the backup. V(memory) requires nats-server 2.15 or later.
     type: str
     choices: [file, memory]
   drop_unsupported:
     description:
-      - Whether to leave out fields of the configuration that the server's version does not know. Otherwise the module
-        names these fields and refuses the restore.
+      - Whether to drop configuration fields that the target server version does not support. With V(false), the
+        module fails and lists those fields.
     type: bool
     default: false
   verify:
     description:
-      - How to check the backup before the module changes anything.
-      - V(quick) checks SHA-256 and size against the manifest, the frames of the archive, the checksums of
-        uncompressed blocks, and the archive's head and end.
-      - With V(quick) and C(google-crc32c), a large stream that does not exist is checked by the CRC-32C of its manifest
-        first. Its SHA-256 is computed during the transfer. If that differs, the module aborts the transfer before its
-        end, and deletes the partial stream.
-      - V(full) also decodes every block and compares its checksum, parses every record, and counts the messages.
+      - Verification level applied to the backup before the module makes any change.
+      - V(quick) verifies the SHA-256 checksum and the size against the manifest. It also checks the snapshot file's
+        framing, header and trailer, and the checksums of uncompressed blocks.
+      - If C(google-crc32c) is installed and a large stream does not exist on the target, V(quick) first verifies
+        the manifest's CRC-32C. The SHA-256 checksum is then computed during the transfer. On a mismatch, the module
+        aborts the transfer and deletes the partial stream.
+      - V(full) also decompresses every block and verifies its checksum, parses every record, and counts the
+        messages.
     type: str
     choices: [quick, full]
     default: quick
   until:
     description:
-      - Restore only messages up to this point, which is included. It is a time, as in C(2026-11-22T10:15:00Z), or for
-        a single stream a sequence.
-      - Later messages are left out. New messages continue after the last restored one.
-      - With this option, O(since), O(subjects) or O(exclude_subjects), the module rewrites the archive into a
-        temporary file, in the format of the server.
+      - Restore only messages up to and including this point, for a point-in-time restore. Accepts a timestamp such
+        as V(2026-11-22T10:15:00Z) or, for a single stream, a sequence number.
+      - Later messages are omitted. New messages are numbered from the last restored message onward.
+      - With O(until), O(since), O(subjects) or O(exclude_subjects), the module rewrites the snapshot to a temporary
+        file in the target server's format.
     type: str
   since:
-    description: Restore only messages from this point on, which is included. A time or a sequence, as in O(until).
+    description: Restore only messages at or after this point. Accepts a timestamp or a sequence number, like
+      O(until).
     type: str
   subjects:
-    description: Restore only messages of these subjects. The wildcards are C(*) and C(>). An empty list means all.
+    description: Restore only messages on these subjects. Supports the C(*) and C(>) wildcards. An empty list
+      selects all subjects.
     type: list
     elements: str
     default: []
   exclude_subjects:
-    description: Leave out messages of these subjects. The wildcards are C(*) and C(>).
+    description: Omit messages on these subjects. Supports the C(*) and C(>) wildcards.
     type: list
     elements: str
     default: []
   consumers_ahead:
     description:
-      - What to do with consumers that had already read beyond O(until). V(move) moves them back to it. V(leave_out)
-        does not restore them. The result names them.
+      - How to handle consumers whose position is beyond O(until). V(move) rewinds them to that point. V(leave_out)
+        does not restore them. The result lists the affected consumers.
     type: str
     choices: [move, leave_out]
     default: move
   temp_path:
     description:
-      - Directory for the temporary file of a rewritten archive. By default the system's directory for temporary
-        files.
-      - The file needs as much room as the stream has bytes. It has no name, so nothing stays behind if the run is
-        killed.
-      - Backups from an object store, and safety backups for it, pass through this directory without encryption.
+      - Directory for the temporary file of a rewritten snapshot. Defaults to the system temporary directory.
+      - It requires free space equal to the stream size. The file is anonymous, so a killed run does not leave it
+        behind.
+      - Backups downloaded from an object store, and safety backups uploaded to it, are staged unencrypted in this
+        directory.
     type: path
   in_flight:
     description:
-      - How many chunks to send before the first one is acknowledged, from 1 to 1024.
-      - By default as many chunks as make 8 MiB, or fewer on a slow link. Large streams then wait for each other.
+      - Maximum number of unacknowledged chunks, from V(1) to V(1024).
+      - By default, up to 8 MiB is in flight. On a slow link, the window is smaller and large streams are queued.
     type: int
   chunk_size:
     description:
-      - Size of a chunk in bytes. At least 1024, at most 1048576 and the C(max_payload) that the server has for the
-        account.
-      - By default up to 512 KiB, as the link allows, and never more than that C(max_payload). If the data goes through
-        a leafnode (with O(domain) or an API prefix), at most 64 KiB.
-      - Every server on the way must accept this size. If a hub gets more than its own C(max_payload), it closes the
-        connection of the whole leafnode, for all clients.
+      - Chunk size in bytes, from V(1024) to V(1048576). It must not exceed the account's C(max_payload) on the
+        server.
+      - By default, the size adapts to the network link, up to 512 KiB and within C(max_payload). Over a leafnode
+        connection (with O(domain) or an API prefix), the default is at most 64 KiB.
+      - Every server along the route must accept this size. A hub that receives more than its own C(max_payload)
+        closes the leafnode connection, which affects all clients.
     type: int
   stall_timeout:
-    description: Seconds without an acknowledgement after which the restore fails.
+    description: Fail the restore if no acknowledgement arrives for this many seconds.
     type: float
     default: 30.0
   timeout:
-    description: Seconds that the restore of one stream may take.
+    description: Timeout for restoring one stream, in seconds.
     type: float
     default: 3600.0
   settle_timeout:
     description:
-      - Seconds to wait until the replicas of a restored stream have caught up, and until a mirror or sourcing stream
-        has reached its origins. After that the module only warns.
-      - With several replicas, the wait takes at least 5.5 seconds. Before that, servers can call an empty replica current.
+      - Maximum time to wait for replicas to catch up, and for mirrors and sourcing streams to reach their origin
+        streams, in seconds. A timeout causes only a warning.
+      - For a replicated stream, the module waits at least 5.5 seconds. Until then, servers can report an empty
+        replica as current.
     type: float
     default: 60.0
 """

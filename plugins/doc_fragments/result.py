@@ -14,18 +14,19 @@ class ModuleDocFragment:
 options:
   result_file:
     description:
-      - A file on the host for the whole result, as JSON. Ansible is slow with large results. The module writes the file
-        in check mode too, and that is no change.
-      - With a file, C(result_file) has its path, and each value of more than 64 KiB is undefined. No list is ever cut
-        short. Sums and the sentence in C(msg) stay.
-      - C(omitted) has a key for each value that is only in the file. For a list, it has C(count), C(statuses) (the
-        number of entries with each status), C(failed_count), and C(first_failed) (20 entries at most, without their
-        fields of more than 2 KiB).
-      - Without this option, or with V(none), the task returns the whole result, however large it is.
-      - B(Deprecated), to be removed in 2.0.0 - without this option, a result of more than 1 MB also has C(result_file) and
-        C(omitted). That file is in C(~/.cache/natsops), or in E(NATSOPS_CACHE_PATH). Only its owner can read it. A later
-        task with a large result removes it after a day, or earlier if these files have 500 MB together. With V(none) or
-        C(no_log) there is no such file.
-      - If the module cannot write the file after its work, it warns and returns the whole result.
+      - File on the managed node that receives the complete result as JSON. Use it for large results, which Ansible
+        processes slowly. The file is also written in check mode, and does not count as a change.
+      - When a file is specified, RV(ignore:result_file) contains its path, and return values larger than 64 KiB are
+        undefined. Lists are never truncated. Totals and the summary in RV(ignore:msg) are still returned.
+      - RV(ignore:omitted) has a key for each value that is only in the file. For a list, it contains C(count),
+        C(statuses) (entry counts by status), C(failed_count) and C(first_failed). C(first_failed) holds up to 20
+        entries, without fields larger than 2 KiB.
+      - If this option is unset or V(none), the task returns the complete result, regardless of size.
+      - If this option is unset, a result larger than 1 MB is also written to a cache file, and includes
+        RV(ignore:result_file) and RV(ignore:omitted). This behavior remains supported, so playbooks written for
+        version 1.0.0 keep working. V(none) or C(no_log) disables it.
+      - The cache file is stored in C(~/.cache/natsops) or E(NATSOPS_CACHE_PATH), and is readable only by its owner.
+        A later task with a large result deletes it after one day, or sooner if the cache files total 500 MB.
+      - If the file cannot be written at the end of the run, the module warns and returns the complete result.
     type: path
 """

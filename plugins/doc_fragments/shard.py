@@ -14,10 +14,10 @@ class ModuleDocFragment:
 options:
   shard_hosts:
     description:
-      - Names of all hosts that share the streams of the account, the same list on each of them.
-      - Each stream belongs to one host.
-      - If a host is added or removed, only its own streams move.
-      - With C(lock=kv), each host has a lock of its own. Its key is C(lock_key), a dot, and the name of the host.
+      - Names of all hosts across which the account's streams are sharded. Use the same list on every host.
+      - Each stream is assigned to one host.
+      - Adding or removing a host reassigns only that host's streams.
+      - With O(ignore:lock=kv), each host has its own lock, with the key C(<lock_key>.<shard_host>).
     type: list
     elements: str
     default: []

@@ -18,73 +18,74 @@ class ModuleDocFragment:
 options:
   origin:
     description:
-      - How to connect to the other site, the one with the origins. It takes the usual connection options.
-        O(origin.servers) or O(origin.context) is required.
-      - Without this option, the module asks the origin over the link between the sites. Then it cannot distinguish a
-        dead site from an interrupted link.
+      - Connection options for the other site, which hosts the origin streams. Either O(origin.servers) or
+        O(origin.context) is required.
+      - If this option is unset, the module queries the origin site over the inter-site link. It then cannot
+        distinguish a site outage from a link failure.
     type: dict
     suboptions:
       servers:
-        description: Addresses of the NATS servers of the other site.
+        description: NATS server URLs for the origin site.
         type: list
         elements: str
       context:
-        description: A context of the C(nats) command line, by its name or as the path of its JSON file.
+        description: Name of a C(nats) CLI context, or path to its JSON file.
         type: str
       user:
-        description: User name.
+        description: Username for authentication.
         type: str
       password:
-        description: Password of O(origin.user).
+        description: Password for O(origin.user).
         type: str
       token:
         description: Authentication token.
         type: str
       credentials:
-        description: Path of a credentials file (JWT and nkey seed) on the host that runs the module.
+        description: Path to a credentials file (JWT and NKey seed) on the managed node.
         type: path
       nkey_seed:
-        description: Path of a file with an nkey seed on the host that runs the module.
+        description: Path to an NKey seed file on the managed node.
         type: path
       ca_cert:
-        description: Path of a PEM file with the certificate authorities to trust.
+        description: Path to a PEM file of trusted CA certificates.
         type: path
       client_cert:
-        description: Path of the client's certificate, with O(origin.client_key).
+        description: Path to the TLS client certificate. Requires O(origin.client_key).
         type: path
       client_key:
-        description: Path of the private key of O(origin.client_cert).
+        description: Path to the private key for O(origin.client_cert).
         type: path
       validate_certs:
-        description: Whether the server's certificate must be valid. Set V(false) only for tests.
+        description: Whether to validate the server's TLS certificate. Use V(false) only for testing.
         type: bool
       tls_first:
-        description: Whether to make the TLS handshake before the server's greeting.
+        description: Whether to perform the TLS handshake before the server sends its C(INFO) message.
         type: raw
       domain:
-        description: JetStream domain to use over this connection. Servers of the origin itself need none.
+        description: JetStream domain for this connection. Not required when connecting directly to the origin
+          site's servers.
         type: str
       inbox_prefix:
-        description: Prefix of the subjects for answers. By default C(_INBOX).
+        description: Prefix for reply subjects. Defaults to C(_INBOX).
         type: str
       connect_timeout:
-        description: Seconds to wait for each server in O(origin.servers).
+        description: Connection timeout for each server in O(origin.servers), in seconds.
         type: float
       request_timeout:
-        description: Seconds to wait for the answer to one request.
+        description: Timeout for each request, in seconds.
         type: float
   streams:
-    description: Names of the streams at the origin, or globs. A name without a glob must exist.
+    description: Names or glob patterns of the origin streams. A stream listed by its exact name must exist.
     type: list
     elements: str
     default: ["*"]
   exclude:
-    description: Names or globs of streams to leave out.
+    description: Names or glob patterns of the streams to exclude.
     type: list
     elements: str
     default: []
   bucket:
-    description: Key-value bucket on the standby site that holds what is known about the origins.
+    description: Key-value bucket on the standby site that stores the last known state of the origin streams.
     type: str
     default: natsops-site
 """
@@ -93,19 +94,20 @@ options:
 options:
   origin_domain:
     description:
-      - JetStream domain of the other site, if leafnodes join the sites. This is the recommended way.
+      - JetStream domain of the origin site, for sites connected by leafnodes. This is the recommended topology.
     type: str
   origin_api_prefix:
     description:
-      - Prefix of the other site's JetStream API, if this account imports it from another account.
+      - JetStream API prefix of the origin site, if this account imports that API from another account.
     type: str
   origin_deliver_prefix:
-    description: Prefix of the subjects on which the origin delivers messages, with O(origin_api_prefix).
+    description: Subject prefix on which the origin site delivers messages. Used with O(origin_api_prefix).
     type: str
   name_format:
     description:
-      - Name of a mirror. C({stream}) stands for the name of its origin. For buckets, it is the name of the bucket.
-      - If both sites are clusters of one super-cluster, a mirror needs another name than its origin.
+      - Template for mirror names. C({stream}) is replaced with the origin stream's name or, for a bucket, the
+        bucket name.
+      - If both sites belong to one supercluster, a mirror's name must differ from that of its origin stream.
     type: str
     default: "{stream}"
 """
@@ -114,24 +116,24 @@ options:
 options:
   copy_over_link:
     description:
-      - Whether a new mirror copies all messages over the link between the sites. By default it is restored from a backup of
-        the old stream, and copies only what is newer.
-      - Streams with the retention C(workqueue) or C(interest) are always copied.
+      - Whether a new mirror replicates all messages over the inter-site link. By default, it is seeded from a
+        backup of the old stream and replicates only newer messages.
+      - Streams with C(workqueue) or C(interest) retention are always replicated over the link.
     type: bool
     default: false
   safety_path:
     description:
-      - Directory for the backups of the old streams, on the host that runs the module. The module makes a backup of each
-        old stream before it replaces it, and never removes one.
-      - The default is that of M(natsops.jetstream.jetstream_stream_restore).
+      - Directory for safety backups on the managed node. The module backs up each old stream before replacing it,
+        and never deletes these backups.
+      - The default is the same as in M(natsops.jetstream.jetstream_stream_restore).
       - If not set, the value of the environment variable E(NATSOPS_SAFETY_PATH) is used.
     type: path
   this_api_prefix:
     description:
-      - Prefix of this site's JetStream API, as the account of the other site imports it. By default the new mirrors use the
-        JetStream domain of this site.
+      - Prefix under which the other site's account imports this site's JetStream API. By default, the new mirrors
+        use this site's JetStream domain.
     type: str
   this_deliver_prefix:
-    description: Prefix of the subjects on which this site delivers messages, with O(this_api_prefix).
+    description: Subject prefix on which this site delivers messages. Used with O(this_api_prefix).
     type: str
 """

@@ -15,96 +15,98 @@ requirements:
   - obstore >= 0.11, for C(s3://), C(gs://), C(az://) and C(file://)
   - nats-py >= 2.8, for C(nats-object://)
   - pyrage >= 1.2, for encryption
-  - boto3 >= 1.35, for profiles without static keys, locks, archives and earlier versions of objects in C(s3://)
+  - boto3 >= 1.35, for AWS profiles without static keys, and for Object Lock, archive storage classes and object
+    versions in C(s3://)
 options:
   store:
     description:
-      - How to reach the object store.
-      - For C(nats-object://bucket), a JetStream object store in another cluster, it takes the usual connection options.
-        O(store.servers) or O(store.context) is required. Nothing comes from the environment, because that is about the
-        cluster that is backed up.
-      - For other stores, what is left out comes from the environment, as for the store's own tools, such as E(AWS_ACCESS_KEY_ID),
-        E(GOOGLE_APPLICATION_CREDENTIALS) and E(AZURE_STORAGE_ACCOUNT_NAME). Roles of cloud machines and containers work too.
-        An option wins over the environment.
+      - Connection settings and credentials for the object store.
+      - For C(nats-object://bucket), a JetStream object store in another cluster, use the NATS connection
+        suboptions. Either O(store.servers) or O(store.context) is required. The NATS environment variables are
+        ignored here, because they refer to the cluster being backed up.
+      - For other stores, unset suboptions fall back to the provider's standard environment variables, such as
+        E(AWS_ACCESS_KEY_ID), E(GOOGLE_APPLICATION_CREDENTIALS) and E(AZURE_STORAGE_ACCOUNT_NAME). Cloud instance
+        roles and container roles are also supported. Suboptions take precedence over the environment.
     type: dict
     suboptions:
       endpoint:
         description:
-          - Address of an S3 server that is not Amazon's, such as C(https://s3.example.net:9000).
-          - For C(gs://) and C(az://), an address of the service that is not the usual one.
+          - Endpoint URL of an S3-compatible service, such as V(https://s3.example.net:9000).
+          - For C(gs://) and C(az://), a custom service endpoint.
         type: str
       region:
         description: Region of the bucket.
         type: str
       path_style:
         description:
-          - Put the bucket's name into the path, not into the host name.
-          - This is always so with O(store.endpoint), and for a name with dots.
+          - Whether to use path-style addressing, with the bucket name in the URL path instead of the hostname.
+          - Path-style addressing is always used with O(store.endpoint), and for bucket names that contain dots.
         type: bool
       ca_cert:
-        description: File with the certificate of the authority that signed the store's certificate.
+        description: Path to the CA certificate used to validate the object store's TLS certificate.
         type: path
       access_key:
-        description: Access key of an S3 store. For C(az://), the name of the storage account.
+        description: S3 access key ID. For C(az://), the storage account name.
         type: str
       secret_key:
-        description: Secret key that belongs to O(store.access_key). For C(az://), a key of the storage account.
+        description: Secret access key for O(store.access_key). For C(az://), a storage account key.
         type: str
       session_token:
-        description: Token of a temporary login.
+        description: Session token for temporary credentials.
         type: str
       profile:
         description:
-          - Profile in the configuration files of the AWS command line. It can have keys, a role, a single sign-on, or a
-            C(credential_process). All but keys need boto3. Nothing may ask for input, so a role must not have C(mfa_serial).
+          - Name of an AWS CLI profile. It can use static keys, a role, single sign-on or C(credential_process). All
+            except static keys require C(boto3). Interactive prompts are not supported, so a role must not set
+            C(mfa_serial).
         type: str
       servers:
-        description: Addresses of the NATS servers with the object store.
+        description: URLs of the NATS servers that host the object store.
         type: list
         elements: str
       context:
-        description: A context of the C(nats) command line, by its name or as the path of its JSON file.
+        description: Name of a C(nats) CLI context, or path to its JSON file.
         type: str
       user:
-        description: User name.
+        description: Username for authentication.
         type: str
       password:
-        description: Password of O(store.user).
+        description: Password for O(store.user).
         type: str
       token:
         description: Authentication token.
         type: str
       credentials:
         description:
-          - Path of a credentials file (JWT and nkey seed) on the host that runs the module.
-          - For C(gs://), the key file of a service account.
+          - Path to a credentials file (JWT and NKey seed) on the managed node.
+          - For C(gs://), the path to a service account key file.
         type: path
       nkey_seed:
-        description: Path of a file with an nkey seed on the host that runs the module.
+        description: Path to an NKey seed file on the managed node.
         type: path
       client_cert:
-        description: Path of the client's certificate, with O(store.client_key).
+        description: Path to the TLS client certificate. Requires O(store.client_key).
         type: path
       client_key:
-        description: Path of the private key of O(store.client_cert).
+        description: Path to the private key for O(store.client_cert).
         type: path
       validate_certs:
-        description: Whether the certificate of a NATS server must be valid. Set V(false) only for tests.
+        description: Whether to validate the NATS server's TLS certificate. Use V(false) only for testing.
         type: bool
       tls_first:
-        description: Whether to make the TLS handshake before the server's greeting.
+        description: Whether to perform the TLS handshake before the server sends its C(INFO) message.
         type: raw
       domain:
         description: JetStream domain of the object store.
         type: str
       inbox_prefix:
-        description: Prefix of the subjects for answers. By default C(_INBOX).
+        description: Prefix for reply subjects. Defaults to C(_INBOX).
         type: str
       connect_timeout:
-        description: Seconds to wait for each server in O(store.servers).
+        description: Connection timeout for each server in O(store.servers), in seconds.
         type: float
       request_timeout:
-        description: Seconds to wait for the answer to one request.
+        description: Timeout for each request, in seconds.
         type: float
 """
 
@@ -112,9 +114,9 @@ options:
 options:
   repository:
     description:
-      - Address of the account's backups in an object store, such as V(s3://bucket/prefix/APP).
-      - It takes the backups of replaced streams unless a directory is set for them, so any host can finish a killed run.
-        With read-only credentials, they go to the default directory, with a warning.
+      - URL of the account's backups in an object store, such as V(s3://bucket/prefix/APP).
+      - Safety backups of replaced streams are stored there unless you set a directory for them. Any host can then
+        resume an interrupted run. With read-only credentials, the module warns and uses the default directory.
     type: str
     version_added: 1.2.0
 """

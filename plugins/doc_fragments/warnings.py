@@ -14,15 +14,15 @@ class ModuleDocFragment:
 options:
   critical_warnings:
     description:
-      - Kinds of warnings that count as errors, or V(all). The page C(docs/errors.md) of the collection lists them.
-      - If the module knows such a warning before it starts, it fails and changes nothing. If the warning comes later, the
-        module finishes its work, and fails at the end with RV(ignore:error=critical_warning).
+      - Warning codes to treat as errors, or V(all). See C(docs/errors.md) in the collection for the codes.
+      - If such a warning is detected before work starts, the module fails without making changes. If it occurs
+        later, the module completes its work and then fails with RV(ignore:error=critical_warning).
     type: list
     elements: str
     default: []
   accept_warnings:
     description:
-      - Kinds of warnings that do not count as errors, with O(critical_warnings=all).
+      - Warning codes to exempt from O(critical_warnings=all).
     type: list
     elements: str
     default: []

@@ -7,77 +7,86 @@
 
 DOCUMENTATION = r"""
 module: jetstream_account_archive
-short_description: Archive the new messages of an account every few seconds
+short_description: Continuously back up a JetStream account for point-in-time restore
 version_added: 1.0.0
 author:
   - The natsops.jetstream authors (@natsops)
 description:
-  - Follows the streams of an account. In each interval it backs up what is new, as
-    M(natsops.jetstream.jetstream_account_backup) does with O(natsops.jetstream.jetstream_account_backup#module:mode=incremental)
-    and O(natsops.jetstream.jetstream_account_backup#module:sets=true). So a loss costs seconds, not a night.
-  - Each interval keeps the order of O(natsops.jetstream.jetstream_account_backup#module:consistent), so a restore loses no
-    work between streams.
-  - Every module and runbook that reads sets finds the newest increment in the newest set.
-  - A new set replaces the one before it, if it has all of its moments. The archive removes the older one after some
-    intervals. It never removes a set that another run made, that is pinned, or that somebody reads.
-  - SIGTERM and SIGINT write one more increment, and the module ends with success. It also ends so when
-    C(ansible-playbook) was killed.
-  - If servers, the connection or the object store are lost, the module waits for them and goes on.
-  - If a stream is deleted or loses messages, new sets keep its last backup for 10 minutes, and while a restore is
-    running. After that they show the stream as it is. The set with the lost messages stays.
+  - Runs a continuous backup of an account's streams, which reduces the recovery point objective (RPO) to seconds.
+  - At each interval, it takes an incremental backup, like M(natsops.jetstream.jetstream_account_backup) with
+    O(natsops.jetstream.jetstream_account_backup#module:mode=incremental) and
+    O(natsops.jetstream.jetstream_account_backup#module:sets=true).
+  - Each interval uses the same ordering as O(natsops.jetstream.jetstream_account_backup#module:consistent=true), so
+    that a restore loses no work that moves between streams. RV(consistent) reports whether this was confirmed.
+  - The newest backup set contains the latest incremental backup, and works with every module and runbook that reads
+    backup sets.
+  - A new set supersedes the previous one if it contains all of that set's recovery points. The module deletes
+    superseded sets after a few intervals. It never deletes a set that another run created, that is pinned, or that
+    is being read.
+  - On SIGTERM or SIGINT, or if C(ansible-playbook) is killed, the module takes a final incremental backup and exits
+    normally.
+  - If the servers, the connection or the object store become unavailable, the module waits and then resumes.
+  - If a stream is deleted or loses messages, new sets carry over its last backup for 10 minutes, and during any
+    restore. After that, they reflect the stream's current state. The set that contains the lost messages is
+    retained.
 options:
   path:
     description:
-      - The account's directory in a repository of sets, C(<repository>/<account>).
-      - Or its address in an object store, such as V(s3://bucket/prefix/APP). The host then needs no persistent disk.
+      - Account directory in a repository of backup sets, C(<repository>/<account>).
+      - Can also be an object store URL, such as V(s3://bucket/prefix/APP). The managed node then needs no
+        persistent disk.
     type: path
     required: true
   streams:
-    description: Names of the streams, or globs. A name without a glob must exist.
+    description: Names or glob patterns of the streams to include. A stream listed by its exact name must exist.
     type: list
     elements: str
     default: ["*"]
   exclude:
-    description: Names or globs of streams to leave out.
+    description: Names or glob patterns of the streams to exclude.
     type: list
     elements: str
     default: []
   interval:
     description:
-      - Seconds from the beginning of one increment to the next, from 5 to 3600.
+      - Time from the start of one incremental backup to the start of the next, in seconds, from V(5) to V(3600).
     type: float
     default: 10.0
   duration:
     description:
-      - Seconds after which the module writes the last increment and ends. V(0) means that only a signal ends it.
+      - Time after which the module takes a final incremental backup and exits, in seconds. With V(0), it runs until
+        it receives a signal.
       - The next run continues without a gap.
     type: float
     default: 0.0
   parallel:
     description:
-      - How many streams to read at once.
-      - Up to 32 streams with less than 16 KiB to transfer come on top, unless this is below V(4).
+      - Number of streams to read concurrently.
+      - If this is at least V(4), up to 32 additional streams with less than 16 KiB to transfer are read
+        concurrently.
     type: int
     default: 4
   chain_max:
     description:
-      - The maximum number of increments behind a full backup. Then the run merges them into a new full backup, from its
-        own files. V(0) means 10000.
-      - Or their maximum size on the disk, with a unit, such as V(2GiB).
-      - In an object store, a new full backup ends the chain. Each stream gets it between half of this limit and all of it,
-        so that they are not all transferred in one interval.
-      - The set before the merge stays, because only it has the earlier moments.
+      - Maximum number of incremental backups in a backup chain. At this limit, the module consolidates the chain's
+        files into a new full backup. V(0) means 10,000.
+      - A value with a unit, such as V(2GiB), limits their total size on disk instead.
+      - In an object store, the module takes a new full backup instead. These backups are staggered between 50% and
+        100% of the limit, so that the streams are not all transferred in one interval.
+      - The last backup set before a consolidation is retained, because no other set contains the earlier recovery
+        points.
     type: str
     default: "0"
   metrics:
     description:
-      - File that the textfile collector of the node exporter reads. Its name ends in C(.prom).
-      - The module renews the recovery points of the account and its streams every 15 seconds. It keeps all other figures,
+      - Path to a metrics file for the Prometheus node exporter's textfile collector. The name must end in C(.prom).
+      - The module updates the account and stream recovery points every 15 seconds. It preserves the other metrics,
         which M(natsops.jetstream.jetstream_backup_metrics) writes.
     type: path
   lock_key:
     description:
-      - Key of the lock in its bucket, with O(lock=kv). Backups have another key, because they may run at the same time.
+      - Name of the lock's key in O(lock_bucket), with O(lock=kv). Scheduled backups use a different key, so that
+        both jobs can run concurrently.
     type: str
     default: archive
 extends_documentation_fragment:
@@ -95,29 +104,29 @@ attributes:
   check_mode:
     support: full
     details:
-      - The module looks at the streams once, and writes nothing.
+      - The module inspects the streams once and writes nothing.
   diff_mode:
     support: none
     details:
-      - A backup has no text that could be compared.
+      - Backups have no textual representation to compare.
   idempotent:
     support: full
     details:
-      - A run that finds nothing new adds no set.
+      - A run that finds no changes creates no backup set.
 seealso:
   - module: natsops.jetstream.jetstream_account_backup
   - module: natsops.jetstream.jetstream_account_restore
 """
 
 EXAMPLES = r"""
-- name: Archive the account for almost an hour, every 10 seconds
+- name: Back up the account every 10 seconds for 59 minutes
   natsops.jetstream.jetstream_account_archive:
     context: production-app
     path: /var/backups/nats/APP
     interval: 10
     duration: 3540
 
-- name: Archive it into an encrypted object store, until a signal
+- name: Back up continuously to S3 with encryption until stopped by a signal
   natsops.jetstream.jetstream_account_archive:
     context: production-app
     path: s3://backups/site-a/APP
@@ -127,101 +136,102 @@ EXAMPLES = r"""
 
 RETURN = r"""
 account:
-  description: The server's name for the account. In operator mode this is the account's id.
+  description: Account identifier that the server uses. In operator mode, this is the account ID.
   type: str
-  returned: success and failure of the last interval
+  returned: success, or when the last interval failed
 account_name:
-  description: Name of the account, or its id if the server does not report the name.
+  description: Account name, or the account ID if the server does not report a name.
   type: str
-  returned: success and failure of the last interval
+  returned: success, or when the last interval failed
 path:
-  description: Directory or address of the account's sets.
+  description: Directory or URL of the account's backup sets.
   type: str
-  returned: success and failure of the last interval
+  returned: success, or when the last interval failed
 set:
-  description: Name of the newest set.
+  description: Name of the newest backup set.
   type: str
-  returned: success and failure of the last interval, not in check mode
+  returned: success, or when the last interval failed, except in check mode
 consistent:
-  description: Whether the streams of that set are proven to fit together. If not, a warning says why.
+  description: Whether the streams in RV(set) are confirmed to be consistent with each other. If not, a warning
+    explains why.
   type: bool
-  returned: success and failure of the last interval, not in check mode
+  returned: success, or when the last interval failed, except in check mode
   version_added: 1.1.0
 intervals:
   description: Number of intervals that succeeded.
   type: int
-  returned: success and failure of the last interval, not in check mode
+  returned: success, or when the last interval failed, except in check mode
 increments:
-  description: Number of intervals that found something new.
+  description: Number of intervals that had changes to back up.
   type: int
-  returned: success and failure of the last interval, not in check mode
+  returned: success, or when the last interval failed, except in check mode
 failed_intervals:
-  description: Number of intervals that failed. The next one did their work.
+  description: Number of intervals that failed. The next successful interval includes their changes.
   type: int
-  returned: success and failure of the last interval, not in check mode
+  returned: success, or when the last interval failed, except in check mode
 failures:
-  description: The first 100 of these failures.
+  description: Details of the first 100 failed intervals.
   type: list
   elements: dict
-  returned: success and failure of the last interval, not in check mode
+  returned: success, or when the last interval failed, except in check mode
   contains:
-    at: {description: When it failed. RFC 3339., type: str}
-    error: {description: 'Stable word for what went wrong, see docs/errors.md.', type: str}
-    msg: {description: The sentence of the error., type: str}
+    at: {description: Time of the failure (RFC 3339)., type: str}
+    error: {description: Stable error code. See C(docs/errors.md)., type: str}
+    msg: {description: Error message., type: str}
 messages:
-  description: Messages that were archived.
+  description: Number of messages backed up.
   type: int
-  returned: success and failure of the last interval, not in check mode
+  returned: success, or when the last interval failed, except in check mode
 bytes:
-  description: Bytes that were archived.
+  description: Number of bytes backed up.
   type: int
-  returned: success and failure of the last interval, not in check mode
+  returned: success, or when the last interval failed, except in check mode
 behind:
-  description: Seconds since the last moment in the archive. A loss now would cost what came after it.
+  description: Backup lag, in seconds since the latest recovery point. Newer data is not yet backed up.
   type: float
-  returned: success and failure of the last interval, not in check mode
+  returned: success, or when the last interval failed, except in check mode
 behind_most:
-  description: The largest value of RV(behind) during the run. It is null after a single interval.
+  description: Maximum of RV(behind) during the run. V(null) after a single interval.
   type: float
-  returned: success and failure of the last interval, not in check mode
+  returned: success, or when the last interval failed, except in check mode
 behind_p99:
-  description: The same without the worst hundredth of the intervals.
+  description: 99th percentile of RV(behind) across the intervals.
   type: float
-  returned: success and failure of the last interval, not in check mode
+  returned: success, or when the last interval failed, except in check mode
 streams:
-  description: Each stream of the account. In check mode only its name.
+  description: Per-stream results. In check mode, each entry contains only the stream name.
   type: list
   elements: dict
-  returned: success and failure of the last interval
+  returned: success, or when the last interval failed
   contains:
     stream: {description: Name of the stream., type: str}
-    messages: {description: Messages that were archived during the run., type: int}
-    last_seq: {description: Last sequence in the archive., type: int}
-    behind: {description: Seconds since the archive had all of the stream. Null if it never had., type: float}
-    behind_messages: {description: 'Messages that the archive lacks, as far as known.', type: int}
-    reason: {description: Why the stream could not be archived., type: str}
-    full_reason: {description: Why the stream last got a full backup in place of an increment., type: str}
+    messages: {description: Number of messages backed up during the run., type: int}
+    last_seq: {description: Last sequence number backed up., type: int}
+    behind: {description: Seconds since the backup was last up to date. V(null) if it never was., type: float}
+    behind_messages: {description: Number of messages known to be missing from the backup., type: int}
+    reason: {description: Why the stream could not be backed up., type: str}
+    full_reason: {description: Why the module last took a full backup instead of an incremental one., type: str}
 warning_kinds:
-  description: Kinds of the warnings of this run, as words that never change. The page docs/errors.md explains them.
+  description: Stable codes of the warnings that this run raised. See C(docs/errors.md).
   type: list
   elements: str
-  returned: success and failure of the last interval
+  returned: success, or when the last interval failed
 duration:
-  description: Seconds the module took.
+  description: Module run time, in seconds.
   type: float
   returned: always
 error:
-  description: Stable word for what went wrong, see docs/errors.md.
+  description: Stable error code. See C(docs/errors.md).
   type: str
-  returned: failure
+  returned: on failure
 err_code:
-  description: JetStream's error code.
+  description: JetStream API error code.
   type: int
-  returned: failure, if JetStream gave one
+  returned: on failure, if JetStream returned an error code
 warning_details:
   description:
-    - Each warning with C(code), C(cause), C(account), C(stream), C(consumer), C(origin), C(first_seq), C(last_seq),
-      C(messages) and C(msg). The page docs/errors.md explains them.
+    - The warnings as structured data. Each entry has C(code), C(cause), C(account), C(stream), C(consumer),
+      C(origin), C(first_seq), C(last_seq), C(messages) and C(msg). See C(docs/errors.md).
   type: list
   elements: dict
   returned: unless Ansible rejects the options

@@ -7,97 +7,103 @@
 
 DOCUMENTATION = r"""
 module: jetstream_account_backup
-short_description: Back up the JetStream streams of an account
+short_description: Back up the JetStream streams of an account to a directory or object store
 version_added: 0.1.0
 author:
   - The natsops.jetstream authors (@natsops)
 description:
-  - Backs up all streams of an account, or those that match. It transfers several streams at once. Each gets its own
-    directory below O(path).
-  - A new backup of a stream appears only when it is finished. Until then the earlier backup stays as it was.
-  - Streams that did not change since their last backup are not transferred again.
-  - If one stream fails, the others go on. The module fails at the end, with a result for every stream.
-  - The file C(<path>.json) beside the directory lists the streams of the account. If a stream was deleted since, a
-    warning names it, and M(natsops.jetstream.jetstream_account_restore) does not restore it.
-  - Each stream is backed up at its own moment. If workers carry messages from one stream to another, set O(consistent).
+  - Takes full or incremental backups of all or selected streams in an account. Streams are transferred
+    concurrently, each to its own directory under O(path).
+  - Each stream backup is written atomically. The previous backup remains intact until the new one is finished.
+  - The module is idempotent. Streams that have not changed since their last backup are not transferred again.
+  - By default, a failed stream does not stop the others. The module fails at the end and returns a result for every
+    stream.
+  - The file C(<path>.json), next to the directory, lists the account's streams. A stream that was deleted since its
+    backup causes a warning, and M(natsops.jetstream.jetstream_account_restore) skips it by default.
+  - Each stream is backed up at a different point in time. If workers move messages between streams, set
+    O(consistent=true).
 options:
   mode:
     description:
-      - What to transfer of a stream that has changed since its last backup.
-      - V(full), V(incremental) and V(auto) are as in M(natsops.jetstream.jetstream_stream_backup). The C(nats) command line
-        restores only full backups.
-      - V(as_before) is V(auto) if the newest set has increments, and V(full) if not. It needs O(sets).
+      - Backup type for a stream that has changed since its last backup.
+      - V(full), V(incremental) and V(auto) work as in M(natsops.jetstream.jetstream_stream_backup). The C(nats) CLI
+        can restore only full backups.
+      - V(as_before) behaves like V(auto) if the newest backup set contains incremental backups, and like V(full)
+        otherwise. It requires O(sets=true).
     choices: [full, incremental, auto, as_before]
   path:
     description:
-      - Directory of the account's backup, with mode 0700. It must be empty, or contain only backups of streams.
-      - With O(sets), also the address of the account in an object store, such as V(s3://bucket/prefix/APP). The module
-        compares with the manifests of the newest set there, and downloads no message data. Each new backup waits in the
-        directory for temporary files until it is uploaded.
-      - O(store), O(recipients), O(identity_file), O(lock_days) and O(take_over) are for such a place.
+      - Directory for the account backup, with mode C(0700). It must be empty or contain only stream backups.
+      - With O(sets=true), this can also be an object store URL, such as V(s3://bucket/prefix/APP). The module
+        detects changes from the newest backup set's manifests, and downloads no message data. Each new backup is
+        staged in the system temporary directory until it is uploaded.
+      - O(store), O(recipients), O(identity_file), O(lock_days) and O(take_over) apply to object stores.
     type: path
     required: true
   streams:
-    description: Names of the streams, or globs. A name without a glob must exist.
+    description: Names or glob patterns of the streams to include. A stream listed by its exact name must exist.
     type: list
     elements: str
     default: ["*"]
   exclude:
-    description: Names or globs of streams to leave out.
+    description: Names or glob patterns of the streams to exclude.
     type: list
     elements: str
     default: []
   parallel:
     description:
-      - How many streams to transfer at once.
-      - Up to 32 streams with less than 16 KiB to transfer come on top, unless this is below V(4) or O(on_error=stop).
+      - Number of streams to transfer concurrently.
+      - Up to 32 additional streams with less than 16 KiB to transfer run concurrently, unless this is below V(4) or
+        O(on_error=stop) is set.
     type: int
     default: 4
   on_error:
-    description: Whether to go on with other streams after one has failed.
+    description: Whether to continue with the remaining streams after a stream fails.
     type: str
     choices: [continue, stop]
     default: continue
   prune:
-    description: Whether to remove backups below O(path) whose streams do not exist any more.
+    description: Whether to delete backups under O(path) whose streams no longer exist.
     type: bool
     default: false
   sets:
     description:
-      - Whether O(path) is the account's directory in a repository of sets, C(<repository>/<account>).
-      - If something changed, the run creates a new set there, named by its time. It links everything that did not
-        change from the newest set. Then it changes the link C(latest).
-      - If nothing changed, the run creates no set. It writes the time of this check into the newest one.
-      - A set contains all streams of the account. A stream that fails, or that O(streams) or O(exclude) leaves out,
-        is carried over from the set before. A deleted stream is not.
+      - Whether to keep a history of backup sets. O(path) is then the account directory in a repository,
+        C(<repository>/<account>).
+      - If anything has changed, the module creates a timestamped set, links unchanged files from the previous set,
+        and updates the C(latest) link.
+      - If nothing has changed, the module creates no set. It records the time of the comparison in the newest set.
+      - A set covers all streams in the account. A stream that fails, or that O(streams) or O(exclude) filters out,
+        is carried over from the previous set. Deleted streams are not carried over.
     type: bool
     default: false
   consistent:
     description:
-      - Whether the backups of the streams have to fit together. If the restored account then counts a message as
-        acknowledged, it also has whatever was stored before that acknowledgement. Work may come again, and none is lost.
-      - Publishers are not paused. Consumers are saved as they were when the run began.
-      - It holds within one account, for the streams of the backup. It cannot be proven if two work queues or interest
-        streams both get and lose messages all the time. Then the run warns with C(not_consistent), and RV(consistent) is
-        false. The page docs/backup.md has all cases.
-      - It does not work with several O(shard_hosts).
+      - Whether to make the backup consistent across streams. If a message is acknowledged in the restored account,
+        everything stored before that acknowledgement is also restored. Work may be repeated, but none is lost.
+      - Publishers are not paused. Consumer positions are saved as of the start of the run.
+      - The guarantee covers the backed-up streams of one account. It cannot be confirmed if two work queue or
+        interest streams both receive and remove messages continuously. The module then warns with V(not_consistent)
+        and returns RV(consistent=false). See C(docs/backup.md) for all cases.
+      - Not supported with more than one host in O(shard_hosts).
     type: bool
     default: false
     version_added: 1.1.0
   allow_empty:
     description:
-      - With O(sets), whether to create a set without streams although the newest set has some.
-      - With O(prune), whether to remove all backups if the account has no streams.
-      - By default this is refused, because an account looks empty in the same way after its cluster has lost
-        everything.
+      - With O(sets=true), whether to create an empty backup set when the newest set contains streams.
+      - With O(prune=true), whether to delete all backups when the account has no streams.
+      - By default, the module refuses both, because an empty account can also mean that the cluster has lost all
+        its data.
     type: bool
     default: false
   given_up:
     description:
-      - With O(sets), streams whose messages may be gone. Each is a name or a glob.
-      - If the account no longer has a stream of the newest set, or its messages, they were deleted or lost. Only a
-        person can say which. So every run warns about it, and M(natsops.jetstream.jetstream_cluster_info) with O(ignore:backups)
-        calls it lost, until a run names it here.
+      - With O(sets=true), names or glob patterns of the streams whose loss you accept.
+      - When a stream in the newest backup set or its messages disappear, the module cannot distinguish deliberate
+        deletion from data loss. Every run warns until you list the stream here. Until then,
+        M(natsops.jetstream.jetstream_cluster_info) with O(natsops.jetstream.jetstream_cluster_info#module:backups)
+        also reports it as lost.
     type: list
     elements: str
     default: []
@@ -138,18 +144,19 @@ attributes:
   diff_mode:
     support: none
     details:
-      - A backup has no text that could be compared.
+      - Backups have no textual representation to compare.
   idempotent:
     support: full
     details:
-      - The module compares the states of the streams. It backs up a stream again if messages came in since.
+      - The module compares each stream's state with its backup. A stream that has received messages since then is
+        backed up again.
 seealso:
   - module: natsops.jetstream.jetstream_account_restore
   - module: natsops.jetstream.jetstream_backup_info
 """
 
 EXAMPLES = r"""
-- name: Back up everything but scratch streams
+- name: Back up all streams except scratch streams
   natsops.jetstream.jetstream_account_backup:
     context: production-app
     path: /var/backups/nats/APP
@@ -157,179 +164,184 @@ EXAMPLES = r"""
       - SCRATCH_*
   register: backup
 
-- name: Show what was transferred
+- name: Show the backup summary
   ansible.builtin.debug:
     var: backup.summary
 """
 
 RETURN = r"""
 account:
-  description: The server's name for the account. In operator mode this is the account's id.
+  description: Account identifier that the server uses. In operator mode, this is the account ID.
   type: str
-  returned: success and failure of single streams
+  returned: success, or when individual streams failed
 account_name:
   description:
-    - Name of the account. If the server does not report it (before 2.12, in operator mode), the account's id.
+    - Account name, or the account ID if the server does not report a name (in operator mode before 2.12).
   type: str
-  returned: success and failure of single streams
+  returned: success, or when individual streams failed
 path:
-  description: Directory of the backup.
+  description: Location of the backup.
   type: str
-  returned: success and failure of single streams
+  returned: success, or when individual streams failed
 streams:
-  description: Result of each stream, by name.
+  description: Per-stream results, sorted by name.
   type: list
   elements: dict
-  returned: success and failure of single streams
+  returned: success, or when individual streams failed
   contains:
     stream:
       description: Name of the stream.
       type: str
     status:
-      description: C(transferred), C(unchanged), C(skipped), C(failed), or in check mode C(would_transfer).
+      description: V(transferred), V(unchanged), V(skipped) or V(failed). In check mode, V(would_transfer) replaces
+        V(transferred).
       type: str
     reason:
-      description: Why the stream was transferred, skipped or could not be backed up.
+      description: Why the stream was transferred or skipped, or why its backup failed.
       type: str
     full_reason:
-      description: Why the earlier backup got no increment, although O(mode) allows one. It is missing otherwise.
+      description: Why the module took a full backup although O(mode) allows an incremental one. Present only in
+        that case.
       type: str
     new_messages:
-      description: Number of messages in the increment. It is missing if the whole stream was transferred.
+      description: Number of messages in the incremental backup. Absent for a full backup.
       type: int
     path:
-      description: Directory of its backup.
+      description: Location of the stream backup.
       type: str
     bytes:
-      description: Bytes transferred.
+      description: Number of bytes transferred.
       type: int
     format:
-      description: C(V1) or C(V2).
+      description: Snapshot format, V(V1) or V(V2).
       type: str
     messages:
-      description: Messages in the stream when its backup began, by the server's count. O(verify=full) also counts those in the backup.
+      description: Number of messages in the stream when the backup started, as reported by the server.
+        O(verify=full) also counts the messages in the backup.
       type: int
     first_seq:
-      description: First sequence of the stream.
+      description: First sequence number in the stream.
       type: int
     last_seq:
-      description: Last sequence of the stream.
+      description: Last sequence number in the stream.
       type: int
     consumers:
       description: Number of consumers in the backup.
       type: int
     started_at:
-      description: When its backup began, RFC 3339.
+      description: Backup start time (RFC 3339).
       type: str
     started:
-      description: The same as C(started_at).
+      description: Alias of RV(streams[].started_at).
       type: str
     finished_at:
-      description: When its backup was finished, RFC 3339.
+      description: Backup completion time (RFC 3339).
       type: str
     finished:
-      description: The same as C(finished_at).
+      description: Alias of RV(streams[].finished_at).
       type: str
     verified:
-      description: Level of the check that it passed.
+      description: Verification level that the backup passed.
       type: str
     suspect:
       description:
-        - Why the backup may hold less than the stream should have, with C(kind), C(count), C(of), C(sequences) and
-          C(text).
+        - Evidence that the backup may be missing messages, with C(kind), C(count), C(of), C(sequences) and C(text).
       type: dict
     error:
-      description: Stable word for what went wrong.
+      description: Stable error code.
       type: str
     err_code:
-      description: JetStream's error code.
+      description: JetStream API error code.
       type: int
     warnings:
       description: Warnings about this stream.
       type: list
       elements: str
     warning_kinds:
-      description: Kinds of these warnings.
+      description: Codes of the warnings about this stream.
       type: list
       elements: str
     warning_details:
-      description: The data of C(warnings), in the same order. As in RV(warning_details), but without C(msg).
+      description: Structured form of RV(streams[].warnings), in the same order. Like RV(warning_details), but
+        without C(msg).
       type: list
       elements: dict
       version_added: 1.2.0
 summary:
-  description: How many streams were C(transferred), C(unchanged), C(skipped) and C(failed).
+  description: Stream counts by status, with the keys C(transferred), C(unchanged), C(skipped) and C(failed).
   type: dict
-  returned: success and failure of single streams
+  returned: success, or when individual streams failed
 bytes:
-  description: Bytes transferred.
+  description: Number of bytes transferred.
   type: int
-  returned: success and failure of single streams
+  returned: success, or when individual streams failed
 set:
-  description: Name of the set that holds the result. Empty in check mode if the run would create a new set.
+  description: Name of the backup set that contains the backups. Empty in check mode if a new set would be created.
   type: str
-  returned: with O(sets)
+  returned: when O(sets=true)
 consistent:
   description:
-    - Whether the backups are proven to fit together, see O(consistent). If nothing has changed, an earlier run may have
-      proven it.
+    - Whether the backup is confirmed to be consistent across streams. See O(consistent). If nothing has changed,
+      the confirmation may come from an earlier run.
   type: bool
-  returned: success and failure of single streams, but not in check mode
+  returned: success, or when individual streams failed, except in check mode
   version_added: 1.1.0
 newest_set:
-  description: What the file of the set in RV(set) says after this run.
+  description: Metadata of the backup set in RV(set) after this run.
   type: dict
-  returned: with O(sets), if there is a set, and not in check mode
+  returned: when O(sets=true) and a backup set exists, except in check mode
   contains:
-    set: {description: Name of the set., type: str}
-    complete: {description: Whether every stream in it was backed up., type: bool}
-    consistent: {description: The same as RV(consistent)., type: bool, version_added: 1.1.0}
-    finished_at: {description: When the set was finished. RFC 3339., type: str}
-    checked: {description: When a run last found it current. RFC 3339., type: str}
+    set: {description: Name of the backup set., type: str}
+    complete: {description: Whether every stream in the set was backed up., type: bool}
+    consistent: {description: Same as RV(consistent)., type: bool, version_added: 1.1.0}
+    finished_at: {description: Completion time of the set (RFC 3339)., type: str}
+    checked: {description: When the set was last confirmed to be current (RFC 3339)., type: str}
 with_increments:
   description:
-    - The streams whose backups in the set have increments. If there are any, the C(nats) command line can restore the set
-      only after M(natsops.jetstream.jetstream_backup_merge).
+    - Streams that have incremental backups in the set. If there are any, consolidate the set with
+      M(natsops.jetstream.jetstream_backup_merge) before restoring it with the C(nats) CLI.
   type: list
   elements: str
-  returned: with O(sets); empty in check mode
+  returned: when O(sets=true); empty in check mode
   version_added: 1.1.0
 vanished:
-  description: Streams that are gone, or no longer have messages of an earlier set, without those in O(given_up).
+  description: Streams that no longer exist, or that have lost messages contained in an earlier backup set. Excludes
+    the streams in O(given_up).
   type: list
   elements: dict
-  returned: with O(sets)
+  returned: when O(sets=true)
   contains:
     stream: {description: Name of the stream., type: str}
-    set: {description: The last set with its messages., type: str}
-    since: {description: When a run first missed them. RFC 3339., type: str}
+    set: {description: Last backup set that contains the lost messages., type: str}
+    since: {description: When the loss was first detected (RFC 3339)., type: str}
     exists: {description: Whether the account has a stream of this name., type: bool}
-    others: {description: Sets with messages that it lost later., type: list, elements: str}
+    others: {description: Backup sets that contain messages from later losses., type: list, elements: str}
     on_conflict:
-      description: If the stream exists, the value that its restore needs, V(merge) or V(replace).
+      description: If the stream exists, the O(ignore:on_conflict) value required to restore it, V(merge) or
+        V(replace).
       type: str
       version_added: 1.1.0
 warning_kinds:
-  description: Kinds of the warnings of this run, as words that never change. The page docs/errors.md explains them.
+  description: Stable codes of the warnings that this run raised. See C(docs/errors.md).
   type: list
   elements: str
-  returned: success and failure of single streams
+  returned: success, or when individual streams failed
 duration:
-  description: Seconds the module took.
+  description: Module run time, in seconds.
   type: float
   returned: always
 error:
-  description: Stable word for what went wrong, see docs/errors.md.
+  description: Stable error code. See C(docs/errors.md).
   type: str
-  returned: failure
+  returned: on failure
 err_code:
-  description: JetStream's error code.
+  description: JetStream API error code.
   type: int
-  returned: failure, if JetStream gave one
+  returned: on failure, if JetStream returned an error code
 warning_details:
   description:
-    - Each warning with C(code), C(cause), C(account), C(stream), C(consumer), C(origin), C(first_seq), C(last_seq),
-      C(messages) and C(msg). The page docs/errors.md explains them.
+    - The warnings as structured data. Each entry has C(code), C(cause), C(account), C(stream), C(consumer),
+      C(origin), C(first_seq), C(last_seq), C(messages) and C(msg). See C(docs/errors.md).
   type: list
   elements: dict
   returned: unless Ansible rejects the options

@@ -7,42 +7,45 @@
 
 DOCUMENTATION = r"""
 module: jetstream_account_hold
-short_description: Keep publishers off streams whose only copy is lost
+short_description: Block publishers on JetStream streams whose only replica is lost
 version_added: 0.1.0
 author:
   - The natsops.jetstream authors (@natsops)
 description:
-  - Use this module just before M(natsops.jetstream.jetstream_peer_remove). After the removal, the cluster recreates
-    the streams that only the dead server held. They are empty, and would accept messages at once, with sequences from
-    1. Then a backup could only replace them if these messages were lost.
-  - The module takes the subjects of these streams away, if there is a backup of them. So publishers still get errors
-    until M(natsops.jetstream.jetstream_account_recover) has restored the streams with their subjects.
-  - Some minutes after the loss of a server, the cluster does not update its streams any more. Then the module deletes
-    these streams and recreates them, empty and without publishers. This gives up their data on the disk of the dead
-    server. The module does the same with streams for which it uses O(placement).
-  - Before it deletes a stream, the module proves that it can create a new one. The servers that answer must fit its
-    placement, and the limits of the account must allow it. The module also creates a trial stream with the same
-    configuration, and deletes it again. If this fails, it leaves the stream as it is, and returns the reason.
-  - Before it changes a stream, the module notes the configuration of the stream and its consumers in
-    C(.natsops-held), in the directory of the account's backups. M(natsops.jetstream.jetstream_account_recover)
-    restores all streams in this note, and fails until it has. If a run is killed, the next one completes it.
-  - The module leaves streams alone if any server answers for them, or if they have more than one replica.
+  - Puts the streams that existed only on a dead server on hold, so that they accept no messages until they are
+    restored.
+  - Run it immediately before M(natsops.jetstream.jetstream_peer_remove). After the peer removal, the cluster
+    recreates these streams empty. Without a hold, they accept messages from sequence 1, and replacing them with a
+    backup would lose those messages.
+  - The module removes the subjects from each affected stream that has a backup. Publishers continue to receive
+    errors until M(natsops.jetstream.jetstream_account_recover) restores the streams and their subjects.
+  - A few minutes after a server is lost, the cluster can no longer update that server's streams. The module then
+    deletes them and recreates them empty, with publishers blocked. B(This abandons their data on the dead server's
+    disk.) Streams to which O(placement) applies are recreated in the same way.
+  - Before deleting a stream, the module confirms that it can be recreated. The reachable servers must satisfy its
+    placement, and the account limits must allow it. The module also creates and deletes a probe stream with the
+    same configuration. If a check fails, it leaves the stream unchanged and returns the reason.
+  - Before modifying a stream, the module records the stream and consumer configurations in C(.natsops-held), in the
+    account's backup directory. M(natsops.jetstream.jetstream_account_recover) restores every recorded stream, and
+    fails as long as any remains unrestored. If a run is interrupted, the next run completes it.
+  - Streams that respond on any server, or that have more than one replica, are not modified.
 options:
   path:
     description:
-      - Directory of the account's backup. If it contains sets, the module uses the newest one (C(latest)).
-      - Or the address of its sets in an object store, such as V(s3://bucket/prefix/APP). The records of held streams are
-        kept there. A wrong key or a missing object fails the module before it touches a stream.
+      - Account backup directory. If it contains backup sets, the module uses the newest one (C(latest)).
+      - Can also be an object store URL, such as V(s3://bucket/prefix/APP). The hold records are then stored there.
+        If the key is wrong or an object is missing, the module fails before it modifies any stream.
     type: path
     required: true
   streams:
-    description: Names of the streams, or globs.
+    description: Names or glob patterns of the streams to include.
     type: list
     elements: str
     default: ["*"]
   placement:
     description:
-      - New placement for streams whose own placement fits no server that answers. Other streams keep their own.
+      - New placement for streams whose current placement matches no reachable server. Other streams keep their
+        placement.
     type: dict
     suboptions:
       cluster:
@@ -54,8 +57,8 @@ options:
         elements: str
   temp_path:
     description:
-      - Directory for the manifests from an object store.
-      - By default the system's directory for temporary files.
+      - Directory for manifests downloaded from an object store.
+      - Defaults to the system temporary directory.
     type: path
     version_added: 1.2.0
   store:
@@ -76,27 +79,27 @@ attributes:
   check_mode:
     support: full
     details:
-      - The module makes all checks that change nothing. It creates no trial stream. The result and a warning name
-        each stream that a real run would delete.
-      - Whether a stream has to be deleted depends on the time since the loss. So a real run later can delete more
-        streams.
+      - The module runs all read-only checks, but creates no probe stream. The result and a warning list each stream
+        that would be deleted.
+      - Whether a stream must be deleted depends on how long the server has been down. A later run can therefore
+        delete more streams than check mode predicted.
   diff_mode:
     support: none
   idempotent:
     support: full
     details:
-      - The module leaves a stream alone if its subjects are already taken away.
+      - A stream whose subjects have already been removed is left unchanged.
 seealso:
   - module: natsops.jetstream.jetstream_account_recover
 """
 
 EXAMPLES = r"""
-- name: Hold the streams that only the dead server held
+- name: Block publishers on the streams that existed only on the dead server
   natsops.jetstream.jetstream_account_hold:
     context: production-app
     path: /var/backups/nats/APP
 
-- name: Hold streams whose placement fits only servers of a lost zone
+- name: Block publishers and move streams out of a lost zone
   natsops.jetstream.jetstream_account_hold:
     context: production-app
     path: /var/backups/nats/APP
@@ -106,7 +109,7 @@ EXAMPLES = r"""
 
 RETURN = r"""
 path:
-  description: Directory of the backup that the module used.
+  description: Location of the backup that was used.
   type: str
   returned: success
 account:
@@ -115,8 +118,7 @@ account:
   returned: success
 streams:
   description:
-    - Streams in the backup for which no server answers. Also streams that an earlier run deleted and did not
-      recreate.
+    - Backed-up streams for which no server responds, and streams that an earlier run deleted but did not recreate.
   type: list
   elements: dict
   returned: success
@@ -125,34 +127,34 @@ streams:
       description: Name of the stream.
       type: str
     status:
-      description: C(held) or C(failed); in check mode C(would_hold).
+      description: V(held) or V(failed). In check mode, V(would_hold) replaces V(held).
       type: str
     reason:
-      description: Why it failed, or why the stream is deleted.
+      description: Why the hold failed, or why the stream must be deleted.
       type: str
     deleted:
       description:
-        - Whether the module deleted the stream and recreated it empty. In check mode, whether a real run would.
+        - Whether the stream was deleted and recreated empty. In check mode, whether it would be.
       type: bool
     placement:
-      description: The new placement of the stream, if it is O(placement) and not its own.
+      description: New placement of the stream, if O(placement) was applied.
       type: dict
 duration:
-  description: Seconds the module took.
+  description: Module run time, in seconds.
   type: float
   returned: always
 error:
-  description: Stable word for what went wrong, see docs/errors.md.
+  description: Stable error code. See C(docs/errors.md).
   type: str
-  returned: failure
+  returned: on failure
 err_code:
-  description: JetStream's error code.
+  description: JetStream API error code.
   type: int
-  returned: failure, if JetStream gave one
+  returned: on failure, if JetStream returned an error code
 warning_details:
   description:
-    - Each warning with C(code), C(cause), C(account), C(stream), C(consumer), C(origin), C(first_seq), C(last_seq),
-      C(messages) and C(msg). The page docs/errors.md explains them.
+    - The warnings as structured data. Each entry has C(code), C(cause), C(account), C(stream), C(consumer),
+      C(origin), C(first_seq), C(last_seq), C(messages) and C(msg). See C(docs/errors.md).
   type: list
   elements: dict
   returned: unless Ansible rejects the options

@@ -7,47 +7,51 @@
 
 DOCUMENTATION = r"""
 module: jetstream_account_recover
-short_description: Restore streams that a cluster has recreated empty
+short_description: Restore JetStream streams that were recreated empty after a server loss
 version_added: 0.1.0
 author:
   - The natsops.jetstream authors (@natsops)
 description:
-  - After the loss of a server, the cluster recreates the streams and consumers that only this server held. They have
-    the same names, but are empty. This module finds them. It replaces the streams by their backups, and moves the
-    consumers to their positions in the backup.
-  - It replaces a stream only if two facts prove that the cluster recreated it. The stream has the same time of
-    creation as in the manifest of its backup. And its last sequence is 0, although the backup has messages.
-  - It leaves all other streams alone. If such a stream has already accepted new messages, the result names it.
-  - It ends the hold of M(natsops.jetstream.jetstream_account_hold), so that the streams have their subjects back.
-    That module noted the held streams in C(.natsops-held), in the directory of the account's backups. This module
-    restores all of them from the backup of that time, with all consumers, even if a stream is gone. It fails until
-    each of these streams is whole. Then it removes the note.
-  - Before it replaces a stream that was not held, it notes that stream there too, if it may write to the directory.
-    Without the note, the run after a killed one reports the stream as C(absent) or C(other).
-  - You can run it again at any time. It always starts from the present state of the streams.
+  - Recovers the streams and consumers that existed only on a lost server. The cluster recreates them under the same
+    names, but empty. The module detects them, replaces the streams with their backups, and moves the consumers to
+    their backed-up positions.
+  - A stream is replaced only if two conditions confirm that the cluster recreated it. Its creation time must match
+    the backup manifest, and its last sequence must be 0 although the backup contains messages.
+  - All other streams are left unchanged. The result lists any recreated stream that has already accepted new
+    messages.
+  - The module also releases the hold placed by M(natsops.jetstream.jetstream_account_hold), which restores the
+    streams' subjects. Streams on hold are recorded in C(.natsops-held), in the account's backup directory.
+  - Each recorded stream is restored with all its consumers, even if it no longer exists. The module uses the backup
+    that was current when the hold was placed. It fails until all these streams are fully restored, and then deletes
+    the record.
+  - If the directory is writable, the module also records streams that were not on hold before it replaces them.
+    Without that record, a rerun after an interruption reports the stream as V(absent) or V(other).
+  - The module is idempotent and safe to rerun at any time. It always starts from the current state of the streams.
 options:
   path:
     description:
-      - Directory of the account's backup. If it contains sets, the module uses the newest one (C(latest)).
-        For a stream that lost messages before that set, it uses the last set that has them.
-      - Or the address of its sets in an object store, such as V(s3://bucket/prefix/APP). The records of held streams are
-        kept there. A wrong key or a missing object fails the module before it touches a stream.
+      - Account backup directory. If it contains backup sets, the module uses the newest one (C(latest)). For a
+        stream that lost messages before that set, it uses the last set that contains them.
+      - Can also be an object store URL, such as V(s3://bucket/prefix/APP). The hold records are then stored there.
+        If the key is wrong or an object is missing, the module fails before it modifies any stream.
     type: path
     required: true
   streams:
-    description: Names of the streams, or globs.
+    description: Names or glob patterns of the streams to include.
     type: list
     elements: str
     default: ["*"]
   wait_timeout:
-    description: Seconds to wait until the new, empty streams have a leader. Check mode does not wait.
+    description: Maximum time to wait for the recreated streams to elect a leader, in seconds. Check mode does not
+      wait.
     type: float
     default: 60.0
   placement:
     description:
-      - New placement for held streams whose own placement fits no server that answers. Other streams keep their own.
-      - If all servers of such a stream are gone, the module deletes it first. Without this option it leaves the
-        stream as it is, and fails.
+      - New placement for streams on hold whose current placement matches no reachable server. Other streams keep
+        their placement.
+      - If all servers that hosted such a stream are lost, the module deletes the stream first. Without this option,
+        it leaves the stream unchanged and fails.
     type: dict
     suboptions:
       cluster:
@@ -59,8 +63,8 @@ options:
         elements: str
   temp_path:
     description:
-      - Directory for downloads from an object store, a few streams at a time.
-      - By default the system's directory for temporary files.
+      - Directory for downloads from an object store. It holds a few streams at a time.
+      - Defaults to the system temporary directory.
     type: path
     version_added: 1.2.0
   store:
@@ -92,7 +96,7 @@ seealso:
 """
 
 EXAMPLES = r"""
-- name: Restore the streams that only the removed server held
+- name: Restore the streams that existed only on the removed server
   natsops.jetstream.jetstream_account_recover:
     context: production-app
     path: /var/backups/nats/APP
@@ -100,7 +104,7 @@ EXAMPLES = r"""
 
 RETURN = r"""
 path:
-  description: Directory of the backup that the module used.
+  description: Location of the backup that was used.
   type: str
   returned: success
 account:
@@ -108,52 +112,55 @@ account:
   type: str
   returned: success
 streams:
-  description: The streams of the backup that are not as they were; empty if all are.
+  description: Backed-up streams that needed recovery or need attention. Empty if all streams are intact.
   type: list
   elements: dict
-  returned: success and failure of single streams
+  returned: success, or when individual streams failed
   contains:
     stream:
       description: Name of the stream.
       type: str
     status:
       description:
-        - C(restored), C(absent), C(unreachable), C(failed), C(released), C(behind) or C(other). In check mode
-          C(would_restore).
-        - C(released) means that the stream was held, and has its subjects back.
-        - C(behind) means that the stream ends before the backup and has new messages. The module left it alone.
-        - C(other) means that another stream has this name.
+        - V(restored), V(absent), V(unreachable), V(failed), V(released), V(behind) or V(other). In check mode,
+          V(would_restore) replaces V(restored).
+        - V(released) means that the stream was on hold and its subjects were restored.
+        - V(behind) means that the stream has new messages, but its last sequence is lower than the backup's. It was
+          left unchanged.
+        - V(other) means that a different stream now has this name.
       type: str
     since:
-      description: When the backup began. Everything that came later is lost.
+      description: Backup start time. Messages published after this recovery point are lost.
       type: str
     messages:
-      description: Messages in the backup.
+      description: Number of messages in the backup.
       type: int
     last_seq:
-      description: Last sequence of the backup.
+      description: Last sequence number in the backup.
       type: int
     live_seq:
-      description: Last sequence of the live stream before the restore.
+      description: Last sequence number in the live stream before the restore.
       type: int
     reason:
-      description: Why the module left the stream alone, or why it failed.
+      description: Why the stream was left unchanged, or why its recovery failed.
       type: str
     backup:
-      description: With C(behind) and C(other), the directory of the backup whose messages the stream lacks. Else empty.
+      description: For V(behind) and V(other), the location of the backup that contains the missing messages.
+        Otherwise empty.
       type: str
       version_added: 1.1.0
     on_conflict:
       description:
-        - The value that M(natsops.jetstream.jetstream_stream_restore) needs for that backup. It is V(merge) if the
-          stream has newer messages and can be merged, otherwise V(replace).
+        - The O(natsops.jetstream.jetstream_stream_restore#module:on_conflict) value that
+          M(natsops.jetstream.jetstream_stream_restore) requires for RV(streams[].backup). V(merge) if the stream
+          has newer messages and can be merged, otherwise V(replace).
       type: str
       version_added: 1.1.0
 consumers:
-  description: Consumers that the cluster recreated on streams that it still had.
+  description: Consumers that the cluster recreated on surviving streams.
   type: list
   elements: dict
-  returned: success and failure of single streams
+  returned: success, or when individual streams failed
   contains:
     stream:
       description: Name of the stream.
@@ -162,30 +169,31 @@ consumers:
       description: Name of the consumer.
       type: str
     status:
-      description: C(moved), or C(left); in check mode C(would_move).
+      description: V(moved), or V(left) if the position was not changed. In check mode, V(would_move) replaces
+        V(moved).
       type: str
     seq:
-      description: The next sequence that it delivers.
+      description: Next sequence number that the consumer delivers.
       type: int
     reason:
-      description: Why the module left it as it is.
+      description: Why the consumer was left unchanged.
       type: str
 duration:
-  description: Seconds the module took.
+  description: Module run time, in seconds.
   type: float
   returned: always
 error:
-  description: Stable word for what went wrong, see docs/errors.md.
+  description: Stable error code. See C(docs/errors.md).
   type: str
-  returned: failure
+  returned: on failure
 err_code:
-  description: JetStream's error code.
+  description: JetStream API error code.
   type: int
-  returned: failure, if JetStream gave one
+  returned: on failure, if JetStream returned an error code
 warning_details:
   description:
-    - Each warning with C(code), C(cause), C(account), C(stream), C(consumer), C(origin), C(first_seq), C(last_seq),
-      C(messages) and C(msg). The page docs/errors.md explains them.
+    - The warnings as structured data. Each entry has C(code), C(cause), C(account), C(stream), C(consumer),
+      C(origin), C(first_seq), C(last_seq), C(messages) and C(msg). See C(docs/errors.md).
   type: list
   elements: dict
   returned: unless Ansible rejects the options

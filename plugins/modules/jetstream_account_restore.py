@@ -7,76 +7,80 @@
 
 DOCUMENTATION = r"""
 module: jetstream_account_restore
-short_description: Restore the JetStream streams of an account
+short_description: Restore the JetStream streams of an account from a backup
 version_added: 0.1.0
 author:
   - The natsops.jetstream authors (@natsops)
 description:
-  - Restores all streams of a backup, or those that match. It accepts backups of
-    M(natsops.jetstream.jetstream_account_backup) and of the C(nats) command line.
-  - It restores origins before the mirrors and sourcing streams that copy from them.
-  - If one stream fails, the others go on. The module fails at the end, with a result for every stream. A second run
-    restores the rest.
-  - Some streams were deleted before the last account backup, or that backup failed for them. The module leaves them
-    out, with a warning.
+  - Restores all or selected streams from a backup taken with M(natsops.jetstream.jetstream_account_backup) or the
+    C(nats) CLI. For a point-in-time restore, set O(before).
+  - Origin streams are restored before their mirrors and sourcing streams.
+  - By default, a failed stream does not stop the others. The module fails at the end and returns a result for every
+    stream. It is idempotent, so a second run restores only the remaining streams.
+  - Streams that were deleted before the last account backup, or that failed in it, are skipped with a warning. See
+    O(stale).
 options:
   path:
     description:
-      - Directory of the account's backup.
-      - Or the address of its sets at a place, such as V(s3://bucket/prefix/APP). By default the newest one is restored. The
-        module fetches each stream into O(temp_path) and checks it, while the one before is restored.
+      - Account backup directory.
+      - Can also be an object store URL, such as V(s3://bucket/prefix/APP), where the newest backup set is the
+        default. Each stream is downloaded to O(temp_path) and verified while the previous one is being restored.
     type: path
     required: true
   streams:
-    description: Names of the streams, or globs. A name without a glob must be in the backup.
+    description: Names or glob patterns of the streams to restore. A stream listed by its exact name must be in the
+      backup.
     type: list
     elements: str
     default: ["*"]
   exclude:
-    description: Names or globs of streams to leave out.
+    description: Names or glob patterns of the streams to exclude.
     type: list
     elements: str
     default: []
   parallel:
     description:
-      - How many streams to restore at once. V(auto) takes as many as the servers can handle.
-      - A larger number is lowered to what the servers can handle. A single server takes one at a time, because
-        several at once can kill it.
+      - Number of streams to restore concurrently. V(auto) uses the highest number that the servers can handle.
+      - Higher values are capped at that number. A standalone server restores one stream at a time, because
+        concurrent restores can crash it.
     type: str
     default: auto
   on_error:
-    description: Whether to go on with other streams after one has failed.
+    description: Whether to continue with the remaining streams after a stream fails.
     type: str
     choices: [continue, stop]
     default: continue
   on_conflict_streams:
     description:
-      - Exact names of the only streams to which O(on_conflict) applies. By default it applies to all.
-      - Other streams are created if they are missing, and fail if they exist and differ.
+      - Restrict O(on_conflict) to these streams, listed by exact name. By default, it applies to all streams.
+      - Other streams are restored if they are missing, and fail if they exist and differ from the backup.
     type: list
     elements: str
     version_added: 1.2.0
   stale:
     description:
-      - Whether to restore also streams that were deleted before the last account backup, and older backups of streams
-        for which that backup failed.
+      - Whether to also restore stale backups. These are older backups of streams that were deleted before the last
+        account backup, or that failed in it.
     type: bool
     default: false
   set:
     description:
-      - Name of the set to restore, or V(latest) for the newest finished one.
-      - This needs a directory of an account with sets as O(path), C(<repository>/<account>).
+      - Name of the backup set to restore, or V(latest) for the newest finished set.
+      - O(path) must be an account directory that contains backup sets, C(<repository>/<account>), or an object
+        store URL.
     type: str
   before:
     description:
-      - A moment with its zone, as in C(2026-11-22T10:15:00Z). Use it instead of O(set).
-      - Each stream comes from its last backup before that moment, also if only a later set has it.
-      - If a stream has increments that reach that moment, the module restores it as it was then. The value C(moment) in
-        C(selected) says how exactly.
+      - Target time for a point-in-time restore, including the time zone, such as V(2026-11-22T10:15:00Z). Use it
+        instead of O(set).
+      - Each stream is restored from its last backup before that time, even if only a later set contains that
+        backup.
+      - If incremental backups cover the target time, the stream is restored to its state at that time. C(moment) in
+        RV(streams[].selected) reports the precision.
     type: str
   as_of:
     description:
-      - Read the place as it was at this moment, as in M(natsops.jetstream.jetstream_backup_fetch).
+      - Read a versioned S3 bucket as it was at this point in time. See M(natsops.jetstream.jetstream_backup_fetch).
     type: str
     version_added: 1.1.0
   store:
@@ -99,25 +103,27 @@ attributes:
   check_mode:
     support: full
     details:
-      - The module verifies the backup and examines the target. It creates, deletes and changes nothing.
-      - From a place, it fetches data only to compare with a live stream, to convert it, or for O(verify=full).
-      - Only the servers know whether any of them fit the placement. The module asks them when the restore really
-        runs.
+      - The module verifies the backup and inspects the target without making changes.
+      - It downloads data from an object store only to compare it with a live stream, to convert it, or for
+        O(verify=full).
+      - Check mode cannot determine whether any server satisfies the placement. That is tested only during the
+        actual restore.
   diff_mode:
     support: full
     details:
-      - The configuration of the stream before and after.
+      - Shows the stream configuration before and after the restore.
   idempotent:
     support: full
     details:
-      - The module leaves a stream alone if it is as in the backup.
-      - A missing message needs a reason of its own, such as its age, a full stream or a later message of its subject.
-      - In a work queue or an interest stream, missing messages count only with O(on_conflict=replace). Otherwise a
-        warning says how many are gone.
-      - It does not count that a mirror or a sourcing stream copied new messages, or that consumers went on.
-      - Messages that were published to a restored stream do not count either, except with O(on_conflict=replace).
-      - If an origin goes back in time, messages that its mirrors and sourcing streams copied after that point count
-        as differences.
+      - A stream that matches its backup is left unchanged.
+      - A missing message is a difference unless something explains it, such as expiry, a stream limit or a later
+        message on its subject.
+      - In a work queue or interest stream, missing messages are a difference only with O(on_conflict=replace).
+        Otherwise a warning reports how many are missing.
+      - Consumer progress, and new messages replicated by a mirror or sourcing stream, are not differences.
+      - Messages published to a restored stream are a difference only with O(on_conflict=replace).
+      - If an origin stream is rolled back, messages that its mirrors and sourcing streams replicated after the
+        recovery point are differences.
 seealso:
   - module: natsops.jetstream.jetstream_account_backup
   - module: natsops.jetstream.jetstream_stream_restore
@@ -131,7 +137,7 @@ EXAMPLES = r"""
     result_file: none
   register: restored
 
-- name: Show what was left out
+- name: Show why streams were skipped
   ansible.builtin.debug:
     msg: "{{ restored.streams | selectattr('status', 'eq', 'skipped') | map(attribute='reason') }}"
 """
@@ -140,98 +146,101 @@ RETURN = r"""
 account:
   description: Name of the account.
   type: str
-  returned: success and failure of single streams
+  returned: success, or when individual streams failed
 path:
-  description: Directory of the backup.
+  description: Location of the backup.
   type: str
-  returned: success and failure of single streams
+  returned: success, or when individual streams failed
 streams:
-  description: Result of each stream, by name.
+  description: Per-stream results, sorted by name.
   type: list
   elements: dict
-  returned: success and failure of single streams
+  returned: success, or when individual streams failed
   contains:
     stream:
       description: Name of the stream.
       type: str
     status:
       description:
-        - C(created), C(replaced), C(merged), C(finished), C(unchanged), C(skipped) or C(failed).
-        - In check mode C(would_create), C(would_replace), C(would_merge) or C(would_finish).
-        - C(finished) means that the stream existed, and the module completed its consumers or its configuration.
+        - V(created), V(replaced), V(merged), V(finished), V(unchanged), V(skipped) or V(failed).
+        - Check mode reports changes as V(would_create), V(would_replace), V(would_merge) or V(would_finish).
+        - V(finished) means that the stream already existed, and the module finished restoring its consumers or
+          configuration.
       type: str
     reason:
-      description: Why the stream was replaced or skipped, what was merged, or why it failed.
+      description: Why the stream was replaced or skipped, what was merged, or why the restore failed.
       type: str
     cause:
-      description: V(not_backed_up) if the stream was skipped because the backup of the account did not take it.
-      returned: only in that case
+      description: V(not_backed_up) if the stream was skipped because the account backup did not include it.
+      returned: when the stream was skipped for this reason
       type: str
       version_added: 1.1.0
     path:
-      description: Directory of its backup.
+      description: Location of the stream backup.
       type: str
     messages:
-      description: Messages in the stream.
+      description: Number of messages in the stream.
       type: int
     first_seq:
-      description: First sequence of the stream.
+      description: First sequence number in the stream.
       type: int
     last_seq:
-      description: Last sequence of the stream.
+      description: Last sequence number in the stream.
       type: int
     consumers:
-      description: Number of consumers of the stream.
+      description: Number of consumers on the stream.
       type: int
     consumers_created:
-      description: Consumers that were missing in the archive. The module created them from the manifest.
+      description: Consumers that were missing from the snapshot and were recreated from the manifest.
       type: list
       elements: str
     selected:
       description:
-        - What was selected, as in M(natsops.jetstream.jetstream_stream_restore), if the module rewrote the archive.
+        - Details of the restored selection, if the snapshot was rewritten. See
+          M(natsops.jetstream.jetstream_stream_restore).
       type: dict
     merge:
-      description: What the merge did, or would do, as in M(natsops.jetstream.jetstream_stream_restore).
+      description: Merge result, or the predicted result in check mode. See
+        M(natsops.jetstream.jetstream_stream_restore).
       type: dict
-      returned: with O(on_conflict=merge), if the stream exists
+      returned: when O(on_conflict=merge) and the stream exists
       version_added: 1.1.0
     safety_backup:
       description:
-        - The backup of the replaced stream, with its C(path), C(messages), C(last_seq) and C(bytes).
-        - In check mode, what that backup would take, and the directory below which it would be written.
+        - Safety backup of the replaced stream, with C(path), C(messages), C(last_seq) and C(bytes).
+        - In check mode, the expected contents of the backup and its parent directory.
       type: dict
     now:
       description:
-        - What exists after a failed replacement.
-        - "C(old stream): the module did not change it. C(old stream put back): the module restored it from its safety
-          backup."
-        - "C(missing), C(empty) or C(partial): the old stream could not be put back either, and this much is left."
-        - "C(new stream): it has its messages, but a later step failed. C(another stream): somebody else created it
-          meanwhile."
-        - "C(unknown): the connection ended for good, so the module could not ask."
+        - State of the stream after a failed replacement.
+        - V(old stream) means that the original stream is unchanged. V(old stream put back) means that it was rolled
+          back from its safety backup.
+        - V(missing), V(empty) and V(partial) describe what remains when the rollback also failed.
+        - V(new stream) means that the messages were restored, but a later step failed. V(another stream) means that
+          another client created the stream in the meantime.
+        - V(unknown) means that the module lost its connection and could not reconnect to check.
       type: str
     put_back_warnings:
-      description: What could not be kept when the old stream was put back.
+      description: Warnings about anything that the rollback to the original stream could not preserve.
       type: list
       elements: str
     relaxed:
       description:
-        - Fields of the configuration that differ from the backup, because the server does not accept the old value.
-          Each has C(field), C(backup), C(stream) and C(reason).
+        - Configuration fields that differ from the backup because the server rejects the original value. Each entry
+          has C(field), C(backup), C(stream) and C(reason).
       type: list
       elements: dict
     lost:
-      description: What the replaced stream contained, with its C(messages), C(last_seq) and C(consumers).
+      description: Contents of the replaced stream, with C(messages), C(last_seq) and C(consumers).
       type: dict
     error:
-      description: Stable word for what went wrong.
+      description: Stable error code.
       type: str
     err_code:
-      description: JetStream's error code.
+      description: JetStream API error code.
       type: int
     differences:
-      description: How the existing stream differs from the backup.
+      description: Differences between the existing stream and the backup.
       type: list
       elements: str
     warnings:
@@ -239,59 +248,62 @@ streams:
       type: list
       elements: str
     warning_kinds:
-      description: Kinds of these warnings.
+      description: Codes of the warnings about this stream.
       type: list
       elements: str
     warning_details:
-      description: The data of C(warnings), in the same order. As in RV(warning_details), but without C(msg).
+      description: Structured form of RV(streams[].warnings), in the same order. Like RV(warning_details), but
+        without C(msg).
       type: list
       elements: dict
       version_added: 1.2.0
 summary:
   description:
-    - How many streams were C(created), C(replaced), C(finished), C(unchanged), C(skipped) and C(failed).
-    - With O(on_conflict=merge) also how many were C(merged).
+    - Stream counts by status, with the keys C(created), C(replaced), C(finished), C(unchanged), C(skipped) and
+      C(failed).
+    - With O(on_conflict=merge), it also contains C(merged).
   type: dict
-  returned: success and failure of single streams
+  returned: success, or when individual streams failed
 set:
-  description: Name of the set that was restored.
+  description: Name of the restored backup set.
   type: str
-  returned: with O(set) or O(before)
+  returned: when O(set) or O(before) is specified
 set_finished_at:
-  description: When that set was finished, RFC 3339.
+  description: Completion time of the restored backup set (RFC 3339).
   type: str
-  returned: with O(set) or O(before)
+  returned: when O(set) or O(before) is specified
 set_finished:
-  description: The same as C(set_finished_at).
+  description: Alias of RV(set_finished_at).
   type: str
-  returned: with O(set) or O(before)
+  returned: when O(set) or O(before) is specified
 stray_copies:
-  description: The copies that made the module refuse, as M(natsops.jetstream.jetstream_cluster_info) has them.
-  returned: if O(system) shows a copy with messages that the backup lacks
+  description: Diverged or orphaned replicas that blocked the restore, in the format of
+    M(natsops.jetstream.jetstream_cluster_info).
+  returned: when O(system) is set and a replica has messages that are missing from the backup
   type: list
   elements: dict
   version_added: 1.1.0
 warning_kinds:
-  description: Kinds of the warnings of this run, as words that never change. The page docs/errors.md explains them.
+  description: Stable codes of the warnings that this run raised. See C(docs/errors.md).
   type: list
   elements: str
-  returned: success and failure of single streams
+  returned: success, or when individual streams failed
 duration:
-  description: Seconds the module took.
+  description: Module run time, in seconds.
   type: float
   returned: always
 error:
-  description: Stable word for what went wrong, see docs/errors.md.
+  description: Stable error code. See C(docs/errors.md).
   type: str
-  returned: failure
+  returned: on failure
 err_code:
-  description: JetStream's error code.
+  description: JetStream API error code.
   type: int
-  returned: failure, if JetStream gave one
+  returned: on failure, if JetStream returned an error code
 warning_details:
   description:
-    - Each warning with C(code), C(cause), C(account), C(stream), C(consumer), C(origin), C(first_seq), C(last_seq),
-      C(messages) and C(msg). The page docs/errors.md explains them.
+    - The warnings as structured data. Each entry has C(code), C(cause), C(account), C(stream), C(consumer),
+      C(origin), C(first_seq), C(last_seq), C(messages) and C(msg). See C(docs/errors.md).
   type: list
   elements: dict
   returned: unless Ansible rejects the options

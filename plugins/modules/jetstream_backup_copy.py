@@ -7,61 +7,68 @@
 
 DOCUMENTATION = r"""
 module: jetstream_backup_copy
-short_description: Copy sets of backups into an object store
+short_description: Copy JetStream backups off-site to S3 or another object store
 version_added: 1.0.0
 author:
   - The natsops.jetstream authors (@natsops)
 description:
-  - Copies the finished sets of accounts to another place, so that they survive the loss of this host.
-  - A set appears at the place when all of its data is there. The module compares every file with the manifest while it
-    reads it. An S3 store also checks a digest of all data that arrives. With other stores, only a fetch finds damage.
-  - A stream that did not change since an earlier set is not sent again.
-  - If a run is interrupted, the next one continues. It sends only the files that are missing.
-  - If data of the newest set at the place is lost, overwritten or in an archive, the module sends that again. With
-    O(sets=all), it does so for every set. O(resend) repairs damage on the disks of a store, which no listing shows.
-  - If O(recipients) has changed, it copies the newest set again.
-  - The module refuses a place in memory, and a directory whose disk is not mounted.
-  - The module refuses a place where the account has other files, or where its newest set is from another repository.
+  - Uploads finished backup sets to an off-site destination, optionally encrypted, so that they survive the loss of
+    the backup host.
+  - Backup sets are uploaded atomically. The module verifies each file against the manifest while reading it, and S3
+    also verifies a checksum on arrival. With other stores, corruption is detected only when the data is read back.
+  - Streams that are unchanged since an earlier set are not uploaded again.
+  - After an interruption, the next run resumes and uploads only the missing files.
+  - The module uploads the newest set's data again if it was lost, overwritten or moved to an archive storage class.
+    With O(sets=all), this applies to every set. Use O(resend) to repair corruption inside the store, which object
+    listings do not reveal.
+  - If O(recipients) has changed, the newest set is uploaded again.
+  - The module rejects memory-backed destinations, and directories whose file system is not mounted.
+  - It also rejects a destination where the account's prefix contains unrelated files, or where the newest set comes
+    from another repository.
 options:
   path:
-    description: A repository, or the directory of one account in it, C(<repository>/<account>).
+    description: Local repository, or one account directory in it, C(<repository>/<account>).
     type: path
     required: true
   accounts:
-    description: Copy only these accounts of the repository. By default all.
+    description: Accounts to copy. Defaults to all accounts in the repository.
     type: list
     elements: str
     default: []
   dest:
     description:
-      - The place, as V(s3://bucket/prefix), V(gs://bucket/prefix), V(az://container/prefix),
+      - Destination URL, in the form V(s3://bucket/prefix), V(gs://bucket/prefix), V(az://container/prefix),
         V(nats-object://bucket/prefix) or V(file:///directory).
-      - The sets of each account are in a part of it with the name of the account's directory.
+      - Each account's backup sets are stored under a prefix named after the account directory.
     type: str
     required: true
   sets:
     description:
-      - V(new) copies the sets that are newer than the newest one of this host at the place. A new place begins with the
-        newest set.
-      - V(all) copies every set that the place lacks. It cannot be used with O(shard_hosts).
+      - Which backup sets to copy.
+      - V(new) copies the sets that are newer than this host's newest set at the destination. A new destination
+        starts with the newest set.
+      - V(all) copies every set that is missing from the destination. It cannot be combined with O(shard_hosts).
     type: str
     choices: [new, all]
     default: new
   parallel:
-    description: How many files to send at once.
+    description: Number of files to upload concurrently.
     type: int
     default: 4
   resend:
     description:
-      - Send all data of the newest set again, also what the place seems to have. With O(sets=all), that of every set.
-      - This repairs an object whose content is damaged, also for other sets that share it. It also fills a directory that
-        has lost all copies, such as a new disk. Set it for one run.
+      - Whether to upload all data of the newest backup set again, even if it appears to exist at the destination.
+        With O(sets=all), this applies to every set.
+      - This repairs corrupt objects, including for other sets that share them. It also repopulates a directory that
+        has lost all its copies, such as a new disk. Enable it for a single run.
     type: bool
     default: false
   given_up:
     description:
-      - After O(take_over), streams whose messages may be gone. Each is a name or a glob, or C(ACCOUNT > STREAM).
-      - V(*) also gives up sets that cannot be compared, and lets a set without streams follow one that has some.
+      - After O(take_over), the streams whose loss you accept. Each entry is a name, a glob pattern or C(ACCOUNT >
+        STREAM).
+      - V(*) also accepts the loss of backup sets that cannot be compared, and allows an empty set to follow one
+        that contains streams.
     type: list
     elements: str
     default: []
@@ -76,14 +83,17 @@ options:
     version_added: 1.1.0
   shard_run:
     description:
-      - Required with O(shard_hosts). A text that is the same on all hosts in one run, and different in the next one.
-      - The set appears at the place when every host has sent its streams in the same run.
+      - Run identifier, required with O(shard_hosts). It must be identical on all hosts in a run, and differ between
+        runs.
+      - The backup set becomes visible at the destination once every host has uploaded its streams with the same
+        identifier.
     type: str
     default: ""
   shard_failed:
     description:
-      - With O(shard_hosts), the accounts whose backup failed on this host in this run, and made no set.
-      - Their earlier backups are sent as carried over. So the set at the place is not complete.
+      - With O(shard_hosts), the accounts whose backup failed on this host in this run without creating a backup
+        set.
+      - Their earlier backups are uploaded as carried over, so the set at the destination is incomplete.
     type: list
     elements: str
     default: []
@@ -100,20 +110,20 @@ attributes:
   check_mode:
     support: full
     details:
-      - The module looks at the place, and sends nothing.
+      - The module inspects the destination and uploads nothing.
   diff_mode:
     support: none
   idempotent:
     support: full
     details:
-      - With O(resend), every run sends data.
+      - The module is not idempotent with O(resend=true), which uploads data on every run.
 seealso:
   - module: natsops.jetstream.jetstream_backup_fetch
   - module: natsops.jetstream.jetstream_account_backup
 """
 
 EXAMPLES = r"""
-- name: Keep a copy in another building, which this host cannot read
+- name: Upload an encrypted off-site copy that the backup host cannot decrypt
   natsops.jetstream.jetstream_backup_copy:
     path: /var/backups/nats
     dest: s3://backups/nats
@@ -128,18 +138,18 @@ EXAMPLES = r"""
 
 RETURN = r"""
 dest:
-  description: Address of the place.
+  description: Destination URL.
   type: str
   returned: success
 copied:
   description:
-    - The copied sets, the oldest first, each with C(account), C(set), the number of sent C(objects), and their C(bytes)
-      before encryption. In check mode, what a real run would send.
+    - Backup sets that were copied, or would be in check mode, oldest first. Each entry has C(account), C(set), the
+      number of uploaded C(objects), and their size in C(bytes) before encryption.
   type: list
   elements: dict
   returned: success
 accounts:
-  description: How far the place is behind. If it does not answer, this is what was there when it last did.
+  description: Copy status of each account. If the destination is unreachable, this is its last known state.
   type: list
   elements: dict
   returned: always
@@ -148,54 +158,56 @@ accounts:
       description: Name of the account.
       type: str
     source:
-      description: Address of its sets. M(natsops.jetstream.jetstream_backup_fetch) takes it.
+      description: URL of the account's backup sets, for use with M(natsops.jetstream.jetstream_backup_fetch).
       type: str
     newest:
-      description: Name of the newest set at the place.
+      description: Name of the newest backup set at the destination.
       type: str
     behind:
-      description: How many finished sets of this host are newer.
+      description: Number of finished local sets that are newer than RV(accounts[].newest).
       type: int
     waits_for:
-      description: With O(shard_hosts), the hosts that have not sent their streams in this run.
+      description: With O(shard_hosts), the hosts that have not yet uploaded their streams in this run.
       type: list
       elements: str
     vanished:
       description:
-        - Streams whose messages only sets of an earlier host have, as in M(natsops.jetstream.jetstream_account_backup).
+        - Streams with messages that exist only in a previous host's backup sets, in the format of
+          M(natsops.jetstream.jetstream_account_backup).
       type: list
       elements: dict
       version_added: 1.1.0
 warning_kinds:
-  description: Stable words of the warnings, see docs/errors.md.
+  description: Stable codes of the warnings that this run raised. See C(docs/errors.md).
   type: list
   elements: str
   returned: success
   version_added: 1.1.0
 newest:
-  description: Name of the newest set at the place.
+  description: Name of the newest backup set at the destination.
   type: str
   returned: success
 current:
-  description: Whether the place has the newest set of each account, with all its data as it was sent.
+  description: Whether the destination has each account's newest backup set, with all its data as uploaded.
   type: bool
   returned: success
 locked_until:
-  description: End of the lock of the newest set and its data, RFC 3339. Nothing without O(lock_days).
+  description: Expiry time of the Object Lock on the newest backup set and its data (RFC 3339). V(null) without
+    O(lock_days).
   type: str
   returned: success
 duration:
-  description: Seconds the module took.
+  description: Module run time, in seconds.
   type: float
   returned: always
 error:
-  description: Stable word for what went wrong, see docs/errors.md.
+  description: Stable error code. See C(docs/errors.md).
   type: str
-  returned: failure
+  returned: on failure
 warning_details:
   description:
-    - Each warning with C(code), C(cause), C(account), C(stream), C(consumer), C(origin), C(first_seq), C(last_seq),
-      C(messages) and C(msg). The page docs/errors.md explains them.
+    - The warnings as structured data. Each entry has C(code), C(cause), C(account), C(stream), C(consumer),
+      C(origin), C(first_seq), C(last_seq), C(messages) and C(msg). See C(docs/errors.md).
   type: list
   elements: dict
   returned: unless Ansible rejects the options

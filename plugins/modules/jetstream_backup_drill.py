@@ -7,101 +7,105 @@
 
 DOCUMENTATION = r"""
 module: jetstream_backup_drill
-short_description: Rehearse the restore of JetStream backups
+short_description: Test JetStream backups with a restore drill
 version_added: 0.1.0
 author:
   - The natsops.jetstream authors (@natsops)
 description:
-  - Starts a private nats-server on the host that runs the module, and restores the backups into it, one after the
-    other.
-  - Reads every message back, and compares sequence, subject, headers, data and time with the archive. It also
-    compares the consumers.
-  - The server ends with the module and leaves nothing behind. The module talks to no other server, so a drill can run
-    on any host that has the backups.
-  - The private server listens only on a random port of 127.0.0.1, with its own users and passwords.
-  - The module checks each backup before it sends it to the server. If a backup is damaged, or comes back changed, the
-    module does not fail. It returns RV(passed=false) and names the backup in RV(streams).
-  - The repository records the time and the result of the drill, except in check mode.
+  - Confirms that backups can be restored. The module starts a temporary nats-server on the managed node and
+    restores the backups into it, one at a time.
+  - It reads back every message and compares the sequence number, subject, headers, payload and timestamp with the
+    backup. It also compares the consumers.
+  - The temporary server and its data are removed when the module exits. The module needs no connection to the
+    cluster, so a drill can run on any host with access to the backups.
+  - The temporary server listens only on a random port on 127.0.0.1, and has its own credentials.
+  - Each backup is verified before it is restored. A damaged backup or a mismatch does not fail the task. The module
+    returns RV(passed=false) and identifies the backup in RV(streams).
+  - The drill's time and result are recorded in the repository, except in check mode.
 options:
   path:
     description:
-      - Directory of a stream's or an account's backup, or a directory that contains several.
-      - Or the address of a repository or an account, such as V(s3://bucket/prefix). One stream at a time is downloaded.
-      - In a repository of sets, the module takes the newest finished set of each account, or the one that O(set) or
-        O(before) selects.
+      - Directory that contains a stream backup, an account backup, or several backups.
+      - Can also be the URL of a remote repository or of one account in it, such as V(s3://bucket/prefix). Streams
+        are downloaded one at a time.
+      - In a repository, the module uses each account's newest finished backup set, unless O(set) or O(before)
+        selects another.
     type: path
     required: true
   set:
-    description: Name of the set to take, or V(latest). Only for a repository.
+    description: Name of the backup set to test, or V(latest). Requires a repository.
     type: str
   before:
-    description: Take the backups that a restore to this moment takes, RFC 3339. Only for a repository.
+    description: Test the backups that a point-in-time restore to this time (RFC 3339) would use. Requires a
+      repository.
     type: str
   as_of:
-    description: Read a versioned S3 bucket as it was at this time, RFC 3339. No result is recorded then.
+    description: Read a versioned S3 bucket as it was at this point in time (RFC 3339). The drill result is then not
+      recorded.
     type: str
     version_added: 1.2.0
   streams:
-    description: Names of the streams, or globs. A name without a glob must exist.
+    description: Names or glob patterns of the streams to include. A stream listed by its exact name must exist.
     type: list
     elements: str
     default: ["*"]
   exclude:
-    description: Names or globs of streams to leave out.
+    description: Names or glob patterns of the streams to exclude.
     type: list
     elements: str
     default: []
   sample:
     description:
-      - How many backups to drill, as a number (V(3)) or a share (V(25%) or V(0.25)). By default all.
-      - Backups that were never drilled come first, then those that were drilled longest ago. So you can rehearse a
-        large repository over many runs.
+      - Number of backups to test, as a count (V(3)) or a proportion (V(25%) or V(0.25)). Defaults to all backups.
+      - Untested backups come first, followed by the least recently tested. Repeated runs therefore cover a large
+        repository.
     type: str
   moments:
     description:
-      - How many earlier moments to drill of each backup with increments, besides the newest one. The module chooses them
+      - Number of earlier recovery points to test in each backup chain, in addition to the latest. They are chosen
         at random.
     type: int
     default: 0
   server_binary:
     description:
-      - The nats-server to start, as a path or a name to look up in E(PATH).
-      - Use the version that a real restore would go to. The drill proves nothing about other versions.
+      - Path to the nats-server binary, or a name to look up in E(PATH).
+      - Use the same version as the servers that you would restore to. The result does not apply to other versions.
     type: str
     default: nats-server
   server_limits:
     description:
-      - The block C(limits) for the C(jetstream) configuration of the private server. Set it if the servers of a real
-        restore do not use the defaults.
-      - For example, servers of 2.15 allow 1000 consumers per stream, unless C(default_max_consumers) says otherwise.
+      - The C(limits) block of the temporary server's C(jetstream) configuration. Set it if your production servers
+        do not use the default limits.
+      - For example, nats-server 2.15 allows 1000 consumers per stream unless C(default_max_consumers) is set.
     type: dict
     default: {}
   temp_path:
     description:
-      - Directory for the server's store. It needs up to three times the size of the largest stream.
-      - For an object store, it also holds the unencrypted backup of one stream.
-      - By default the system's directory for temporary files.
+      - Directory for the temporary server's storage. It requires free space of up to three times the size of the
+        largest stream.
+      - With an object store, it also holds one unencrypted stream backup at a time.
+      - Defaults to the system temporary directory.
     type: path
   verify:
-    description: Level of the check before the restore, as in M(natsops.jetstream.jetstream_backup_info).
+    description: Verification level applied before the restore. See M(natsops.jetstream.jetstream_backup_info).
     type: str
     choices: [quick, full]
     default: quick
   stall_timeout:
-    description: Seconds without progress after which the drill of a stream fails.
+    description: Fail a stream's drill if it makes no progress for this many seconds.
     type: float
     default: 30.0
   timeout:
-    description: Seconds that the restore of one stream may take.
+    description: Timeout for restoring one stream, in seconds.
     type: float
     default: 3600.0
 notes:
-  - Restored streams have one replica. While the module compares them, they have no settings that depend on the clock
-    (C(max_age), message TTLs, schedules), so nothing expires. Afterwards the module asks the server whether it
-    accepts the whole configuration.
-  - The origins of mirrors and sourcing streams do not exist in the private server. This does not count as a
-    difference. The module compares such a stream with its own backup.
-  - Streams in memory are restored into memory.
+  - Streams are restored with one replica. Time-based settings (C(max_age), message TTLs and schedules) are disabled
+    during the comparison, so nothing expires. The module then checks that the server accepts the complete
+    configuration.
+  - Mirrors and sourcing streams are compared with their own backups. Their origin streams do not exist on the
+    temporary server, which is not reported as a difference.
+  - Memory streams are restored to memory storage.
 extends_documentation_fragment:
   - natsops.jetstream.identity
   - natsops.jetstream.store
@@ -110,7 +114,7 @@ extends_documentation_fragment:
   - natsops.jetstream.attributes
   - natsops.jetstream.attributes.info_module
 requirements:
-  - nats-server on the host that runs the module
+  - nats-server on the managed node
   - nats-py >= 2.8
 seealso:
   - module: natsops.jetstream.jetstream_backup_info
@@ -118,19 +122,19 @@ seealso:
 """
 
 EXAMPLES = r"""
-- name: Rehearse the restore of an account
+- name: Run a restore drill for an account
   natsops.jetstream.jetstream_backup_drill:
     path: /var/backups/nats/APP
     server_binary: /usr/local/bin/nats-server
     result_file: none
   register: drill
 
-- name: Stop if a backup did not come back as it was
+- name: Fail if any backup did not pass the drill
   ansible.builtin.assert:
     that: drill.passed
     fail_msg: "{{ drill.streams | rejectattr('identical') | map(attribute='stream') | join(', ') }}"
 
-- name: Drill a tenth of a large repository every night
+- name: Test 10% of a large repository on each run
   natsops.jetstream.jetstream_backup_drill:
     path: /var/backups/nats
     sample: 10%
@@ -138,52 +142,54 @@ EXAMPLES = r"""
 
 RETURN = r"""
 schema:
-  description: Name of this format of evidence, V(natsops.drill/1). Later versions may add fields.
+  description: Schema identifier of this result, V(natsops.drill/1). Later versions may add fields.
   type: str
   returned: success
 passed:
-  description: Whether every backup came back identical.
+  description: Whether every tested backup was restored without differences.
   type: bool
   returned: success
 path:
-  description: The directory that the module examined.
+  description: Directory or URL that was inspected.
   type: str
   returned: success
 started_at:
-  description: When the drill began, RFC 3339.
+  description: Drill start time (RFC 3339).
   type: str
   returned: success
 started:
-  description: The same as C(started_at).
+  description: Alias of RV(started_at).
   type: str
-  returned: success; not with async, and not from ansible-core 2.21 on
+  returned: success, except with async or on ansible-core 2.21 and later
 finished_at:
-  description: When the drill ended, RFC 3339.
+  description: Drill completion time (RFC 3339).
   type: str
   returned: success
 finished:
-  description: The same as C(finished_at).
+  description: Alias of RV(finished_at).
   type: str
-  returned: success; not with async, and not from ansible-core 2.21 on
+  returned: success, except with async or on ansible-core 2.21 and later
 server_version:
-  description: Version of the private server.
+  description: Version of the temporary nats-server.
   type: str
   returned: success
 cleared:
-  description: Directories that killed runs had left, and that the module removed.
+  description: Leftover directories from interrupted runs that the module deleted.
   type: list
   elements: str
   returned: success
 summary:
   description:
-    - "Numbers of backups: C(identical), C(different), C(invalid), C(failed), and C(left_out) of the sample."
-    - C(messages) and C(bytes) that were compared, C(rate) in bytes a second, and C(seconds) of the whole drill.
-    - C(rto), the seconds that the checks and restores took.
-    - C(rpo), the age of the oldest backup in seconds. It is null if there is no manifest to say it.
+    - Drill totals. C(identical), C(different), C(invalid) and C(failed) count backups by status, and C(left_out)
+      counts those outside the sample.
+    - C(messages) and C(bytes) are the amounts compared. C(rate) is in bytes per second, and C(seconds) is the total
+      duration.
+    - C(rto) is the recovery time, in seconds spent verifying and restoring.
+    - C(rpo) is the age of the oldest backup, in seconds. It is V(null) if no backup has a manifest.
   type: dict
   returned: success
 streams:
-  description: Result of each backup, by path.
+  description: Results, one entry per tested backup or recovery point.
   type: list
   elements: dict
   returned: success
@@ -192,108 +198,111 @@ streams:
       description: Name of the stream.
       type: str
     path:
-      description: Directory of its backup.
+      description: Location of the stream backup.
       type: str
     account:
-      description: Account of the stream. Empty if there is no manifest to say it.
+      description: Account that the stream belongs to. Empty if the backup has no manifest.
       type: str
     status:
       description:
-        - C(identical), C(different), C(invalid) or C(failed).
-        - C(invalid) means that the check found damage, and the module restored nothing. C(failed) means that the
-          server could not restore or read it.
+        - V(identical), V(different), V(invalid) or V(failed).
+        - V(invalid) means that verification found damage, so the backup was not restored. V(failed) means that the
+          server could not restore or read the stream.
       type: str
     restored:
-      description: Whether it could be restored.
+      description: Whether the backup could be restored.
       type: bool
     identical:
-      description: Whether the restored stream is the same as the backup.
+      description: Whether the restored stream matches the backup.
       type: bool
     format:
-      description: C(V1) or C(V2); null if unknown.
+      description: Snapshot format, V(V1) or V(V2). V(null) if unknown.
       type: str
     set:
-      description: Name of its set; empty if it belongs to none.
+      description: Name of the backup set. Empty if the backup is not part of a set.
       type: str
     moment:
-      description: The earlier moment that was restored, RFC 3339. Only for a moment that O(moments) added.
+      description: Earlier recovery point that was restored (RFC 3339). Only for entries added by O(moments).
       type: str
     backed_up:
-      description: When the backup began, RFC 3339. Empty if there is no manifest to say it.
+      description: Backup start time (RFC 3339). Empty if the backup has no manifest.
       type: str
     age:
       description:
-        - Seconds since the backup, or since a later run found it still current. You would lose everything that came
-          later (RPO).
-        - Null if there is no manifest to say it.
+        - Seconds since the backup was taken or last confirmed to be current. This is the potential data loss window
+          (RPO).
+        - V(null) if the backup has no manifest.
       type: float
     archive_size:
-      description: Size of the data file in bytes.
+      description: Size of the snapshot file, in bytes.
       type: int
     messages:
-      description: Messages that were read back.
+      description: Number of messages read back.
       type: int
     bytes:
-      description: Their headers and data in bytes.
+      description: Total size of the headers and payloads read back, in bytes.
       type: int
     consumers:
-      description: Consumers that were restored.
+      description: Number of consumers restored.
       type: int
     gone:
       description:
-        - Messages of the archive that the stream's own configuration removed again. Each has a reason of its own,
-          such as a full stream, its time to live, or the acknowledgements of all its consumers.
+        - Number of restored messages that the stream's own configuration then removed. Each removal has an
+          identified cause, such as a stream limit, a TTL or acknowledgement by all consumers.
       type: int
     differences:
-      description: The first ten differences, each naming a message, a consumer or the configuration.
+      description: The first 10 differences. Each identifies a message, a consumer or the configuration.
       type: list
       elements: str
     difference_count:
-      description: Number of all differences.
+      description: Total number of differences.
       type: int
     problems:
-      description: What the check before the restore found, as in M(natsops.jetstream.jetstream_backup_info).
+      description: Problems found by the verification before the restore. See
+        M(natsops.jetstream.jetstream_backup_info).
       type: list
       elements: dict
     seconds:
-      description: Seconds that C(verify), C(restore) and C(read) took.
+      description: Duration of the C(verify), C(restore) and C(read) phases, in seconds.
       type: dict
     restore_seconds:
-      description: Seconds of the check and the restore (RTO on this machine).
+      description: Time spent verifying and restoring, in seconds. This is the recovery time (RTO) on the managed
+        node.
       type: float
     rate:
-      description: Bytes restored a second.
+      description: Restore throughput, in bytes per second.
       type: int
     notes:
-      description: What a restore of this backup cannot keep.
+      description: Warnings about anything that a restore of this backup cannot preserve.
       type: list
       elements: str
     warning_details:
-      description: The data of C(notes), in the same order. As in RV(warning_details), but without C(msg).
+      description: Structured form of RV(streams[].notes), in the same order. Like RV(warning_details), but without
+        C(msg).
       type: list
       elements: dict
       version_added: 1.2.0
     reason:
-      description: Why it failed.
+      description: Why the drill failed for this backup.
       type: str
     error:
-      description: Stable word for why it failed.
+      description: Stable error code.
       type: str
     err_code:
-      description: JetStream's error code.
+      description: JetStream API error code.
       type: int
 duration:
-  description: Seconds the module took.
+  description: Module run time, in seconds.
   type: float
   returned: always
 error:
-  description: Stable word for what went wrong, see docs/errors.md.
+  description: Stable error code. See C(docs/errors.md).
   type: str
-  returned: failure
+  returned: on failure
 warning_details:
   description:
-    - Each warning with C(code), C(cause), C(account), C(stream), C(consumer), C(origin), C(first_seq), C(last_seq),
-      C(messages) and C(msg). The page docs/errors.md explains them.
+    - The warnings as structured data. Each entry has C(code), C(cause), C(account), C(stream), C(consumer),
+      C(origin), C(first_seq), C(last_seq), C(messages) and C(msg). See C(docs/errors.md).
   type: list
   elements: dict
   returned: unless Ansible rejects the options

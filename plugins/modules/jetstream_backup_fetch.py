@@ -7,53 +7,56 @@
 
 DOCUMENTATION = r"""
 module: jetstream_backup_fetch
-short_description: Fetch a set of backups from an object store
+short_description: Download a JetStream backup set from an object store
 version_added: 1.0.0
 author:
   - The natsops.jetstream authors (@natsops)
 description:
-  - Brings a set that M(natsops.jetstream.jetstream_backup_copy) copied back to a directory on this host. Every module and
-    playbook for backups works on this directory.
-  - Compares every file with its digest. The set appears in the directory when all of it has arrived.
-  - If a run is interrupted, the next one continues. Streams that have arrived are not fetched again.
-  - Backups that are already here are compared with their digests. Damaged or missing ones are fetched again.
+  - Downloads an off-site copy made by M(natsops.jetstream.jetstream_backup_copy) to a directory on the managed
+    node. All backup modules and playbooks can use that directory.
+  - Every file is verified against its checksum. The backup set becomes visible only when the download is complete.
+  - After an interruption, the next run resumes and skips the streams that were already downloaded.
+  - The module is idempotent. It verifies the checksums of existing local backups, and downloads only those that are
+    damaged or missing.
 options:
   source:
-    description: Address of an account's sets, such as V(s3://bucket/prefix/APP).
+    description: URL of the account's backup sets, such as V(s3://bucket/prefix/APP).
     type: str
     required: true
   path:
-    description: Directory of the account on this host. It is created if it does not exist.
+    description: Account directory on the managed node. It is created if it does not exist.
     type: path
     required: true
   set:
-    description: Name of the set, or V(latest) for the newest one at the place.
+    description: Name of the backup set, or V(latest) for the newest set in the object store.
     type: str
     default: latest
   before:
     description:
-      - A moment, as in C(2026-11-22T10:15:00Z). Use it instead of O(set).
-      - The module fetches each stream from the set that shows this moment. That can be a later set with increments.
-      - So several sets can arrive, each with only some streams. Restore them with the same C(before), not with C(set).
+      - Target time for a point-in-time restore, such as V(2026-11-22T10:15:00Z). Use it instead of O(set).
+      - Each stream is downloaded from the backup set that covers this time, which can be a later set with
+        incremental backups.
+      - The download can therefore consist of several partial sets. Restore them with the same
+        O(natsops.jetstream.jetstream_account_restore#module:before) value, not by set name.
     type: str
   as_of:
     description:
-      - Read the place as it was at this moment, such as V(2026-12-20T12:00:00Z). So you get back what somebody deleted or
-        changed later.
-      - Needs an S3 bucket that keeps versions, and the library boto3.
+      - Read the object store as it was at this point in time, such as V(2026-12-20T12:00:00Z). Use it to recover
+        backups that were later deleted or overwritten.
+      - Requires C(boto3) and an S3 bucket with versioning enabled.
     type: str
   streams:
-    description: Fetch only these streams. Globs are allowed.
+    description: Names or glob patterns of the streams to download.
     type: list
     elements: str
     default: ["*"]
   exclude:
-    description: Leave out these streams. Globs are allowed.
+    description: Names or glob patterns of the streams to exclude.
     type: list
     elements: str
     default: []
   parallel:
-    description: How many streams to fetch at once.
+    description: Number of streams to download concurrently.
     type: int
     default: 4
 extends_documentation_fragment:
@@ -66,7 +69,7 @@ attributes:
   check_mode:
     support: full
     details:
-      - The module finds the set, opens its index and compares its size with the free room. It writes nothing.
+      - The module locates the backup set, reads its index and checks for enough free space. It writes nothing.
   diff_mode:
     support: none
   idempotent:
@@ -77,7 +80,7 @@ seealso:
 """
 
 EXAMPLES = r"""
-- name: Fetch the newest set after the backup host was lost
+- name: Download the newest backup set after losing the backup host
   natsops.jetstream.jetstream_backup_fetch:
     source: s3://backups/nats/APP
     path: /var/restore/APP
@@ -86,7 +89,7 @@ EXAMPLES = r"""
       endpoint: https://s3.example.net:9000
       profile: recovery
 
-- name: Restore it
+- name: Restore the downloaded backup set
   natsops.jetstream.jetstream_account_restore:
     path: /var/restore/APP
     set: latest
@@ -94,51 +97,51 @@ EXAMPLES = r"""
 
 RETURN = r"""
 path:
-  description: Directory of the account.
+  description: Local account directory.
   type: str
   returned: success
 account:
-  description: The account, as the address names it.
+  description: Account name, taken from O(source).
   type: str
   returned: success
 set:
-  description: Name of the set. With O(before), the oldest of RV(sets).
+  description: Name of the backup set. With O(before), the oldest set in RV(sets).
   type: str
   returned: success
 sets:
-  description: Names of all fetched sets, the oldest first. Only O(before) can need more than one.
+  description: Names of all downloaded backup sets, oldest first. There can be more than one only with O(before).
   type: list
   elements: str
   returned: success
 set_path:
-  description: Directory of the set.
+  description: Local directory of the backup set.
   type: str
   returned: success
 streams:
-  description: The fetched streams.
+  description: Downloaded streams.
   type: list
   elements: str
   returned: success
 size:
-  description: Size of these streams in bytes.
+  description: Total size of these streams, in bytes.
   type: int
   returned: success
 bytes:
-  description: How much of that was not here yet.
+  description: Number of bytes in RV(size) that were not already present locally.
   type: int
   returned: success
 duration:
-  description: Seconds the module took.
+  description: Module run time, in seconds.
   type: float
   returned: always
 error:
-  description: Stable word for what went wrong, see docs/errors.md.
+  description: Stable error code. See C(docs/errors.md).
   type: str
-  returned: failure
+  returned: on failure
 warning_details:
   description:
-    - Each warning with C(code), C(cause), C(account), C(stream), C(consumer), C(origin), C(first_seq), C(last_seq),
-      C(messages) and C(msg). The page docs/errors.md explains them.
+    - The warnings as structured data. Each entry has C(code), C(cause), C(account), C(stream), C(consumer),
+      C(origin), C(first_seq), C(last_seq), C(messages) and C(msg). See C(docs/errors.md).
   type: list
   elements: dict
   returned: unless Ansible rejects the options

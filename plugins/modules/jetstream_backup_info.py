@@ -7,80 +7,85 @@
 
 DOCUMENTATION = r"""
 module: jetstream_backup_info
-short_description: List and check backups of JetStream streams
+short_description: List and verify JetStream backups
 version_added: 0.1.0
 author:
   - The natsops.jetstream authors (@natsops)
 description:
-  - Examines the backup of a stream, the backup of an account, or a directory with several backups. This collection or
-    the C(nats) command line can have written them. The module needs no server.
-  - If a backup is damaged, the module does not fail. It returns RV(backups[].valid=false) and the problems of that
-    backup.
+  - Lists stream backups, backup sets and recovery points, and optionally verifies backup integrity. It reads
+    backups taken with this collection or the C(nats) CLI, and requires no NATS server.
+  - A damaged backup does not fail the task. The module returns RV(backups[].valid=false) and lists the problems in
+    RV(backups[].problems).
 options:
   path:
     description:
-      - Directory of a stream's or an account's backup, or a directory that contains several.
-      - It can also be a place of M(natsops.jetstream.jetstream_backup_copy), such as V(s3://bucket/prefix). Without O(verify),
-        the module reads only small objects there, and lists the backups of a set only with O(set) or O(before).
+      - Directory that contains a stream backup, an account backup, or several backups.
+      - Can also be a remote repository, such as a V(s3://bucket/prefix) destination of
+        M(natsops.jetstream.jetstream_backup_copy). With O(verify=none), the module reads only small metadata
+        objects there, and lists individual backups only with O(set) or O(before).
     type: path
     required: true
   verify:
     description:
-      - V(none) checks names, sizes and the manifest.
-      - V(quick) reads every byte once. It checks SHA-256 and size against the manifest, the frames of the archive,
-        the checksums of uncompressed blocks, and the archive's head and end. Without a manifest, it compares
-        C(backup.json) with the archive.
-      - V(full) also decodes every block and compares its checksum, parses every record, and counts the messages. It
-        compares the counts with the archive's own figures and with C(backup.json). It uses all processors for large
-        archives.
-      - After a full check, C(checked.json) beside the backup notes its time and result. In check mode it is not
-        written.
-      - In an object store, the module checks the data while it arrives, and needs no disk space. V(full) reads it twice.
-        The store records each full check, and damage that V(quick) finds. Encrypted
-        sets need a key. The module checks all sets, unless you give O(set), O(before) or O(newest_only).
+      - Verification level.
+      - V(none) checks file names, file sizes and the manifest.
+      - V(quick) reads every byte once, and verifies the SHA-256 checksum and the size against the manifest. It also
+        checks the snapshot file's framing, header and trailer, and the checksums of uncompressed blocks. Without a
+        manifest, it compares C(backup.json) with the snapshot.
+      - V(full) also decompresses every block and verifies its checksum, parses every record, and counts the
+        messages. It compares the counts with the snapshot's own metadata and with C(backup.json). Large snapshots
+        are verified on all CPUs.
+      - The time and result of a full verification are recorded in C(checked.json) next to the backup, except in
+        check mode.
+      - Data in an object store is verified as it downloads, which requires no disk space. V(full) reads it twice.
+        Every full verification, and any damage that V(quick) finds, is recorded in the store. Encrypted backup sets
+        require a private key. All sets are verified unless you specify O(set), O(before) or O(newest_only).
     type: str
     choices: [none, quick, full]
     default: none
   max_duration:
     description:
-      - Seconds after which no further full check begins. Checks that have begun are finished. Only with
-        O(verify=full).
-      - Backups that were never checked in full come first, then those that were checked longest ago. The rest is
-        checked as with V(none). So you can check a large repository over several runs.
+      - Time after which the module starts no more full verifications, in seconds. Those in progress run to
+        completion. Requires O(verify=full).
+      - Backups that were never fully verified come first, followed by the least recently verified. The rest are
+        checked as with O(verify=none). Repeated runs therefore cover a large repository.
     type: float
   fraction:
     description:
-      - Share of the backups to check in full, more than 0 and up to 1. Only with O(verify=full).
-      - The order is the same as for O(max_duration).
+      - Fraction of the backups to verify fully, greater than V(0) and at most V(1). Requires O(verify=full).
+      - Backups are selected in the same order as for O(max_duration).
     type: float
   set:
     description:
-      - Examine only the set of this name in each account. V(latest) is the newest finished set of each.
-      - This needs a repository with sets, see O(natsops.jetstream.jetstream_account_backup#module:sets).
+      - Inspect only the backup set with this name in each account. V(latest) selects each account's newest finished
+        set.
+      - Requires a repository of backup sets. See O(natsops.jetstream.jetstream_account_backup#module:sets).
     type: str
   before:
     description:
-      - Examine only the backups that a restore to this moment takes, as in C(2026-11-22T10:15:00Z).
-      - This needs a repository with sets.
+      - Inspect only the backups that a point-in-time restore to this time would use, such as
+        V(2026-11-22T10:15:00Z).
+      - Requires a repository of backup sets.
     type: str
   as_of:
     description:
-      - Read a place as it was at this moment, such as V(2026-12-20T12:00:00Z). So you see what somebody deleted or
-        changed later.
-      - Needs an S3 bucket that keeps versions, and the library boto3.
+      - Read the object store as it was at this point in time, such as V(2026-12-20T12:00:00Z). Use it to find
+        backups that were later deleted or overwritten.
+      - Requires C(boto3) and an S3 bucket with versioning enabled.
     type: str
   newest_only:
     description:
-      - List only the newest finished set of each account in RV(sets). Use this for a repository with many sets.
-      - Without O(set) and O(before), examine only the newest backup of each stream. If a stream was deleted, that backup is
-        in an older set.
+      - Whether to list only each account's newest finished backup set in RV(sets). Use it for repositories with
+        many sets.
+      - Unless O(set) or O(before) is specified, only the newest backup of each stream is inspected. For a deleted
+        stream, that backup is in an older set.
     type: bool
     default: false
 notes:
-  - The module makes full checks in Python. If C(numba) is installed for the module's Python, it uses that for
-    files of 64 MiB or more. The results are the same. RV(backups[].engine) says which one was used.
-  - The compiled code is kept in C(~/.cache/natsops), if no other user can write there.
-  - If C(google-crc32c) is installed, checksums are faster.
+  - Full verification runs in Python. If C(numba) is installed for the module's interpreter, it accelerates files of
+    64 MiB or more, with identical results. RV(backups[].engine) reports which engine was used.
+  - Compiled code is cached in C(~/.cache/natsops), provided that no other user can write to that directory.
+  - Install C(google-crc32c) for faster checksums.
 extends_documentation_fragment:
   - natsops.jetstream.identity
   - natsops.jetstream.store
@@ -93,20 +98,20 @@ seealso:
 """
 
 EXAMPLES = r"""
-- name: Check all backups of an account
+- name: Verify all backups of an account
   natsops.jetstream.jetstream_backup_info:
     path: /var/backups/nats/APP
     verify: quick
   register: backups
 
-- name: Check a fourth of a large repository in full every night
+- name: Verify a quarter of a large repository in full on each run
   natsops.jetstream.jetstream_backup_info:
     path: /var/backups/nats
     verify: full
     fraction: 0.25
     max_duration: 7200
 
-- name: Stop if one is damaged
+- name: Fail if any backup is damaged
   ansible.builtin.assert:
     that: backups.valid
     fail_msg: "{{ backups.backups | rejectattr('valid') | map(attribute='path') | join(', ') }}"
@@ -114,103 +119,109 @@ EXAMPLES = r"""
 
 RETURN = r"""
 path:
-  description: The directory that the module examined.
+  description: Directory or URL that was inspected.
   type: str
   returned: success
 valid:
-  description: Whether all backups are valid; also true if there are none.
+  description: Whether all backups are valid. Also V(true) if there are no backups.
   type: bool
   returned: success
 checked:
-  description: How many backups were checked in full.
+  description: Number of backups that were fully verified.
   type: int
-  returned: with O(verify=full)
+  returned: when O(verify=full)
 sets:
-  description: All sets of the repository or of the account; by account, the oldest first.
+  description: Backup sets in the repository or account directory, grouped by account, oldest first.
   type: list
   elements: dict
   returned: success
   contains:
     account:
-      description: Name of the account, taken from its directory.
+      description: Account name, derived from the directory name.
       type: str
     account_id:
-      description: The server's name for the account. In operator mode this is its id. Only for a finished set.
+      description: Account identifier that the server uses, which is the account ID in operator mode. Only for
+        finished sets.
       type: str
     account_name:
-      description: Name of the account if it is known, else its id. Only for a finished set.
+      description: Account name if known, otherwise the account ID. Only for finished sets.
       type: str
     set:
-      description: Name of the set.
+      description: Name of the backup set.
       type: str
     path:
-      description: Its directory.
+      description: Location of the backup set.
       type: str
     whole:
-      description: Whether the set is finished, which means that its run came to its end.
+      description: Whether the set is finished, meaning that the backup run reached its end. See also
+        RV(sets[].complete).
       type: bool
     complete:
-      description: Whether the set is finished and has a current backup of every stream that the run was to back up.
+      description: Whether the set is finished and contains a current backup of every selected stream.
       type: bool
     consistent:
       description:
-        - Whether a run has proven that its streams fit together, see
-          O(natsops.jetstream.jetstream_account_backup#module:consistent). In a store, only for an opened set.
+        - Whether the set is confirmed to be consistent across streams. See
+          O(natsops.jetstream.jetstream_account_backup#module:consistent). In an object store, only for sets whose
+          index was read.
       type: bool
       version_added: 1.1.0
     pinned:
-      description: Whether a pin keeps the set.
+      description: Whether the set is pinned.
       type: bool
       version_added: 1.2.0
     pin:
-      description: C(reason) and C(until) of its pin, if it has one. An encrypted or copied reason can be empty.
+      description: The pin's C(reason) and C(until), if the set has a pin. The reason can be empty if the pin is
+        encrypted or was copied.
       type: dict
       version_added: 1.2.0
     newest:
-      description: Whether it is the newest finished set of its account.
+      description: Whether this is the account's newest finished set.
       type: bool
     finished_at:
-      description: When it was finished, RFC 3339.
+      description: Completion time of the set (RFC 3339).
       type: str
     finished:
-      description: The same as C(finished_at).
+      description: Alias of RV(sets[].finished_at).
       type: str
     checked:
-      description: When a run last compared the streams with this set and found no change, RFC 3339.
+      description: When a backup run last confirmed that the streams still match this set (RFC 3339).
       type: str
     age:
       description: Seconds since RV(sets[].checked).
       type: float
     streams:
       description:
-        - For each stream its C(status), C(current_at), C(age) and C(reason).
-        - In a large repository, older sets have this only if the run examines their backups.
-        - C(status) is C(current), C(carried), C(skipped) or C(failed). C(carried) means that the last backup of the
-          stream failed, and the set contains an earlier one.
-        - C(current_at) is the time when a run last found the stream unchanged since this backup. C(age) is the
-          seconds since then.
+        - The C(status), C(current_at), C(age) and C(reason) of each stream.
+        - In a large repository, older sets include this only if their backups are inspected.
+        - C(status) is V(current), V(carried), V(skipped) or V(failed). V(carried) means that the stream failed or
+          was skipped, and an earlier backup was carried over.
+        - C(current_at) is when the backup was last confirmed to be current. C(age) is the number of seconds since
+          then.
       type: dict
     trouble:
-      description: Why the set is not finished.
+      description: Why the set is unfinished or damaged.
       type: str
     damaged:
-      description: With C(trouble), whether the set was damaged afterwards. Otherwise a run was at work on it, or it cannot be read.
+      description: With RV(sets[].trouble), whether the set was damaged after it was written. If V(false), a run was
+        still writing the set, or it is unreadable.
       type: bool
       version_added: 1.2.0
     bytes:
-      description: Size of its data before encryption; in an object store.
+      description: Data size before encryption, in bytes. Only in an object store.
       type: int
     recipients:
-      description: Public keys that the set is encrypted for; in an object store.
+      description: Public keys that the set is encrypted for. Only in an object store.
       type: list
       elements: str
     stream_names:
-      description: The streams of a set in an object store, if it was copied with C(show_names). This needs no key.
+      description: Stream names of a set in an object store, if it was uploaded with
+        O(natsops.jetstream.jetstream_backup_copy#module:show_names=true). Available without a key.
       type: list
       elements: str
 restorable:
   description:
-    - The moments that each stream can be restored to, with the backups that this run looked at.
+    - Point-in-time restore windows for each stream, based on the inspected backups.
   type: list
   elements: dict
   returned: success
@@ -223,139 +234,146 @@ restorable:
       type: str
     ranges:
       description:
-        - Ranges of time with C(from) and C(to), RFC 3339, the oldest first. Any moment in them can be restored.
-        - Only the moments of the increments come back exactly. Between two of them, deleted messages may still be there.
-          Messages that came and went are missing, such as a value of a key that was overwritten at once.
-        - C(exact) is false if the stream also deletes acknowledged messages. Then such differences are the rule.
+        - Time ranges, oldest first, each with C(from) and C(to) (RFC 3339). The stream can be restored to any point
+          in these ranges.
+        - A restore is exact only at the time of an incremental backup. Between two backups, it may include deleted
+          messages. Messages both published and removed in between are missing, such as a key's value that was
+          immediately overwritten.
+        - C(exact) is V(false) if the stream also deletes acknowledged messages, which makes such differences
+          common.
       type: list
       elements: dict
     gaps:
-      description: Ranges of time in between, with C(from) and C(to). These moments are lost.
+      description: Time ranges that cannot be restored, between those in RV(restorable[].ranges). Each has C(from)
+        and C(to).
       type: list
       elements: dict
 backups:
-  description: The backups found, by path.
+  description: Backups found, one entry per backup path.
   type: list
   elements: dict
   returned: success
   contains:
     path:
-      description: Directory of the backup.
+      description: Location of the backup.
       type: str
     stream:
-      description: Name of the stream; empty if unknown.
+      description: Name of the stream. Empty if unknown.
       type: str
     format:
       description:
-        - C(V1) or C(V2); null if unknown. With O(verify=none) it is also unknown for backups without a manifest.
+        - Snapshot format, V(V1) or V(V2). V(null) if unknown, which includes backups without a manifest when
+          O(verify=none).
       type: str
     valid:
-      description: Whether no problem is an error.
+      description: Whether the backup has no problems of severity V(error).
       type: bool
     level:
-      description: Level of this check.
+      description: Verification level applied in this run.
       type: str
     problems:
       description:
-        - What is wrong, each with a stable C(id), the C(place), a C(message), the C(severity) (C(error) or
-          C(warning)) and its C(meaning) for a restore.
+        - Problems found. Each has a stable C(id), its location in C(place), a C(message) and a C(severity)
+          (V(error) or V(warning)). C(meaning) describes the impact on a restore.
       type: list
       elements: dict
     messages:
-      description: Messages in the stream when its backup began.
+      description: Number of messages in the stream when the backup started.
       type: int
     bytes:
-      description: Their size in bytes.
+      description: Total size of these messages, in bytes.
       type: int
     first_seq:
-      description: First sequence of the stream.
+      description: First sequence number in the stream.
       type: int
     last_seq:
-      description: Last sequence of the stream.
+      description: Last sequence number in the stream.
       type: int
     first_ts:
-      description: Time of the first message, RFC 3339.
+      description: Timestamp of the first message (RFC 3339).
       type: str
     last_ts:
-      description: Time of the last message, RFC 3339.
+      description: Timestamp of the last message (RFC 3339).
       type: str
     consumers:
-      description: Names of the consumers; without a manifest, only with O(verify=quick).
+      description: Consumer names. For a backup without a manifest, this requires at least O(verify=quick).
       type: list
       elements: str
     archive_size:
-      description: Size of the data file in bytes.
+      description: Size of the snapshot file, in bytes.
       type: int
     increments:
-      description: How many increments follow the full backup. Only if there are any.
+      description: Number of incremental backups in the backup chain. Absent if there are none.
       type: int
     since:
-      description: When the full backup began that the increments follow, RFC 3339.
+      description: Start time of the full backup that begins the chain (RFC 3339).
       type: str
     config:
-      description: Configuration of the stream.
+      description: Stream configuration.
       type: dict
     manifest:
-      description: Whether there is a manifest.
+      description: Whether the backup has a manifest.
       type: bool
     started_at:
-      description: When the backup began, RFC 3339; with a manifest.
+      description: Backup start time (RFC 3339). Requires a manifest.
       type: str
     started:
-      description: The same as C(started_at).
+      description: Alias of RV(backups[].started_at).
       type: str
     finished_at:
-      description: When the backup was finished, RFC 3339; with a manifest.
+      description: Backup completion time (RFC 3339). Requires a manifest.
       type: str
     finished:
-      description: The same as C(finished_at).
+      description: Alias of RV(backups[].finished_at).
       type: str
     verified:
-      description: Level of the check that the backup passed when it was made; with a manifest.
+      description: Verification level that the backup passed when it was taken. Requires a manifest.
       type: str
     account:
-      description: Account of the stream; with a manifest.
+      description: Account that the stream belongs to. Requires a manifest.
       type: str
     server:
-      description: Version, name, cluster and domain of the server; with a manifest.
+      description: Server version, name, cluster and domain. Requires a manifest.
       type: dict
     engine:
-      description: What made the full check, C(python) with the number of processes, or C(numba); with O(verify=full).
+      description: Verification engine, either V(python) with the number of processes, or V(numba). Only with
+        O(verify=full).
       type: str
     content:
       description:
-        - What a full check counted, with O(verify=full).
-        - C(messages), C(bytes) (as a file store counts them), and C(subjects) (null for more than 100,000).
-        - C(first_seq), C(first_ts), C(last_seq) and C(last_ts).
-        - C(largest) and C(largest_seq), the size of the largest message in bytes, and its sequence.
+        - Statistics from the full verification. Only with O(verify=full).
+        - C(messages), C(bytes) (as counted by file storage) and C(subjects) are totals. C(subjects) is V(null)
+          above 100,000.
+        - C(first_seq), C(first_ts), C(last_seq) and C(last_ts) identify the first and last messages.
+        - C(largest) is the size of the largest message in bytes, and C(largest_seq) is its sequence number.
       type: dict
     last_full_check:
       description:
-        - The last full check of exactly these files, with its C(time), C(valid), C(problems) and C(engine). Null if
-          there was none.
+        - Most recent full verification of these exact files, with C(time), C(valid), C(problems) and C(engine).
+          V(null) if there was none.
       type: dict
     last_drill:
       description:
-        - The last drill of exactly these files, with its C(time), C(status), C(passed), C(seconds), C(messages) and
-          C(server). Null if there was none.
-        - C(damage) says what the drill found wrong with the backup. It is empty if nothing was wrong.
+        - Most recent restore drill of these exact files, with C(time), C(status), C(passed), C(seconds),
+          C(messages) and C(server). V(null) if there was none.
+        - C(damage) describes any damage that the drill found, and is otherwise empty.
       type: dict
     set:
-      description: Set of the backup; in a repository.
+      description: Backup set that contains the backup. Only in a repository.
       type: str
     account_directory:
-      description: Name of the account's directory, in a repository.
+      description: Name of the account directory. Only in a repository.
       type: str
     account_name:
-      description: Name of the account, taken from its directory; in a repository.
+      description: Account name, derived from the directory name. Only in a repository.
       type: str
     status:
       description:
-        - As in RV(sets[].streams). C(unfinished) or C(foreign) if the backup belongs to no finished set. Only in a
-          repository.
+        - Status as in RV(sets[].streams), or V(unfinished) or V(foreign) if the backup is not part of a finished
+          set. Only in a repository.
       type: str
     current_at:
-      description: When a run last found the stream unchanged since this backup, RFC 3339; in a repository.
+      description: When the backup was last confirmed to be current (RFC 3339). Only in a repository.
       type: str
     age:
       description: Seconds since RV(backups[].current_at).
@@ -364,20 +382,20 @@ backups:
       description: Why the backup is not current.
       type: str
     stream_created:
-      description: When the stream was created, RFC 3339; with a manifest.
+      description: Stream creation time (RFC 3339). Requires a manifest.
       type: str
 duration:
-  description: Seconds the module took.
+  description: Module run time, in seconds.
   type: float
   returned: always
 error:
-  description: Stable word for what went wrong, see docs/errors.md.
+  description: Stable error code. See C(docs/errors.md).
   type: str
-  returned: failure
+  returned: on failure
 warning_details:
   description:
-    - Each warning with C(code), C(cause), C(account), C(stream), C(consumer), C(origin), C(first_seq), C(last_seq),
-      C(messages) and C(msg). The page docs/errors.md explains them.
+    - The warnings as structured data. Each entry has C(code), C(cause), C(account), C(stream), C(consumer),
+      C(origin), C(first_seq), C(last_seq), C(messages) and C(msg). See C(docs/errors.md).
   type: list
   elements: dict
   returned: unless Ansible rejects the options

@@ -7,49 +7,52 @@
 
 DOCUMENTATION = r"""
 module: jetstream_backup_merge
-short_description: Make full backups from backups with increments
+short_description: Consolidate incremental JetStream backups into full backups
 version_added: 1.0.0
 author:
   - The natsops.jetstream authors (@natsops)
 description:
-  - Writes a backup and its increments as one full backup. It needs no server, and does not change the backups that it reads.
-  - The C(nats) command line can restore the result, with C(nats backup restore).
-  - The result can be of an earlier moment. It then has the messages, the configuration and the consumers of that moment.
-  - The directory O(dest) appears when all of it is written. Backups without increments are linked into it, or copied to
+  - Consolidates a full backup and its incremental backups into a new full backup. The module requires no NATS
+    server and does not modify the source backups.
+  - The result can be restored with the C(nats) CLI, using C(nats backup restore).
+  - With O(before), the result is a point-in-time backup, with the messages, configuration and consumers as of that
+    time.
+  - O(dest) is created atomically. Backups that need no consolidation are hard-linked into it, or copied if it is on
     another file system.
 options:
   path:
     description:
-      - Directory of the backup of one stream, of a set, or of an account. Of an account with sets, the module takes the
-        newest set.
+      - Directory of a stream backup, a backup set or an account. If the account has backup sets, the newest set is
+        the default.
     type: path
     required: true
   dest:
     description:
-      - Directory of the full backups. It must not exist yet, or be empty. For the backup of one stream, it becomes the
-        directory of that stream.
+      - Output directory for the full backups. It must be absent or empty, unless it already contains the result of
+        the same task. For a single stream backup, it becomes that stream's backup directory.
     type: path
     required: true
   streams:
-    description: Merge only these streams. Globs are allowed.
+    description: Names or glob patterns of the streams to consolidate.
     type: list
     elements: str
     default: ["*"]
   exclude:
-    description: Leave out these streams. Globs are allowed.
+    description: Names or glob patterns of the streams to exclude.
     type: list
     elements: str
     default: []
   before:
     description:
-      - A moment, such as V(2026-11-27T10:15:00.5Z). The result is as the streams were then.
-      - If the moment lies between two increments, a stream gets the archived messages up to the moment. Messages that were
-        deleted between these increments may still be there. Those that came and went are missing.
-        The return value C(moment) names both increments.
+      - Point in time that the result represents, such as V(2026-11-27T10:15:00.5Z).
+      - If this time falls between two incremental backups, the result contains the backed-up messages up to that
+        time. It may include messages deleted between the two backups. Messages both published and removed between
+        them are missing. RV(streams[].moment) reports the times of both backups.
     type: str
   format:
     description:
-      - Format of the new archives. Servers of every version restore V(V1). Only version 2.15 and newer restore V(V2).
+      - Format of the new snapshot files. All server versions can restore V(V1). V(V2) requires nats-server 2.15 or
+        later.
       - V(auto) keeps the format of each backup.
     type: str
     choices: [auto, V1, V2]
@@ -62,7 +65,7 @@ attributes:
   check_mode:
     support: full
     details:
-      - The module reads and checks everything, and writes nothing.
+      - The module reads and verifies the backups, but writes nothing.
   diff_mode:
     support: none
   idempotent:
@@ -73,12 +76,12 @@ seealso:
 """
 
 EXAMPLES = r"""
-- name: Make a directory that the nats command line can restore
+- name: Consolidate the newest backup set for a restore with the nats CLI
   natsops.jetstream.jetstream_backup_merge:
     path: /var/backups/nats/APP
     dest: /var/restore/APP
 
-- name: The orders as they were before a wrong deployment, for an older server
+- name: Create a point-in-time backup of ORDERS for a server before 2.15
   natsops.jetstream.jetstream_backup_merge:
     path: /var/backups/nats/APP
     dest: /var/restore/orders
@@ -89,15 +92,15 @@ EXAMPLES = r"""
 
 RETURN = r"""
 path:
-  description: Directory that was read.
+  description: Source directory.
   type: str
   returned: success
 dest:
-  description: Directory of the full backups.
+  description: Directory that contains the full backups.
   type: str
   returned: success
 streams:
-  description: The streams, sorted by name.
+  description: Per-stream results, sorted by name.
   type: list
   elements: dict
   returned: success
@@ -106,16 +109,17 @@ streams:
       description: Name of the stream.
       type: str
     status:
-      description: V(merged), V(copied) if the backup has no increments, or V(unchanged) if an earlier run made it.
+      description: V(merged) if the backup was consolidated, V(copied) if it needed no consolidation, or
+        V(unchanged) if an earlier run created it.
       type: str
     source:
-      description: Directory of the backup that was read.
+      description: Directory of the source backup.
       type: str
     path:
       description: Directory of the new backup.
       type: str
     format:
-      description: V(V1) or V(V2).
+      description: Snapshot format, V(V1) or V(V2).
       type: str
     messages:
       description: Number of messages.
@@ -124,28 +128,28 @@ streams:
       description: Size of the stream in bytes.
       type: int
     first_seq:
-      description: First sequence.
+      description: First sequence number.
       type: int
     last_seq:
-      description: Last sequence.
+      description: Last sequence number.
       type: int
     moment:
       description:
-        - For a backup with increments, the moments C(from) and C(to) that the state lies between. If C(exact) is true, it
-          is the state of one moment, and both are equal.
+        - For a backup chain, the recovery points C(from) and C(to) that enclose the resulting state. If C(exact) is
+          V(true), they are equal and the state is exact.
       type: dict
 duration:
-  description: Seconds the module took.
+  description: Module run time, in seconds.
   type: float
   returned: always
 error:
-  description: Stable word for what went wrong, see docs/errors.md.
+  description: Stable error code. See C(docs/errors.md).
   type: str
-  returned: failure
+  returned: on failure
 warning_details:
   description:
-    - Each warning with C(code), C(cause), C(account), C(stream), C(consumer), C(origin), C(first_seq), C(last_seq),
-      C(messages) and C(msg). The page docs/errors.md explains them.
+    - The warnings as structured data. Each entry has C(code), C(cause), C(account), C(stream), C(consumer),
+      C(origin), C(first_seq), C(last_seq), C(messages) and C(msg). See C(docs/errors.md).
   type: list
   elements: dict
   returned: unless Ansible rejects the options

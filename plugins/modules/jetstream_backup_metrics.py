@@ -7,37 +7,39 @@
 
 DOCUMENTATION = r"""
 module: jetstream_backup_metrics
-short_description: Write figures about JetStream backups for Prometheus
+short_description: Export Prometheus metrics for JetStream backups
 version_added: 1.0.0
 author:
   - The natsops.jetstream authors (@natsops)
 description:
-  - Writes a file for the textfile collector of the Prometheus node exporter. For each account it has the times of the
-    last backup, full check and drill, the number and size of backups, and what is wrong with them.
-  - It reads names, sizes, manifests, and the notes of earlier checks and drills, but no data. It needs no server.
-  - "The runbooks call it at their end if the variable C(jetstream_metrics) is set. docs/automation.md#metrics describes the
-    metrics, and has alert rules, a dashboard and a check for Nagios."
+  - Writes backup metrics to a file for the Prometheus node exporter's textfile collector. For each account, they
+    include the times of the last backup, full verification and drill, as well as backup counts, sizes and problems.
+  - The module reads file names, sizes, manifests, and verification and drill records, but no message data. It
+    requires no NATS server.
+  - The runbooks call this module when they finish if the C(jetstream_metrics) variable is set. See
+    docs/automation.md#metrics for the metrics, alert rules, a dashboard and a Nagios check.
 options:
   path:
-    description: Directory or store address of a repository, or of one account in it. Without it, O(report) is required.
+    description: Directory or URL of a repository, or of one account in it. Required unless O(report) is set.
     type: path
   dest:
     description:
-      - The file to write. Its name ends in C(.prom), and its directory must exist.
-      - The module replaces the file in one step. Everybody may read it. It has names of accounts. Only the figures
-        of archives and mirrors have names of streams.
-      - What the file says about other accounts and repositories stays. If an account has no backups any more, its last
-        times stay too, and get old. To forget them, delete the file.
+      - Path to the metrics file. The name must end in C(.prom), and the parent directory must exist.
+      - The file is replaced atomically and is world-readable. It contains account names. Stream names appear only
+        in continuous backup and mirror metrics.
+      - Existing metrics for other accounts and repositories are preserved. An account that no longer has backups
+        keeps its last timestamps, which become stale. Delete the file to remove them.
     type: path
     required: true
   interval:
-    description: Planned seconds between two backups. The alert rules use it.
+    description: Scheduled time between backups, in seconds. The alert rules use this value.
     type: float
     default: 86400.0
   report:
-    description: JSON file with the report of a runbook. The module adds when it ran, how long, and whether it succeeded.
-      Of the runbook C(backup), it adds the same for the copy and the prune at each place.
-      Of the runbook C(site_status), it also adds the proven lag of each stream.
+    description:
+      - Path to a runbook's JSON report. The module exports the run's time, duration and outcome.
+      - For the C(backup) runbook, it also exports these for the copy and prune steps at each destination. For the
+        C(site_status) runbook, it also exports each stream's verified replication lag.
     type: path
 requirements:
   - prometheus-client
@@ -49,19 +51,19 @@ attributes:
   check_mode:
     support: full
     details:
-      - The module examines everything and writes nothing.
+      - The module reads the same data as in a normal run, but writes nothing.
   diff_mode:
     support: full
   idempotent:
     support: full
     details:
-      - The file is written only if a figure has changed.
+      - The file is written only if a metric has changed.
 seealso:
   - module: natsops.jetstream.jetstream_backup_report
 """
 
 EXAMPLES = r"""
-- name: Write figures about the backups of the night
+- name: Export backup metrics for the node exporter
   natsops.jetstream.jetstream_backup_metrics:
     path: /var/backups/nats
     dest: /var/lib/prometheus/node-exporter/natsops.prom
@@ -69,26 +71,26 @@ EXAMPLES = r"""
 
 RETURN = r"""
 dest:
-  description: The file.
+  description: Path to the metrics file.
   type: str
   returned: success
 accounts:
-  description: The accounts whose backups the module has examined.
+  description: Accounts whose backups were inspected.
   type: list
   elements: str
   returned: success
 duration:
-  description: Seconds the module took.
+  description: Module run time, in seconds.
   type: float
   returned: always
 error:
-  description: Stable word for what went wrong, see docs/errors.md.
+  description: Stable error code. See C(docs/errors.md).
   type: str
-  returned: failure
+  returned: on failure
 warning_details:
   description:
-    - Each warning with C(code), C(cause), C(account), C(stream), C(consumer), C(origin), C(first_seq), C(last_seq),
-      C(messages) and C(msg). The page docs/errors.md explains them.
+    - The warnings as structured data. Each entry has C(code), C(cause), C(account), C(stream), C(consumer),
+      C(origin), C(first_seq), C(last_seq), C(messages) and C(msg). See C(docs/errors.md).
   type: list
   elements: dict
   returned: unless Ansible rejects the options

@@ -7,35 +7,38 @@
 
 DOCUMENTATION = r"""
 module: jetstream_backup_pin
-short_description: Pin a set of backups so that it is not removed
+short_description: Pin a JetStream backup set to protect it from pruning
 version_added: 1.0.0
 author:
   - The natsops.jetstream authors (@natsops)
 description:
-  - Keeps a set of an account's backups, whatever the retention rules of M(natsops.jetstream.jetstream_backup_prune)
-    say, until a date or for ever.
-  - Pin a set before an upgrade or a migration, or while an incident is investigated.
-  - In a directory, the pin is the file C(<set>.pin) beside the set.
-  - In an object store, the module also replaces or removes a pin that M(natsops.jetstream.jetstream_backup_copy) has
-    copied there. If the directory still has that pin, the next copy brings it back.
-  - The reason of an encrypted set is encrypted too. The module needs a key only to show the previous reason in the diff.
+  - Exempts a backup set from the retention rules of M(natsops.jetstream.jetstream_backup_prune), either until a
+    given time or indefinitely.
+  - Pin a set before an upgrade or migration, or during an incident investigation.
+  - In a local repository, the pin is stored in the file C(<set>.pin) next to the set.
+  - In an object store, the module can also replace or remove a pin that M(natsops.jetstream.jetstream_backup_copy)
+    uploaded. If the local repository still has that pin, the next copy reinstates it.
+  - For an encrypted set, O(reason) is also encrypted. A private key is required only to show the previous reason in
+    diff mode.
 options:
   path:
-    description: Directory of an account in a repository, C(<repository>/<account>), or an address such as V(s3://bucket/prefix/APP).
+    description: Account directory in a repository, C(<repository>/<account>), or an object store URL such as
+      V(s3://bucket/prefix/APP).
     type: path
     required: true
   set:
-    description: Name of the set, or V(latest) for the newest finished one.
+    description: Name of the backup set, or V(latest) for the newest finished set.
     type: str
     default: latest
   reason:
-    description: Why the set must stay. Required with O(state=present).
+    description: Reason for retaining the set. Required with O(state=present).
     type: str
   until:
-    description: When the pin ends, with its time zone, such as V(2027-06-30T00:00:00Z). Leave it out to keep the set for ever.
+    description: Expiry time of the pin, including the time zone, such as V(2027-06-30T00:00:00Z). If omitted, the
+      pin never expires.
     type: str
   state:
-    description: Whether the set is pinned.
+    description: V(present) pins the backup set, and V(absent) unpins it.
     type: str
     choices: [present, absent]
     default: present
@@ -55,13 +58,13 @@ seealso:
 """
 
 EXAMPLES = r"""
-- name: Keep the state before the upgrade for half a year
+- name: Pin the last backup set before an upgrade
   natsops.jetstream.jetstream_backup_pin:
     path: /var/backups/nats/APP
     reason: last backup before the upgrade to 2.15
     until: "2027-06-30T00:00:00Z"
 
-- name: Let the retention rules decide again
+- name: Unpin a backup set so that the retention rules apply again
   natsops.jetstream.jetstream_backup_pin:
     path: /var/backups/nats/APP
     set: 20261122T101500Z
@@ -70,11 +73,11 @@ EXAMPLES = r"""
 
 RETURN = r"""
 path:
-  description: Directory or address of the account.
+  description: Directory or URL of the account's backup sets.
   type: str
   returned: success
 set:
-  description: Name of the set.
+  description: Name of the backup set.
   type: str
   returned: success
 pinned:
@@ -82,17 +85,17 @@ pinned:
   type: bool
   returned: success
 duration:
-  description: Seconds the module took.
+  description: Module run time, in seconds.
   type: float
   returned: always
 error:
-  description: Stable word for what went wrong, see docs/errors.md.
+  description: Stable error code. See C(docs/errors.md).
   type: str
-  returned: failure
+  returned: on failure
 warning_details:
   description:
-    - Each warning with C(code), C(cause), C(account), C(stream), C(consumer), C(origin), C(first_seq), C(last_seq),
-      C(messages) and C(msg). The page docs/errors.md explains them.
+    - The warnings as structured data. Each entry has C(code), C(cause), C(account), C(stream), C(consumer),
+      C(origin), C(first_seq), C(last_seq), C(messages) and C(msg). See C(docs/errors.md).
   type: list
   elements: dict
   returned: unless Ansible rejects the options

@@ -7,66 +7,75 @@
 
 DOCUMENTATION = r"""
 module: jetstream_backup_prune
-short_description: Remove old sets of an account's backups
+short_description: Prune JetStream backup sets according to a retention policy
 version_added: 0.1.0
 author:
   - The natsops.jetstream authors (@natsops)
 description:
-  - Removes old sets that M(natsops.jetstream.jetstream_account_backup) created with
-    O(natsops.jetstream.jetstream_account_backup#module:sets).
-  - A set stays if any of the C(keep_) options covers it. At least one of them is required.
-  - The module never removes the newest set and the newest complete one. A complete set has a current backup of every
-    stream. It also keeps the newest set that passed a full check, and the newest one that passed a drill.
-  - It never removes a set that M(natsops.jetstream.jetstream_backup_pin) pinned.
-  - It also keeps sets that are needed to restore a stream. RV(kept) says why each set stays.
-  - Data that other sets share with a removed set stays.
-  - At a place of copies, the module also keeps what M(natsops.jetstream.jetstream_backup_copy) reported there when it last
-    ran, such as pins, checks and drills.
-  - An intact set is never removed in favour of a damaged one.
+  - Applies retention rules to an account's backup sets and deletes the expired ones.
+    M(natsops.jetstream.jetstream_account_backup) creates these sets with
+    O(natsops.jetstream.jetstream_account_backup#module:sets=true).
+  - A set is retained if it matches any C(keep_*) option. At least one of these options is required.
+  - The newest set and the newest complete set are always retained. A complete set contains a current backup of
+    every stream. The newest set that passed a full verification, and the newest that passed a drill, are also
+    retained.
+  - Sets pinned with M(natsops.jetstream.jetstream_backup_pin) are never deleted.
+  - Sets that are required to restore a stream are also retained. RV(kept) lists the reason for each retained set.
+  - Deleting a set does not affect data that it shares with other sets.
+  - For off-site copies, the module also honors what M(natsops.jetstream.jetstream_backup_copy) recorded at the
+    destination in its last run, such as pins, verifications and drills.
+  - Retention never deletes an intact set in favor of a damaged one.
 options:
   path:
     description:
-      - Directory of an account in a repository, C(<repository>/<account>).
-      - Or the account's address in an object store, such as V(s3://bucket/prefix/APP).
+      - Account directory in a repository, C(<repository>/<account>).
+      - Can also be an object store URL, such as V(s3://bucket/prefix/APP).
     type: path
     required: true
   copies:
     description:
-      - Addresses of the places that get copies from this directory, as C(dest) of
-        M(natsops.jetstream.jetstream_backup_copy). A set stays until each of them has it. The module does not ask them.
-      - A place that never got a copy keeps nothing, because it begins with the newest set.
-      - If a place is gone for good, take it out of the list.
+      - Destination URLs of this directory's off-site copies, as in
+        O(natsops.jetstream.jetstream_backup_copy#module:dest) of M(natsops.jetstream.jetstream_backup_copy). A
+        backup set is retained until it has been copied to all of them. The module does not contact the
+        destinations.
+      - A destination that has never received a copy does not delay pruning, because it starts with the newest set.
+      - Remove decommissioned destinations from this list.
     type: list
     elements: str
     default: []
   keep_last:
-    description: Keep this many of the newest sets.
+    description: Number of most recent backup sets to keep.
     type: int
   keep_hourly:
-    description: Keep one set for each of this many hours that have a set. The same rule holds for all periods.
+    description: Number of hourly backup sets to keep. Hours without a set are not counted.
     type: int
   keep_daily:
     description:
-      - Keep one set for each of this many days that have a set.
-      - If a period has several sets, the newest complete one stays. Periods are in UTC.
+      - Number of daily backup sets to keep. Days without a set are not counted.
+      - If a period contains several sets, the newest complete set is kept. Periods are in UTC. This also applies to
+        the hourly, weekly, monthly and yearly rules.
     type: int
   keep_weekly:
-    description: Keep one set for each of this many weeks that have a set. Weeks begin on Monday.
+    description: Number of weekly backup sets to keep. Weeks start on Monday, and weeks without a set are not
+      counted.
     type: int
   keep_monthly:
-    description: Keep one set for each of this many months that have a set.
+    description: Number of monthly backup sets to keep. Months without a set are not counted.
     type: int
   keep_yearly:
-    description: Keep one set for each of this many years that have a set.
+    description: Number of yearly backup sets to keep. Years without a set are not counted.
     type: int
   keep_days:
-    description: Keep the sets that were finished within this many days before the newest set.
+    description: Keep all backup sets that finished within this many days of the newest set.
     type: float
   keep_within:
     description:
-      - Keep the sets that were finished within this time before the newest set, such as V(1y6mo), V(14d) or V(36h).
-      - Years and months are those of the calendar. Here a bare V(m) means months, with a warning; V(min) means minutes.
-      - The time counts from the newest set, not from today. So if backups stop, this option does not remove the old ones.
+      - Keep all backup sets that finished within this duration of the newest set, such as V(1y6mo), V(14d) or
+        V(36h).
+      - Years and months follow the calendar. In this option, the unit V(m) means months and causes a warning. Use
+        V(min) for minutes.
+      - The duration is measured from the newest set, not from the current time. If backups stop, the remaining sets
+        therefore do not expire.
     type: str
 extends_documentation_fragment:
   - natsops.jetstream.progress
@@ -76,36 +85,36 @@ attributes:
   check_mode:
     support: full
     details:
-      - The module removes nothing.
+      - The module deletes nothing.
   diff_mode:
     support: full
     details:
-      - The diff is a table with each set, what happens to it, and the rule.
+      - Shows a table with each backup set, the action taken and the deciding rule.
   idempotent:
     support: full
     details:
-      - A second run removes nothing, unless there are new sets.
+      - A second run deletes nothing unless there are new backup sets.
 seealso:
   - module: natsops.jetstream.jetstream_account_backup
   - module: natsops.jetstream.jetstream_backup_pin
 """
 
 EXAMPLES = r"""
-- name: Keep a month, and never fewer than seven sets
+- name: Keep 31 days of backups, and at least 7 backup sets
   natsops.jetstream.jetstream_backup_prune:
     path: /var/backups/nats/APP
     keep_days: 31
     keep_last: 7
 
 # ansible-playbook --check --diff shows a table with each set and the rule that keeps it.
-- name: Keep a week of days, a month of weeks, and a year of months
+- name: Keep 7 daily, 4 weekly and 12 monthly backup sets
   natsops.jetstream.jetstream_backup_prune:
     path: /var/backups/nats/APP
     keep_daily: 7
     keep_weekly: 4
     keep_monthly: 12
 
-- name: Keep the copies in another building for longer
+- name: Keep 24 monthly off-site copies
   natsops.jetstream.jetstream_backup_prune:
     path: s3://backups/nats/APP
     keep_monthly: 24
@@ -116,47 +125,49 @@ EXAMPLES = r"""
 
 RETURN = r"""
 path:
-  description: Directory of the account, or the address of its copies.
+  description: Directory or URL of the account's backup sets.
   type: str
   returned: success
 removed:
   description:
-    - Names of the removed sets, the oldest first. In check mode, the sets that a real run would remove.
+    - Names of the backup sets that were deleted, or would be in check mode, oldest first.
   type: list
   elements: str
   returned: success
 kept:
-  description: The other sets, each with C(set), C(finished_at) (also as C(finished)) and the C(reason) why it stays.
+  description: Retained backup sets, each with C(set), C(finished_at) (alias C(finished)) and the C(reason) for
+    retaining it.
   type: list
   elements: dict
   returned: success
 not_copied:
-  description: The places of O(copies) for which old sets stay, each with its C(dest) and the names of these C(sets).
+  description: Destinations in O(copies) for which expired sets are retained, each with C(dest) and the names of
+    those C(sets).
   type: list
   elements: dict
   returned: success
 damaged:
-  description: Kept sets whose data is missing, overwritten, or was found damaged by a check or a drill.
+  description: Retained sets whose data is missing or overwritten, or in which a verification or drill found damage.
   type: list
   elements: str
   returned: success
   version_added: 1.1.0
 bytes:
-  description: Size of the removed data.
+  description: Size of the deleted data, in bytes.
   type: int
-  returned: for the address of copies
+  returned: when O(path) is an object store URL
 duration:
-  description: Seconds the module took.
+  description: Module run time, in seconds.
   type: float
   returned: always
 error:
-  description: Stable word for what went wrong, see docs/errors.md.
+  description: Stable error code. See C(docs/errors.md).
   type: str
-  returned: failure
+  returned: on failure
 warning_details:
   description:
-    - Each warning with C(code), C(cause), C(account), C(stream), C(consumer), C(origin), C(first_seq), C(last_seq),
-      C(messages) and C(msg). The page docs/errors.md explains them.
+    - The warnings as structured data. Each entry has C(code), C(cause), C(account), C(stream), C(consumer),
+      C(origin), C(first_seq), C(last_seq), C(messages) and C(msg). See C(docs/errors.md).
   type: list
   elements: dict
   returned: unless Ansible rejects the options

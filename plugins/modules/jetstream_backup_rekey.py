@@ -7,45 +7,46 @@
 
 DOCUMENTATION = r"""
 module: jetstream_backup_rekey
-short_description: Encrypt copies of backups again, for other recipients
+short_description: Rotate the encryption keys of off-site JetStream backups
 version_added: 1.0.0
 author:
   - The natsops.jetstream authors (@natsops)
 description:
-  - Reads all sets of an account in an object store, and encrypts them for new recipients. Use it if somebody leaves, or if
-    a secret key is lost or stolen.
-  - Copies that somebody has already taken stay readable with the old keys. If a key was stolen, also change the passwords
-    and other secrets in your messages.
-  - Copies without encryption are encrypted.
-  - Every set can be opened at any time, with the old keys or with the new ones. If a run is interrupted, the next one
-    continues.
-  - The old data is removed at the end. Versions that the store keeps, and locked data, stay there until the store removes
-    them.
-  - All data goes through the host that runs this module, and the secret key is on it meanwhile. So use another host than
-    the one that makes backups.
+  - Re-encrypts all of an account's backup sets in an object store for new recipients. Use it when a key holder
+    leaves, or when a private key is lost or compromised.
+  - Data that was already downloaded remains readable with the old keys. If a key was compromised, also rotate any
+    passwords and other secrets contained in your messages.
+  - Unencrypted backup sets are encrypted as well.
+  - Every set remains readable throughout, with either the old or the new keys. After an interruption, the next run
+    resumes.
+  - The old data is deleted at the end. Earlier object versions and locked objects remain until the object store
+    removes them.
+  - All data passes through the managed node, which holds the private key during the run. Run this module on a host
+    other than the backup host.
 options:
   path:
-    description: Address of an account's copies, such as V(s3://bucket/prefix/APP).
+    description: URL of the account's backup sets, such as V(s3://bucket/prefix/APP).
     type: str
     required: true
   recipients:
     description:
-      - The new public keys, all of them. A key that is not in this list cannot open the copies any more.
-      - Set the same list where M(natsops.jetstream.jetstream_backup_copy) runs. Otherwise new copies are still encrypted for
-        the old one.
+      - Complete list of the new public keys. Keys that are not listed lose access to the backups.
+      - Set the same list for M(natsops.jetstream.jetstream_backup_copy). Otherwise new copies are still encrypted
+        for the old recipients.
     type: list
     elements: str
     required: true
   metadata_recipients:
     description:
-      - The public keys that open only manifests, indexes and records, all of them.
-      - If only this list changes, no message data is transferred, and the secret key of an old entry is enough.
+      - Complete list of the public keys that grant access only to manifests, indexes and records.
+      - If only this list changes, no message data is transferred, and the private key of a previous entry is
+        sufficient.
     type: list
     elements: str
     default: []
     version_added: 1.1.0
   parallel:
-    description: How many files to encrypt at once.
+    description: Number of files to encrypt concurrently.
     type: int
     default: 4
 extends_documentation_fragment:
@@ -57,7 +58,7 @@ attributes:
   check_mode:
     support: full
     details:
-      - The module reads the sets, and tries the key. It changes nothing.
+      - The module reads the backup sets and tests the private key without making changes.
   diff_mode:
     support: none
   idempotent:
@@ -67,7 +68,7 @@ seealso:
 """
 
 EXAMPLES = r"""
-- name: Somebody has left, so one key is replaced
+- name: Replace the key of a departed team member
   natsops.jetstream.jetstream_backup_rekey:
     path: s3://backups/nats/APP
     identity_file: /mnt/usb/recovery-key.txt
@@ -81,38 +82,40 @@ EXAMPLES = r"""
 
 RETURN = r"""
 path:
-  description: Address of the account's copies.
+  description: URL of the account's backup sets.
   type: str
   returned: success
 sets:
-  description: The sets that were encrypted again, the oldest first. In check mode, what a real run would encrypt.
+  description: Backup sets that were re-encrypted, or would be in check mode, oldest first.
   type: list
   elements: str
   returned: success
 objects:
-  description: Number of files that were encrypted. Sets share data, and a killed run may have done a part.
+  description: Number of files encrypted. Files shared between sets count once, and those that an interrupted run
+    already encrypted are not counted.
   type: int
   returned: success
 bytes:
-  description: Size of these files before encryption.
+  description: Total size of these files before encryption, in bytes.
   type: int
   returned: success
 old_data_left:
-  description: Whether data for the old recipients is still there, because a copy or a fetch is at work. Run again later.
+  description: Whether data encrypted for the old recipients remains because an upload or download is in progress.
+    If V(true), run the module again later.
   type: bool
   returned: success
 duration:
-  description: Seconds the module took.
+  description: Module run time, in seconds.
   type: float
   returned: always
 error:
-  description: Stable word for what went wrong, see docs/errors.md.
+  description: Stable error code. See C(docs/errors.md).
   type: str
-  returned: failure
+  returned: on failure
 warning_details:
   description:
-    - Each warning with C(code), C(cause), C(account), C(stream), C(consumer), C(origin), C(first_seq), C(last_seq),
-      C(messages) and C(msg). The page docs/errors.md explains them.
+    - The warnings as structured data. Each entry has C(code), C(cause), C(account), C(stream), C(consumer),
+      C(origin), C(first_seq), C(last_seq), C(messages) and C(msg). See C(docs/errors.md).
   type: list
   elements: dict
   returned: unless Ansible rejects the options

@@ -7,43 +7,44 @@
 
 DOCUMENTATION = r"""
 module: jetstream_backup_report
-short_description: Write a page about a repository of JetStream backups
+short_description: Generate an HTML status report for a JetStream backup repository
 version_added: 0.1.0
 author:
   - The natsops.jetstream authors (@natsops)
 description:
-  - Writes one HTML page about a repository of backups. The page needs no other file.
-  - "It shows problems, the worst first, then the streams and sets. For each backup it shows size, times, the level
-    of its check, and its last drill."
-  - The module writes the same content as JSON and as Markdown beside the page.
-  - It reads names, sizes, manifests, and the notes of earlier checks and drills, but no data. So it knows damage only
-    from earlier runs of M(natsops.jetstream.jetstream_backup_info) and M(natsops.jetstream.jetstream_backup_drill).
-  - Times in the files are absolute, and the browser calculates the ages. So the files change only if the repository
-    has changed.
+  - Generates a self-contained HTML report on the health of a backup repository.
+  - The report lists problems by severity, followed by the streams and backup sets. For each backup, it shows the
+    size, timestamps, verification level and last drill.
+  - The same content is written to JSON and Markdown files next to the HTML file.
+  - The module reads file names, sizes, manifests, and verification and drill records, but no message data. It
+    reports corruption only if M(natsops.jetstream.jetstream_backup_info) or
+    M(natsops.jetstream.jetstream_backup_drill) has already detected it.
+  - The module is idempotent. The files contain absolute timestamps, and the browser calculates ages. They change
+    only when the repository changes, or when O(max_age) or O(max_unverified) is exceeded.
 options:
   path:
     description:
-      - Directory of a repository, or of one account's backup.
-      - It can also be a place of M(natsops.jetstream.jetstream_backup_copy), such as V(s3://bucket/prefix). Then the page
-        shows the streams of the newest sets.
+      - Repository directory, or the backup directory of one account.
+      - Can also be a remote repository, such as a V(s3://bucket/prefix) destination of
+        M(natsops.jetstream.jetstream_backup_copy). The report then shows the streams in the newest backup sets.
     type: path
     required: true
   dest:
     description:
-      - The page to write. Its name ends in C(.html). The JSON and Markdown files have the same name with their own
-        endings.
-      - The files have mode 0600, because names of streams and subjects can be confidential.
+      - Path to the HTML file. The name must end in C(.html). The JSON and Markdown files use the same base name.
+      - The files have mode C(0600), because stream names and subjects can be confidential.
     type: path
     required: true
   title:
-    description: Heading of the page.
+    description: Report title.
     type: str
     default: JetStream backups
   max_age:
-    description: Seconds after which a stream's newest backup is too old. The page shows this as a problem.
+    description: Maximum age of a stream's newest backup, in seconds. An older backup is reported as a problem.
     type: float
   max_unverified:
-    description: Seconds after which the last full check of an account's backups is too long ago.
+    description: Maximum time since the last full verification of an account's backups, in seconds. An overdue
+      verification is reported as a problem.
     type: float
 extends_documentation_fragment:
   - natsops.jetstream.result
@@ -55,11 +56,11 @@ attributes:
   check_mode:
     support: full
     details:
-      - The module examines everything and writes nothing.
+      - The module reads the same data as in a normal run, but writes nothing.
   diff_mode:
     support: full
     details:
-      - The Markdown file before and after.
+      - Shows the changes to the Markdown file.
   idempotent:
     support: full
     details:
@@ -70,60 +71,62 @@ seealso:
 """
 
 EXAMPLES = r"""
-- name: Write a page for the operators' web server
+- name: Generate a report that flags backups older than 25 hours
   natsops.jetstream.jetstream_backup_report:
     path: /var/backups/nats
     dest: /var/log/natsops/backups.html
     max_age: 90000
   register: report
 
-- name: Show what is wrong
+- name: Show the report summary
   ansible.builtin.debug:
     var: report.sentence
 """
 
 RETURN = r"""
 path:
-  description: The directory that the module examined.
+  description: Directory or URL that was inspected.
   type: str
   returned: success
 files:
-  description: The three files.
+  description: Paths to the HTML, JSON and Markdown files.
   type: list
   elements: str
   returned: success
 sentence:
-  description: The most important fact, in one line.
+  description: One-line summary of the most important finding.
   type: str
   returned: success
 summary:
   description:
-    - Numbers of C(accounts), C(streams) (with a backup in the newest set), C(sets), C(messages) and C(problems).
-    - C(bytes) of the streams, and C(disk) bytes of all data files. Shared files count once.
-    - C(oldest), the time when the oldest of the newest backups was last found current.
-    - C(verified_full) and C(drilled), the numbers of backups that passed a full check and a drill.
+    - Repository totals, with counts of C(accounts), C(streams) (those backed up in the newest set), C(sets),
+      C(messages) and C(problems).
+    - C(bytes) is the total stream size, and C(disk) is the size of all data files in bytes. Shared files count
+      once.
+    - C(oldest) is the earliest time at which any stream's newest backup was last confirmed to be current.
+    - C(verified_full) counts the backups that passed a full verification, and C(drilled) those that passed a drill.
   type: dict
   returned: success
 problems:
   description:
-    - What is wrong, the worst first. Each problem has C(id), C(severity), C(account), C(stream), C(set) and C(text).
-    - C(id) is a stable word, see docs/errors.md.
-    - C(severity) is C(lost) for a damaged newest backup, C(error) or C(warning).
+    - Problems found, most severe first. Each has C(id), C(severity), C(account), C(stream), C(set) and C(text).
+    - C(id) is a stable problem code. See C(docs/errors.md).
+    - C(severity) is V(lost) if the newest backup is damaged, and otherwise V(error) or V(warning).
   type: list
   elements: dict
   returned: success
 duration:
-  description: Seconds the module took.
+  description: Module run time, in seconds.
   type: float
   returned: always
 error:
-  description: Stable word for what went wrong, see docs/errors.md.
+  description: Stable error code. See C(docs/errors.md).
   type: str
-  returned: failure
+  returned: on failure
 warning_details:
   description:
-    - Each warning with C(code), C(cause), C(account), C(stream), C(consumer), C(origin), C(first_seq), C(last_seq),
-      C(messages) and C(msg). The page docs/errors.md explains them.
+    - The warnings as structured data. Each entry has C(code), C(cause), C(account), C(stream), C(consumer),
+      C(origin), C(first_seq), C(last_seq), C(messages) and C(msg). See C(docs/errors.md).
   type: list
   elements: dict
   returned: unless Ansible rejects the options

@@ -7,83 +7,98 @@
 
 DOCUMENTATION = r"""
 module: jetstream_kv_restore
-short_description: Put keys of a key-value bucket back to their values in a backup, or at a moment
+short_description: Restore keys in a JetStream key-value bucket from a backup or to a point in time
 version_added: 1.1.0
 author:
   - The natsops.jetstream authors (@natsops)
 description:
-  - Writes the chosen keys as an application does, each with the revision that it expects. The bucket stays, watchers see
-    each change, and other keys are not touched. Applications can go on.
-  - A key that somebody changes during the run is not overwritten. The warning C(key_changed) names it.
-  - A restored key gets a new revision. It keeps the headers of its application and its time to live, which begins again.
-    Other headers that begin with C(Nats-) are left out. A revision that is younger than the backup returns with the
-    header C(Natsops-Written-At), so that a second run still knows it.
-  - If a key cannot be written, the others go on, and the module fails at the end. If a run fails or is killed, run it again.
-  - It reads full backups and increments, also those of the C(nats) command line.
-  - Through an API that is imported from another account, it needs O(safety_backup=false), and reads the bucket slowly.
-  - It refuses a bucket that is missing, sealed or a mirror, or whose subject transform would change other keys.
+  - Restores selected keys to earlier values while the bucket stays online. Each key is written like a normal client
+    update, with an expected revision. Watchers see every change, other keys are unaffected, and applications can
+    keep running.
+  - A key that another client modifies during the run is not overwritten. It is reported in a V(key_changed)
+    warning.
+  - A restored key gets a new revision. It keeps its application headers and its TTL, which restarts. Other C(Nats-)
+    headers are dropped. A revision newer than the backup is restored with a C(Natsops-Written-At) header, so that
+    later runs recognize it.
+  - If a key cannot be written, the module continues with the remaining keys and fails at the end. It is idempotent,
+    so you can repeat a failed or interrupted run.
+  - The module reads full and incremental backups, as well as backups taken with the C(nats) CLI.
+  - Over a JetStream API imported from another account, it requires O(safety_backup=false) and reads the bucket
+    slowly.
+  - It fails if the bucket is missing, sealed or a mirror, or if its subject transform would redirect writes to
+    other keys.
 options:
   path:
     description:
-      - Directory of the bucket's backup, of an account's backup, or of an account's sets. For sets, give O(set) or O(before).
-      - Or the address of an account's sets at a place, such as V(s3://bucket/prefix/APP). By default the newest one is read.
-        The module fetches only this bucket, into O(temp_path). The address of a safety backup works too.
+      - Directory that contains a bucket backup, an account backup, or an account's backup sets. For backup sets,
+        specify O(set) or O(before).
+      - Can also be an object store URL, such as V(s3://bucket/prefix/APP), where the newest set is the default.
+        Only this bucket is downloaded, to O(temp_path). The URL of a safety backup is also accepted.
     type: path
     required: true
   bucket:
-    description: Name of the bucket, without C(KV_). It is the same in the backup and on the server.
+    description: Bucket name, without the C(KV_) prefix. It must be the same in the backup and on the server.
     type: str
     required: true
   keys:
     description:
-      - The keys to put back. The wildcards are C(*) for one token between dots, and C(>) for the rest. By default all keys.
-      - An entry that matches no key, then or now, gives the warning C(key_unmatched). If none matches, the module fails.
+      - Keys to restore. The wildcard C(*) matches one dot-separated token, and C(>) matches all remaining tokens.
+        Defaults to all keys.
+      - An entry that matches no key, at the recovery point or now, causes a V(key_unmatched) warning. If no entry
+        matches, the module fails.
     type: list
     elements: str
     default: [">"]
   set:
     description:
-      - Name of the set whose values the keys get, or V(latest) for the newest finished one.
-      - This needs a directory of an account with sets as O(path), C(<repository>/<account>), or a place.
+      - Name of the backup set to restore from, or V(latest) for the newest finished set.
+      - O(path) must be an account directory that contains backup sets, C(<repository>/<account>), or an object
+        store URL.
     type: str
   before:
     description:
-      - A moment with its zone, as in C(2026-11-22T10:15:00Z). Use it instead of O(set). It must not be before the first
-        backup, or in the future.
-      - The module reads the last backup before that moment, or the increments that reach it. Writes between that backup and
-        the moment count too, if the bucket or the next set still has them.
-      - RV(moment) says whether all of them were found. If not, the warning C(moment_between) says so.
+      - Target time for a point-in-time restore, including the time zone, such as V(2026-11-22T10:15:00Z). Use it
+        instead of O(set). It must not be earlier than the first backup, or in the future.
+      - The module reads the last backup before that time, or the incremental backups that cover it. Writes between
+        that backup and the target time are included if the bucket or the next backup set still contains them.
+      - RV(moment) reports whether all such writes were found. If not, the module warns with V(moment_between).
     type: str
   prune:
     description:
-      - Whether to delete chosen keys that did not exist at that moment, or were deleted then. Their history stays.
+      - Whether to delete selected keys that were absent or deleted at the recovery point. Their history is
+        preserved.
     type: bool
     default: false
   show_values:
     description:
-      - Whether the result and the diff have the values and their headers. They may be secrets, and then reach Ansible's logs.
-      - Values of more than 64 KiB are never shown, and no more than 8 MiB in all.
+      - Whether to include values and headers in the result and the diff. Any secrets that they contain then appear
+        in Ansible's logs.
+      - Values larger than 64 KiB are never shown, and the total is limited to 8 MiB.
     type: bool
     default: false
   safety_backup:
     description:
-      - Whether to back up the bucket before a value is overwritten or deleted. With a history of 1, no other copy may exist.
-      - To undo the run, give RV(safety_backup.path) as O(path). The module never removes that backup.
-      - If the backup is impossible (no room, no permission), the module fails and changes nothing.
+      - Whether to back up the bucket before overwriting or deleting a value. With a history of 1, this backup may
+        be the only remaining copy of that value.
+      - To undo the restore, set O(path) to RV(safety_backup.path). The module never deletes the safety backup.
+      - If the safety backup cannot be taken, for example for lack of space or permissions, the module fails without
+        making changes.
     type: bool
     default: true
   safety_path:
     description:
-      - Directory for the safety backups, as in M(natsops.jetstream.jetstream_stream_restore).
-      - If O(path) is in a writable object store, safety backups go there by default, encrypted like the sets.
+      - Directory for safety backups. See M(natsops.jetstream.jetstream_stream_restore).
+      - If O(path) is in a writable object store, safety backups are stored there by default, with the same
+        encryption as the backup sets.
       - Otherwise the default is C(/var/lib/natsops/safety) for root, and C(~/.local/state/natsops/safety) for other users.
       - If not set, the value of the environment variable E(NATSOPS_SAFETY_PATH) is used.
     type: path
   temp_path:
     description:
-      - Directory for a temporary file with the chosen values. By default the system's directory for temporary files.
-      - Backups from an object store, and safety backups for it, pass through it without encryption.
-      - The file has no name, so nothing stays behind if the run is killed.
+      - Directory for a temporary file that holds the selected values. Defaults to the system temporary directory.
+      - Backups downloaded from an object store, and safety backups uploaded to it, are staged unencrypted in this
+        directory.
+      - The temporary file is anonymous, so a killed run does not leave it behind.
     type: path
 extends_documentation_fragment:
   - natsops.jetstream.progress
@@ -97,16 +112,18 @@ attributes:
   check_mode:
     support: full
     details:
-      - The module reads the backup and the bucket, and writes no key.
-      - Only the server knows whether a nearly full bucket takes a value, and whether the user may write it.
+      - The module reads the backup and the bucket, but writes no keys.
+      - Check mode cannot determine whether a nearly full bucket will accept a value, or whether the user has write
+        permission.
   diff_mode:
     support: full
     details:
-      - Each key of RV(changes) that is written, with its revision, time and size. Its value only with O(show_values).
+      - Shows the revision, timestamp and size of each written key in RV(changes). Values appear only with
+        O(show_values=true).
   idempotent:
     support: full
     details:
-      - The module does not write a key that has the wanted value and headers.
+      - A key that already has the target value and headers is not written.
 seealso:
   - module: natsops.jetstream.jetstream_account_backup
   - module: natsops.jetstream.jetstream_stream_restore
@@ -114,7 +131,7 @@ seealso:
 """
 
 EXAMPLES = r"""
-- name: Put the feature flags back to what they were before the bad deployment
+- name: Roll back the feature flags to before a bad deployment
   natsops.jetstream.jetstream_kv_restore:
     servers: nats://127.0.0.1:4222
     path: /var/backups/nats/APP
@@ -122,7 +139,7 @@ EXAMPLES = r"""
     keys: [flags.>]
     before: "2026-11-22T10:15:00Z"
 
-- name: Show what it takes to make the whole bucket as in the newest set at a place
+- name: Preview a restore of the entire bucket from the newest off-site backup set
   natsops.jetstream.jetstream_kv_restore:
     path: s3://backups/nats/APP
     bucket: config
@@ -138,94 +155,99 @@ bucket:
   type: str
   returned: success
 path:
-  description: Directory or address of the backup that was read.
+  description: Directory or URL of the backup that was read.
   type: str
   returned: success
 set:
-  description: Name of the set that has this backup.
+  description: Name of the backup set that contains the backup.
   type: str
-  returned: when a set was chosen
+  returned: when a backup set was selected
 moment:
   description:
-    - C(from) is the time up to which the backup shows the bucket, and C(to) is the wanted moment.
-    - C(exact) is true if every write between them was found.
+    - Precision of the restore. C(from) is the backup's recovery point, and C(to) is the target time.
+    - C(exact) is V(true) if every write between the two was found.
   type: dict
   returned: success
 summary:
   description:
-    - How many of the chosen keys are C(restored), C(deleted), C(unchanged), C(kept), C(conflict) and C(failed).
-    - In check mode, how many would be.
+    - Counts of the selected keys by status, in C(restored), C(deleted), C(unchanged), C(kept), C(conflict) and
+      C(failed).
+    - In check mode, the counts are predictions.
   type: dict
-  returned: success and failure of single keys
+  returned: success, or when individual keys failed
 changes:
-  description: The chosen keys that differed from the moment, by name. At most 10,000 of each status.
+  description: Selected keys that differed from the recovery point, sorted by name. Limited to 10,000 keys per
+    status.
   type: list
   elements: dict
-  returned: success and failure of single keys
+  returned: success, or when individual keys failed
   contains:
     key:
       description: Name of the key.
       type: str
     status:
       description:
-        - C(restored) or C(deleted). In check mode C(would_restore) or C(would_delete).
-        - C(kept) means that it did not exist at that moment, and O(prune) is not set.
-        - C(conflict) means that somebody changed it during the run. C(failed) means that it cannot be written.
+        - V(restored) or V(deleted) if the key was written. In check mode, V(would_restore) or V(would_delete).
+        - V(kept) means that the key did not exist at the recovery point, and O(prune=false).
+        - V(conflict) means that another client modified the key during the run. V(failed) means that it could not
+          be written.
       type: str
     live:
       description:
-        - The key as the module found it, with C(revision), C(time) and C(bytes). Null if it was missing or deleted.
-        - With O(show_values) also C(headers), and C(value) for a text or C(value_base64) for other bytes.
+        - State of the key before the restore, with C(revision), C(time) and C(bytes). V(null) if the key was
+          missing or deleted.
+        - With O(show_values=true), it also contains C(headers), and either C(value) for text or C(value_base64) for
+          binary data.
       type: dict
     wanted:
-      description: The key at that moment, in the same form.
+      description: State of the key at the recovery point, in the same format as RV(changes[].live).
       type: dict
     revision:
-      description: Revision of the key after the write, or of the write that came first.
+      description: Revision of the key after the restore, or of the conflicting write.
       type: int
-      returned: when it is known
+      returned: when known
     reason:
       description: Why the key was not written.
       type: str
-      returned: for C(conflict) and C(failed)
+      returned: when the status is V(conflict) or V(failed)
 unlisted:
-  description: How many more keys differed than RV(changes) lists.
+  description: Number of differing keys omitted from RV(changes).
   type: int
-  returned: success and failure of single keys
+  returned: success, or when individual keys failed
 safety_backup:
-  description: The backup of the bucket from before the first write.
+  description: Safety backup of the bucket, taken before the first write.
   type: dict
   returned: when a value is overwritten or deleted
   contains:
     path:
-      description: Its directory. In check mode, the directory below which it would be written.
+      description: Location of the safety backup. In check mode, its parent directory.
       type: str
 warning_kinds:
-  description: Kinds of the warnings of this run, as words that never change. The page docs/errors.md explains them.
+  description: Stable codes of the warnings that this run raised. See C(docs/errors.md).
   type: list
   elements: str
-  returned: success and failure of single keys
+  returned: success, or when individual keys failed
 duration:
-  description: Seconds the module took.
+  description: Module run time, in seconds.
   type: float
   returned: always
 error:
-  description: Stable word for what went wrong, see docs/errors.md.
+  description: Stable error code. See C(docs/errors.md).
   type: str
-  returned: failure
+  returned: on failure
 err_code:
-  description: JetStream's error code.
+  description: JetStream API error code.
   type: int
-  returned: failure, if JetStream gave one
+  returned: on failure, if JetStream returned an error code
 problems:
-  description: What is wrong with the backup, as in M(natsops.jetstream.jetstream_backup_info).
+  description: Problems found in the backup. See M(natsops.jetstream.jetstream_backup_info).
   type: list
   elements: dict
-  returned: failure with RV(error=backup_invalid)
+  returned: on failure with RV(error=backup_invalid)
 warning_details:
   description:
-    - Each warning with C(code), C(cause), C(account), C(stream), C(consumer), C(origin), C(first_seq), C(last_seq),
-      C(messages) and C(msg). The page docs/errors.md explains them.
+    - The warnings as structured data. Each entry has C(code), C(cause), C(account), C(stream), C(consumer),
+      C(origin), C(first_seq), C(last_seq), C(messages) and C(msg). See C(docs/errors.md).
   type: list
   elements: dict
   returned: unless Ansible rejects the options

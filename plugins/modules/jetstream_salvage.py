@@ -7,69 +7,70 @@
 
 DOCUMENTATION = r"""
 module: jetstream_salvage
-short_description: Back up streams from the disk of a dead server
+short_description: Salvage JetStream streams from the disk of a dead server
 version_added: 0.1.0
 author:
   - The natsops.jetstream authors (@natsops)
 description:
-  - Backs up the streams that only a dead server held, from its store directory. These are the streams with one
-    replica. It backs up their durable consumers too. Streams with more replicas have other copies in the cluster.
-  - The module only reads the store directory. It copies these streams, and a private nats-server on loopback, without
-    a cluster, loads the copy. At the end the module stops that server and removes the copy.
-  - Never start the dead server again in its cluster after it was removed there. It would empty its disk within two
-    seconds.
+  - Creates backups of the single-replica (R1) streams in a dead server's store directory, including their durable
+    consumers. Replicated streams are skipped by default, because other servers in the cluster also store them.
+  - The store directory is never modified. The module copies the streams and loads the copy into a temporary
+    standalone nats-server on the loopback interface. Afterward, it stops that server and deletes the copy.
+  - B(Never restart a removed server in its cluster.) It erases its stream data within two seconds.
 options:
   store_dir:
     description:
-      - Store directory of the dead server, or a copy of it, on the host that runs the module. C(store_dir) in the
-        server's configuration names it.
+      - The dead server's store directory, or a copy of it, on the managed node. This is the C(store_dir) setting in
+        the server configuration.
     type: path
     required: true
   path:
     description:
-      - Directory for the backups. It gets one directory for each account.
-      - In an object store, give C(<repository>/.salvage/<name>). Each account gets a backup set there, encrypted like
-        the repository. The temporary directory needs twice the size of the streams.
+      - Output directory for the backups, with one subdirectory per account.
+      - For an object store, use C(<repository>/.salvage/<name>). The module creates one backup set per account
+        there, with the same encryption as the repository. The temporary directory then requires free space of twice
+        the total stream size.
     type: path
     required: true
   server_binary:
     description:
-      - The nats-server program to use. It must have the same version as the dead server, or a newer one of the same
-        release line.
+      - The nats-server binary to use. It must be the dead server's version, or a later version in the same release
+        series.
     type: str
     default: nats-server
   account_names:
     description:
-      - Names for the directories of accounts in the store. With operator JWTs, these directories have the accounts'
-        ids as names.
+      - Mapping from the account directory names in O(store_dir) to account names. In operator mode, these
+        directories are named after the account IDs.
     type: dict
     default: {}
   streams:
-    description: Names of the streams, or globs.
+    description: Names or glob patterns of the streams to include.
     type: list
     elements: str
     default: ["*"]
   encryption_key:
-    description: Key of an encrypted store, as in the server's configuration.
+    description: Encryption key of an encrypted store directory, as set in the server configuration.
     type: str
   cipher:
-    description: Cipher of an encrypted store.
+    description: Cipher of an encrypted store directory.
     type: str
     choices: [chachapoly, aes]
     default: chachapoly
   start_timeout:
-    description: Seconds that the private server may take to load the streams of an account.
+    description: Maximum time for the temporary server to load one account's streams, in seconds.
     type: float
     default: 120.0
   replicated:
     description:
-      - Also save the streams with more replicas. Use this if no other server with a copy can start again.
-      - The disk of another server can have newer messages. If you have several disks, compare C(last_seq) in the
-        results.
-      - A consumer with fewer replicas than its stream is only on some of the disks. Compare C(consumers) too.
-      - These backups have one replica. Set O(natsops.jetstream.jetstream_stream_restore#module:replicas) when you
-        restore them.
-      - This does not work with an encrypted store.
+      - Whether to also salvage replicated streams. Use this if no other server with a replica can be restarted.
+      - Another server's disk may contain newer messages. If you have several disks, compare RV(streams[].last_seq)
+        across the results.
+      - A consumer with fewer replicas than its stream exists on only some disks, so also compare
+        RV(streams[].consumers).
+      - These backups are configured with one replica. Set
+        O(natsops.jetstream.jetstream_stream_restore#module:replicas) when you restore them.
+      - Not supported for an encrypted store directory.
     type: bool
     default: false
 extends_documentation_fragment:
@@ -86,13 +87,13 @@ attributes:
   idempotent:
     support: full
     details:
-      - The module does not back up streams again that have not changed since the last run.
+      - Streams that have not changed since the last run are not backed up again.
 seealso:
   - module: natsops.jetstream.jetstream_account_recover
 """
 
 EXAMPLES = r"""
-- name: Save the streams that only the dead server held
+- name: Salvage the streams that existed only on the dead server
   natsops.jetstream.jetstream_salvage:
     store_dir: /mnt/n2/var/lib/nats
     path: /var/backups/nats-salvage/n2
@@ -101,18 +102,18 @@ EXAMPLES = r"""
 
 RETURN = r"""
 path:
-  description: Directory of the backups.
+  description: Location of the backups.
   type: str
-  returned: success and failure of single streams
+  returned: success, or when individual streams failed
 version:
-  description: Version of the private server.
+  description: Version of the temporary nats-server.
   type: str
-  returned: success and failure of single streams
+  returned: success, or when individual streams failed
 streams:
-  description: The saved streams.
+  description: Per-stream results.
   type: list
   elements: dict
-  returned: success and failure of single streams
+  returned: success, or when individual streams failed
   contains:
     account:
       description: Name of the account.
@@ -121,48 +122,48 @@ streams:
       description: Name of the stream.
       type: str
     status:
-      description: C(transferred), C(unchanged) or C(failed); in check mode C(would_salvage).
+      description: V(transferred), V(unchanged) or V(failed). In check mode, V(would_salvage).
       type: str
     messages:
-      description: Messages in the stream.
+      description: Number of messages in the stream.
       type: int
     first_seq:
-      description: First sequence of the stream.
+      description: First sequence number in the stream.
       type: int
     last_seq:
-      description: Last sequence of the stream.
+      description: Last sequence number in the stream.
       type: int
     consumers:
-      description: Number of its consumers.
+      description: Number of consumers on the stream.
       type: int
     bytes:
-      description: Bytes transferred; in check mode the bytes on the disk.
+      description: Number of bytes transferred. In check mode, the size on disk.
       type: int
     path:
-      description: Directory of the backup.
+      description: Location of the backup.
       type: str
     reason:
       description: Why the backup failed.
       type: str
 left_out:
   description:
-    - Streams with more replicas that were not saved, each with C(account), C(stream), C(replicas) and its C(consumers).
-    - In an encrypted store, the number of C(replicas) is not known.
+    - Replicated streams that were skipped, each with C(account), C(stream), C(replicas) and C(consumers).
+    - For an encrypted store directory, the number of C(replicas) is unknown.
   type: list
   elements: dict
-  returned: success and failure of single streams
+  returned: success, or when individual streams failed
 duration:
-  description: Seconds the module took.
+  description: Module run time, in seconds.
   type: float
   returned: always
 error:
-  description: Stable word for what went wrong, see docs/errors.md.
+  description: Stable error code. See C(docs/errors.md).
   type: str
-  returned: failure
+  returned: on failure
 warning_details:
   description:
-    - Each warning with C(code), C(cause), C(account), C(stream), C(consumer), C(origin), C(first_seq), C(last_seq),
-      C(messages) and C(msg). The page docs/errors.md explains them.
+    - The warnings as structured data. Each entry has C(code), C(cause), C(account), C(stream), C(consumer),
+      C(origin), C(first_seq), C(last_seq), C(messages) and C(msg). See C(docs/errors.md).
   type: list
   elements: dict
   returned: unless Ansible rejects the options

@@ -7,17 +7,18 @@
 
 DOCUMENTATION = r"""
 module: jetstream_stream_backup
-short_description: Back up a JetStream stream into a directory
+short_description: Back up a JetStream stream and its consumers
 version_added: 0.1.0
 author:
   - The natsops.jetstream authors (@natsops)
 description:
-  - Backs up a stream and its consumers into a directory on the host that runs the module.
-  - If the stream's configuration, state and consumers are still those of the existing backup, the module does not
-    transfer it again.
-  - The module writes the new backup beside the old one and checks it. Then it exchanges them in one step. If a run
-    fails or is killed, the earlier backup stays as it was.
-  - The C(nats) command line can restore such a directory if it has no increments.
+  - Takes a full or incremental backup of a stream and its consumers, and writes it to a directory on the managed
+    node.
+  - The module is idempotent. If the stream's configuration, state and consumers match the existing backup, nothing
+    is transferred.
+  - The new backup is written next to the previous one and verified, and then replaces it atomically. A failed or
+    interrupted run leaves the previous backup intact.
+  - The C(nats) CLI can restore the directory unless it contains incremental backups.
 options:
   stream:
     description: Name of the stream.
@@ -26,10 +27,10 @@ options:
     aliases: [name]
   path:
     description:
-      - Directory of the backup. The module creates it if needed, with mode 0700. Files in it have mode 0600.
+      - Backup directory. If necessary, it is created with mode C(0700). Its files have mode C(0600).
       - It must be empty, or contain a backup of the same stream. It must not be a symbolic link.
-      - An address such as V(s3://bucket/prefix/APP/safety) adds a safety backup to the repository of that account. It is
-        in no backup set, and each run adds one.
+      - With a URL such as V(s3://bucket/prefix/APP/safety), each run adds a new safety backup to that account's
+        remote repository. These backups are not part of any backup set.
     type: path
     required: true
 extends_documentation_fragment:
@@ -49,18 +50,19 @@ attributes:
   diff_mode:
     support: none
     details:
-      - A backup has no text that could be compared.
+      - Backups have no textual representation to compare.
   idempotent:
     support: full
     details:
-      - The module compares the state of the stream. It backs up the stream again if messages came in since.
+      - The module compares the stream's state with its backup. If the stream has received messages since then, it
+        is backed up again.
 seealso:
   - module: natsops.jetstream.jetstream_stream_restore
   - module: natsops.jetstream.jetstream_account_backup
 """
 
 EXAMPLES = r"""
-- name: Back up the orders
+- name: Back up the ORDERS stream
   natsops.jetstream.jetstream_stream_backup:
     servers: nats://127.0.0.1:4222
     credentials: /etc/nats/backup.creds
@@ -79,97 +81,98 @@ stream:
   type: str
   returned: success
 status:
-  description: C(transferred), C(unchanged), or in check mode C(would_transfer).
+  description: V(transferred) or V(unchanged). In check mode, V(would_transfer) replaces V(transferred).
   type: str
   returned: success
 suspect:
   description:
-    - Why the backup may hold less than the stream should have. Its server lost, damaged or left out messages.
-    - C(count) is the number of these messages (0 if unknown), out of C(of) messages in the stream. C(sequences) lists
-      them as far as they are known. C(kind) and C(text) say what happened.
+    - Evidence that the backup may be missing messages, because the server lost, corrupted or omitted them.
+    - C(count) is the number of affected messages (V(0) if unknown), and C(of) is the total in the stream.
+      C(sequences) lists the known sequence numbers. C(kind) and C(text) describe the problem.
   type: dict
-  returned: when it is
+  returned: when the backup is suspect
 reason:
   description: Why the stream was transferred.
   type: str
-  returned: when it was
+  returned: when the stream was transferred
 full_reason:
-  description: Why the earlier backup got no increment, although O(mode) allows one.
+  description: Why the module took a full backup although O(mode) allows an incremental one.
   type: str
-  returned: when that happened
+  returned: when the module fell back to a full backup
 new_messages:
-  description: Number of messages in the increment.
+  description: Number of messages in the incremental backup.
   type: int
-  returned: if only new messages were transferred
+  returned: when an incremental backup was taken
 path:
-  description: Directory of the backup.
+  description: Location of the backup.
   type: str
   returned: success
 format:
-  description: C(V1) (a tar archive, written by servers before 2.15) or C(V2).
+  description: Snapshot format, either V(V1) (a tar archive, written by servers before 2.15) or V(V2).
   type: str
-  returned: success, outside check mode or when unchanged
+  returned: success (in check mode, only if the stream is unchanged)
 messages:
-  description: Messages in the stream when its backup began, by the server's count. O(verify=full) also counts those in the backup.
+  description: Number of messages in the stream when the backup started, as reported by the server. O(verify=full)
+    also counts the messages in the backup.
   type: int
-  returned: success, outside check mode or when unchanged
+  returned: success (in check mode, only if the stream is unchanged)
 first_seq:
-  description: First sequence of the stream.
+  description: First sequence number in the stream.
   type: int
-  returned: success, outside check mode or when unchanged
+  returned: success (in check mode, only if the stream is unchanged)
 last_seq:
-  description: Last sequence of the stream.
+  description: Last sequence number in the stream.
   type: int
-  returned: success, outside check mode or when unchanged
+  returned: success (in check mode, only if the stream is unchanged)
 consumers:
   description: Number of consumers in the backup.
   type: int
-  returned: success, outside check mode or when unchanged
+  returned: success (in check mode, only if the stream is unchanged)
 bytes:
-  description: Bytes transferred; 0 if nothing had changed.
+  description: Number of bytes transferred. V(0) if the stream is unchanged.
   type: int
   returned: success
 started_at:
-  description: When the backup began, RFC 3339.
+  description: Backup start time (RFC 3339).
   type: str
-  returned: success, outside check mode or when unchanged
+  returned: success (in check mode, only if the stream is unchanged)
 started:
-  description: The same as C(started_at).
+  description: Alias of RV(started_at).
   type: str
-  returned: success, outside check mode or when unchanged; not with async, and not from ansible-core 2.21 on
+  returned: whenever RV(started_at) is returned, except with async or on ansible-core 2.21 and later
 finished_at:
-  description: When the backup was finished, RFC 3339.
+  description: Backup completion time (RFC 3339).
   type: str
-  returned: success, outside check mode or when unchanged
+  returned: success (in check mode, only if the stream is unchanged)
 finished:
-  description: The same as C(finished_at).
+  description: Alias of RV(finished_at).
   type: str
-  returned: success, outside check mode or when unchanged; not with async, and not from ansible-core 2.21 on
+  returned: whenever RV(finished_at) is returned, except with async or on ansible-core 2.21 and later
 verified:
-  description: Level of the check that the backup passed.
+  description: Verification level that the backup passed.
   type: str
-  returned: success, outside check mode or when unchanged
+  returned: success (in check mode, only if the stream is unchanged)
 warning_kinds:
-  description: Kinds of the warnings of this run, as words that never change. The page docs/errors.md explains them.
+  description: Stable codes of the warnings that this run raised. See C(docs/errors.md).
   type: list
   elements: str
-  returned: success and failure of single streams
+  returned: success, or on failure with RV(error=critical_warning)
 duration:
-  description: Seconds the module took.
+  description: Module run time, in seconds.
   type: float
   returned: always
 error:
-  description: Stable word for what went wrong, see docs/errors.md.
+  description: Stable error code. See C(docs/errors.md).
   type: str
-  returned: failure
+  returned: on failure
 err_code:
-  description: JetStream's error code.
+  description: JetStream API error code.
   type: int
-  returned: failure, if JetStream gave one
+  returned: on failure, if JetStream returned an error code
 warning_details:
   description:
-    - Each warning with C(code), C(cause), C(account), C(stream), C(consumer), C(origin), C(first_seq), C(last_seq),
-      C(messages) and C(msg). The page docs/errors.md explains them.
+    - The warnings as structured data. Each entry has C(code), C(cause), C(account), C(stream), C(consumer),
+      C(origin), C(first_seq), C(last_seq), C(messages) and C(msg). See C(docs/errors.md).
   type: list
   elements: dict
   returned: unless Ansible rejects the options

@@ -7,37 +7,41 @@
 
 DOCUMENTATION = r"""
 module: jetstream_stream_restore
-short_description: Restore a JetStream stream from a directory
+short_description: Restore a JetStream stream and its consumers from a backup
 version_added: 0.1.0
 author:
   - The natsops.jetstream authors (@natsops)
 description:
-  - Restores a stream and its consumers from a backup. It accepts backups of
-    M(natsops.jetstream.jetstream_stream_backup) and of the C(nats) command line.
-  - Before the module changes anything, it verifies the backup, and looks for everything that would make the restore
-    fail.
-  - At the end it compares the restored stream with the backup. Warnings say what could not be kept.
-  - If a restore fails or is killed, run it again. Then no partial stream is left.
+  - Restores a stream and its consumers from a backup taken with M(natsops.jetstream.jetstream_stream_backup) or the
+    C(nats) CLI. For a point-in-time restore, set O(until).
+  - Before making any change, the module verifies the backup and runs preflight checks for conditions that would
+    make the restore fail.
+  - Afterward, it compares the restored stream with the backup, and warns about anything that could not be
+    preserved.
+  - The module is idempotent. If a restore fails or is interrupted, run it again. The new run cleans up any partial
+    stream.
 options:
   path:
     description:
-      - Directory of the stream's backup.
-      - Or its address in an object store, such as V(s3://bucket/prefix/APP/latest/ORDERS), with C(latest) or the name of a
-        set. The address of a safety backup works too. The module downloads it into O(temp_path).
+      - Stream backup directory.
+      - Can also be an object store URL that includes C(latest) or a backup set name, such as
+        V(s3://bucket/prefix/APP/latest/ORDERS). The URL of a safety backup is also accepted. The backup is
+        downloaded to O(temp_path).
     type: path
     required: true
   stream:
     description:
-      - New name for the restored stream. Without it, the stream gets its own name.
-      - The stream keeps its subjects. If the original stream still exists, set other subjects in O(config).
-      - A key-value bucket that is restored as C(KV_<bucket>), or an object store as C(OBJ_<bucket>), gets the subjects
-        of that bucket instead, also in its messages and consumers. Clients can then use it beside the original.
-        O(subjects) and O(exclude_subjects) can use either name of the bucket.
+      - Name for the restored stream. Defaults to the name in the backup.
+      - A renamed stream keeps its subjects. If the original stream still exists, set different subjects in
+        O(config).
+      - A key-value bucket restored as C(KV_<bucket>), or an object store restored as C(OBJ_<bucket>), gets the new
+        bucket's subjects instead. Its messages and consumers are rewritten to match, so clients can use it
+        alongside the original. O(subjects) and O(exclude_subjects) accept either bucket name.
     type: str
     aliases: [name]
   as_of:
     description:
-      - Read the object store as it was at this time, as in M(natsops.jetstream.jetstream_backup_fetch).
+      - Read a versioned S3 bucket as it was at this point in time. See M(natsops.jetstream.jetstream_backup_fetch).
     type: str
     version_added: 1.2.0
   store:
@@ -59,49 +63,51 @@ attributes:
   check_mode:
     support: full
     details:
-      - The module verifies the backup and examines the target. It creates, deletes and changes nothing.
-      - Only the servers know whether any of them fit the placement. The module asks them when the restore really
-        runs.
+      - The module verifies the backup and inspects the target without making changes.
+      - Check mode cannot determine whether any server satisfies the placement. That is tested only during the
+        actual restore.
   diff_mode:
     support: full
     details:
-      - The configuration of the stream before and after.
+      - Shows the stream configuration before and after the restore.
   idempotent:
     support: full
     details:
-      - The module leaves a stream alone if it is as in the backup.
-      - A missing message needs a reason of its own, such as its age, a full stream or a later message of its subject.
-      - In a work queue or an interest stream, missing messages count only with O(on_conflict=replace). Otherwise a
-        warning says how many are gone.
-      - It does not count that a mirror or a sourcing stream copied new messages, or that consumers went on.
-      - Messages that were published to a restored stream do not count either, except with O(on_conflict=replace).
-      - A second merge changes nothing, also if the workers of a queue have finished the returned jobs.
-      - If an origin goes back in time, messages that its mirrors and sourcing streams copied after that point count
-        as differences.
+      - A stream that matches its backup is left unchanged.
+      - A missing message is a difference unless something explains it, such as expiry, a stream limit or a later
+        message on its subject.
+      - In a work queue or interest stream, missing messages are a difference only with O(on_conflict=replace).
+        Otherwise a warning reports how many are missing.
+      - Consumer progress, and new messages replicated by a mirror or sourcing stream, are not differences.
+      - Messages published to a restored stream are a difference only with O(on_conflict=replace).
+      - Repeating a merge changes nothing, even if a queue's consumers have since acknowledged the restored
+        messages.
+      - If an origin stream is rolled back, messages that its mirrors and sourcing streams replicated after the
+        recovery point are differences.
 seealso:
   - module: natsops.jetstream.jetstream_stream_backup
   - module: natsops.jetstream.jetstream_account_restore
 """
 
 EXAMPLES = r"""
-- name: Restore the orders
+- name: Restore the ORDERS stream
   natsops.jetstream.jetstream_stream_restore:
     servers: nats://127.0.0.1:4222
     path: /var/backups/nats/APP/ORDERS
 
-- name: Restore the orders as they were before the accident, without telemetry
+- name: Restore ORDERS to a point in time, excluding telemetry
   natsops.jetstream.jetstream_stream_restore:
     path: /var/backups/nats/APP/ORDERS
     on_conflict: replace
     until: "2026-11-22T10:15:00Z"
     exclude_subjects: [orders.telemetry.>]
 
-- name: Get back what a purge removed, and keep what came since
+- name: Undo a purge and keep the messages published since
   natsops.jetstream.jetstream_stream_restore:
     path: /var/backups/nats/APP/ORDERS
     on_conflict: merge
 
-- name: Restore the orders beside the live ones, to look at them
+- name: Restore ORDERS under a new name for inspection
   natsops.jetstream.jetstream_stream_restore:
     path: /var/backups/nats/APP/ORDERS
     stream: ORDERS_OLD
@@ -117,140 +123,145 @@ stream:
   returned: success
 status:
   description:
-    - C(created), C(replaced), C(merged), C(finished), C(unchanged) or C(skipped).
-    - In check mode C(would_create), C(would_replace), C(would_merge) or C(would_finish).
-    - C(finished) means that the stream existed, and the module completed its consumers or its configuration.
+    - V(created), V(replaced), V(merged), V(finished), V(unchanged) or V(skipped).
+    - Check mode reports changes as V(would_create), V(would_replace), V(would_merge) or V(would_finish).
+    - V(finished) means that the stream already existed, and the module finished restoring its consumers or
+      configuration.
   type: str
   returned: success
 reason:
   description: Why the stream was replaced or skipped, or what was merged.
   type: str
-  returned: when it was
+  returned: when the stream was replaced, skipped or merged
 path:
-  description: Directory of the backup.
+  description: Location of the backup.
   type: str
   returned: success
 messages:
-  description: Messages in the stream.
+  description: Number of messages in the stream.
   type: int
   returned: success
 first_seq:
-  description: First sequence of the stream.
+  description: First sequence number in the stream.
   type: int
   returned: success
 last_seq:
-  description: Last sequence of the stream.
+  description: Last sequence number in the stream.
   type: int
   returned: success
 consumers:
-  description: Number of consumers of the stream.
+  description: Number of consumers on the stream.
   type: int
   returned: success
 consumers_created:
-  description: Consumers that were missing in the archive. The module created them from the manifest.
+  description: Consumers that were missing from the snapshot and were recreated from the manifest.
   type: list
   elements: str
   returned: success
 selected:
   description:
-    - What was selected. C(messages), C(first_seq) and C(last_seq) describe it, and C(of_messages) is the number of
-      messages in the backup.
-    - C(converted) says whether the archive was converted from V1 to V2, or from V2 to V1.
-    - C(consumers_moved) and C(consumers_left_out) name the consumers that were ahead of O(until).
-    - For a backup with increments, C(moment) has C(from) and C(to), the moments that the restored state lies between. If
-      C(exact) is true, it is the state of one moment, and both are equal.
+    - Details of the restored selection. C(messages), C(first_seq) and C(last_seq) describe the selected messages,
+      and C(of_messages) is the total in the backup.
+    - C(converted) indicates whether the snapshot was converted between the V1 and V2 formats.
+    - C(consumers_moved) and C(consumers_left_out) list the consumers whose position was beyond O(until).
+    - For a backup chain, C(moment) contains the recovery points C(from) and C(to) that enclose the restored state.
+      If C(exact) is V(true), they are equal and the state is exact.
   type: dict
-  returned: when the archive was rewritten
+  returned: when the snapshot was rewritten
 merge:
   description:
-    - What the merge did, or in check mode would do.
-    - C(history) is C(same), C(created_again), C(set_back), or C(unknown) if no message shows whether the stream was
-      restored or created again.
-    - C(returned) counts the messages of the backup that return, and C(sequences) has the first 100 ranges of them.
-      C(kept) counts the live messages.
-    - C(renumbered) maps the live sequences C(first_seq) to C(last_seq) onto C(new_first_seq) to C(new_last_seq). Each
-      becomes higher by C(offset). It is missing if all sequences stay.
-    - C(removed) says for each limit how many messages it keeps out. C(replaced) counts those that stay out because a
-      later message has taken their place, such as the older value of a key.
-    - In a work queue or an interest stream, up to C(jobs_again) finished jobs come again.
-    - C(consumers) has the first 100 that do not simply go on, each with its C(name), how many C(returned) messages it
-      gets, and up to how many finished ones are C(repeated).
-    - C(lost) counts the messages that arrived after the backup and are gone, and C(lost_sequences) has the first 100
-      ranges of them. C(redelivered) counts the messages of an earlier merge that O(redeliver) sends now.
-    - C(held_seconds) says for how long publishers were held. It is missing in check mode.
+    - Merge result, or the predicted result in check mode.
+    - C(history) relates the live stream to the backup, as V(same), V(created_again) (recreated) or V(set_back)
+      (rolled back). It is V(unknown) if the messages do not show whether the stream was restored or recreated.
+    - C(returned) counts the messages restored from the backup, and C(sequences) lists their first 100 sequence
+      ranges. C(kept) counts the live messages.
+    - C(renumbered) maps the live sequence range (C(first_seq), C(last_seq)) to its new range (C(new_first_seq),
+      C(new_last_seq)). Each sequence number increases by C(offset). It is absent if no message is renumbered.
+    - C(removed) counts the messages excluded by each stream limit. C(replaced) counts those superseded by a later
+      message, such as a key's older values.
+    - For a work queue or interest stream, C(jobs_again) is the maximum number of acknowledged messages that are
+      redelivered.
+    - C(consumers) lists the first 100 consumers whose deliveries are affected, each with its C(name). C(returned)
+      counts the restored messages that it receives, and C(repeated) is the maximum number of acknowledged messages
+      redelivered to it.
+    - C(lost) counts the messages published after the backup that no longer exist, and C(lost_sequences) lists their
+      first 100 sequence ranges. C(redelivered) counts the messages from an earlier merge that O(redeliver) now
+      delivers.
+    - C(held_seconds) is how long publishers were blocked. It is absent in check mode.
   type: dict
-  returned: with O(on_conflict=merge), if the stream exists
+  returned: when O(on_conflict=merge) and the stream exists
   version_added: 1.1.0
 safety_backup:
   description:
-    - The backup of the replaced stream, with its C(path), C(messages), C(last_seq) and C(bytes).
-    - In check mode, what that backup would take, and the directory below which it would be written.
+    - Safety backup of the replaced stream, with C(path), C(messages), C(last_seq) and C(bytes).
+    - In check mode, the expected contents of the backup and its parent directory.
   type: dict
   returned: when a stream is replaced or merged
 now:
   description:
-    - What exists after a failed replacement.
-    - "C(old stream): the module did not change it. C(old stream put back): the module restored it from its safety
-      backup."
-    - "C(missing), C(empty) or C(partial): the old stream could not be put back either, and this much is left."
-    - "C(new stream): it has its messages, but a later step failed. C(another stream): somebody else created it
-      meanwhile."
-    - "C(unknown): the connection ended for good, so the module could not ask."
+    - State of the stream after a failed replacement.
+    - V(old stream) means that the original stream is unchanged. V(old stream put back) means that it was rolled
+      back from its safety backup.
+    - V(missing), V(empty) and V(partial) describe what remains when the rollback also failed.
+    - V(new stream) means that the messages were restored, but a later step failed. V(another stream) means that
+      another client created the stream in the meantime.
+    - V(unknown) means that the module lost its connection and could not reconnect to check.
   type: str
-  returned: failure, when a stream was to be replaced
+  returned: when a replacement failed
 put_back_warnings:
-  description: What could not be kept when the old stream was put back.
+  description: Warnings about anything that the rollback to the original stream could not preserve.
   type: list
   elements: str
-  returned: failure, when the old stream was put back
+  returned: when a replacement failed and was rolled back
 relaxed:
   description:
-    - Fields of the configuration that differ from the backup, because the server does not accept the old value. Each
-      has C(field), C(backup), C(stream) and C(reason).
+    - Configuration fields that differ from the backup because the server rejects the original value. Each entry has
+      C(field), C(backup), C(stream) and C(reason).
   type: list
   elements: dict
-  returned: when there are any
+  returned: when a field had to be relaxed
 lost:
-  description: What the replaced stream contained, with its C(messages), C(last_seq) and C(consumers).
+  description: Contents of the replaced stream, with C(messages), C(last_seq) and C(consumers).
   type: dict
-  returned: when a stream was, or in check mode would be, replaced
+  returned: when a stream was replaced, or would be in check mode
 stray_copies:
-  description: The copies that made the module refuse, as M(natsops.jetstream.jetstream_cluster_info) has them.
-  returned: if O(system) shows a copy with messages that the backup lacks
+  description: Diverged or orphaned replicas that blocked the restore, in the format of
+    M(natsops.jetstream.jetstream_cluster_info).
+  returned: when O(system) is set and a replica has messages that are missing from the backup
   type: list
   elements: dict
   version_added: 1.1.0
 warning_kinds:
-  description: Kinds of the warnings of this run, as words that never change. The page docs/errors.md explains them.
+  description: Stable codes of the warnings that this run raised. See C(docs/errors.md).
   type: list
   elements: str
-  returned: success and failure of single streams
+  returned: success, or on failure with RV(error=critical_warning)
 duration:
-  description: Seconds the module took.
+  description: Module run time, in seconds.
   type: float
   returned: always
 error:
-  description: Stable word for what went wrong, see docs/errors.md.
+  description: Stable error code. See C(docs/errors.md).
   type: str
-  returned: failure
+  returned: on failure
 err_code:
-  description: JetStream's error code.
+  description: JetStream API error code.
   type: int
-  returned: failure, if JetStream gave one
+  returned: on failure, if JetStream returned an error code
 differences:
-  description: How the existing stream differs from the backup.
+  description: Differences between the existing stream and the backup.
   type: list
   elements: str
-  returned: failure with RV(error=stream_exists)
+  returned: on failure with RV(error=stream_exists)
 problems:
-  description: What is wrong with the backup, as in M(natsops.jetstream.jetstream_backup_info).
+  description: Problems found in the backup. See M(natsops.jetstream.jetstream_backup_info).
   type: list
   elements: dict
-  returned: failure with RV(error=backup_invalid)
+  returned: on failure with RV(error=backup_invalid)
 warning_details:
   description:
-    - Each warning with C(code), C(cause), C(account), C(stream), C(consumer), C(origin), C(first_seq), C(last_seq),
-      C(messages) and C(msg). The page docs/errors.md explains them.
+    - The warnings as structured data. Each entry has C(code), C(cause), C(account), C(stream), C(consumer),
+      C(origin), C(first_seq), C(last_seq), C(messages) and C(msg). See C(docs/errors.md).
   type: list
   elements: dict
   returned: unless Ansible rejects the options
