@@ -19,6 +19,7 @@ from ansible_collections.natsops.jetstream.plugins.plugin_utils.controller impor
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.controller.credentials import Credentials
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.controller.state import Json, State
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.installed import VERSION
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.terminal import table_width
 
 
 class ActionModule(ActionBase):  # type: ignore[misc]
@@ -40,8 +41,8 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             return {**result, "failed": True, "msg": str(exc)}
         if self._task.check_mode:
             # The modules would fail at whatever an earlier one has not really created.
-            for line in plan.describe(calls):
-                Display().display(f"would set {line}")
+            for line in plan.describe(calls, table_width()):
+                Display().display(line)
             result["changed"], calls = any(calls.values()), {module: [] for module in calls}
         return {**result, "calls": calls, "warnings": warnings, "_ansible_verbose_override": True}
 
@@ -49,7 +50,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         def get(endpoint: str, query: Json) -> t.Any:
             response = client.get_endpoint(endpoint, data=query)
             if response["status_code"] != 200:
-                _fail(f"The controller answered HTTP {response['status_code']} for {endpoint}.")
+                _fail(f"The controller returned HTTP {response['status_code']} for {endpoint}.")
             return response["json"]
 
         # Plain types; `str` decrypts a value from a vault.

@@ -25,7 +25,6 @@ import typing as t
 
 from ansible import constants
 from ansible.errors import AnsibleError
-from ansible.utils import color
 from ansible.utils.display import Display
 from ansible_collections.natsops.jetstream.plugins.module_utils._base import text
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.files import replace_file
@@ -33,6 +32,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.progress i
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import shown
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.installed import LOCAL, TESTED
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.sentence import SentenceAction, several_hosts
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.terminal import on_terminal
 
 #: Seconds before the first line is shown, between two looks at the file, and between two lines of a log.
 PATIENCE, LOOK, LOG = 2.0, 1.0, 10.0
@@ -183,12 +183,6 @@ def shell_path(path: str) -> str:
         elif part:
             word += shlex.quote(part)
     return word
-
-
-def on_terminal() -> bool:
-    """Whether a person watches. A worker process has no terminal, but it knows whether Ansible found one."""
-    in_controller = any(name in os.environ for name in ("CI", "JOB_ID", "AWX_ISOLATED_DATA_DIR"))
-    return bool(color.ANSIBLE_COLOR) and not in_controller
 
 
 def sentence(line: dict[str, t.Any]) -> str:

@@ -33,6 +33,8 @@ from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report 
 )
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared.repository import store_options
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared.variables import ClusterVariables
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.sentence import several_hosts
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.terminal import table_width
 
 #: The runbooks that keep a repository current, or look at a standby site.
 _MEASURED = ("backup", "verify", "drill", "site_status")
@@ -70,6 +72,8 @@ class ActionModule(RunbookAction):
                     failures.fail(report, [done["msg"]])
                     stem = stem and self._save(report, stem, {}, task_vars)
 
+        host = several_hosts(task_vars)  # runbook_result puts it before each line
+        width = table_width() - (len(f"{host}: ") if host else 0)
         file = f"{stem}.json" if stem else ""
         outcome = {**{key: report[key] for key in ("outcome", "sentence", "changed")}, "report": file}
         result.update(
@@ -86,7 +90,7 @@ class ActionModule(RunbookAction):
             },
             content=report,
             # The files of a job may vanish with it, and approvers have only its output.
-            lines=terminal(report, f"{stem}.md" if stem else "", unabridged=bool(job)),
+            lines=terminal(report, f"{stem}.md" if stem else "", unabridged=bool(job), width=width),
             host_unreachable=self.host_unreachable or (check and bool(plan.get("host_unreachable"))),
             ansible_stats={"data": {f"natsops_{verb}": {**outcome, **stats}}, "per_host": False, "aggregate": False},
             _ansible_verbose_override=True,
@@ -182,7 +186,7 @@ class ActionModule(RunbookAction):
     def _module(self, name: str, options: Json, task_vars: Json) -> Json:
         """Run a module of this collection, unless the host has just been unreachable."""
         if self.host_unreachable:
-            return {"failed": True, "msg": "Its host is unreachable."}
+            return {"failed": True, "msg": "The backup host is unreachable."}
         return self.attempt(lambda: self.execute(f"natsops.jetstream.{name}", options, task_vars), task_vars)
 
 

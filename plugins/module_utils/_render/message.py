@@ -10,7 +10,7 @@ import dataclasses
 import typing as t
 
 from .._base.text import each_text, shown, without_secrets
-from .report import shortened, terminal
+from .report import listed, shortened
 
 Json = dict[str, t.Any]
 # A chat refuses what is longer.
@@ -41,7 +41,7 @@ def of_report(report: Json) -> Message:
     """The lines that a runbook shows at its end, the most important first."""
     report = each_text(report, without_secrets)
     title = f"{report['verb']}: {report['outcome'].replace('_', ' ')}"
-    lines = [report["sentence"], *terminal(report)[:-1]]
+    lines = [report["sentence"], *listed(report)[:-1]]
     kept = {key: value for key, value in report.items() if key not in _LARGE}
     return Message(shown(title), "\n".join(map(shown, lines)), {"report": kept})
 

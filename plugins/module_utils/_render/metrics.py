@@ -23,29 +23,29 @@ PREFIX = "natsops_"
 #: Every metric with its description. Each has the labels `place` and `account`, or `place` and `runbook`. Those of
 #: archives and sites also have `stream`.
 METRICS = {
-    "backup_last_success_timestamp_seconds": "When a run last found every stream of the account backed up there.",
-    "backup_expected_interval_seconds": "Planned time between two backups.",
-    "backup_recovery_point_timestamp_seconds": "A loss now would lose what came after this time: the oldest backup"
-    " of the newest set was last found current then.",
-    "backup_last_verification_timestamp_seconds": "When a backup last passed a full check, 0 if never.",
-    "backup_last_drill_timestamp_seconds": "When a backup last passed a drill, 0 if never.",
-    "backup_last_duration_seconds": "How long the run took that made the newest set.",
-    "backup_size_bytes": "Size of the newest set.",
-    "backup_messages": "Messages in the newest set.",
-    "backup_streams": "Streams in the newest set.",
-    "backup_sets": "Finished sets.",
-    "backup_problems": "What is wrong with the backups, by word (see docs/errors.md) and severity.",
-    "copy_sets_behind": "Finished sets of the repository that are newer than the newest one at the place.",
-    "archive_recovery_point_timestamp_seconds": "A loss now would lose what came into the stream after this time. Only"
-    " while an archive follows the account.",
-    "archive_missing_messages": "Messages that the archive of the stream lacks, as far as known.",
-    "site_mirror_proven": "Whether the last look proved that the stream has a mirror on the other site.",
-    "site_recovery_point_timestamp_seconds": "The loss of a site would lose what came into the stream after this time.",
-    "site_missing_messages": "Messages that the mirror of the stream lacks.",
-    "runbook_last_run_timestamp_seconds": "When the runbook last ended.",
-    "runbook_last_run_duration_seconds": "How long its last run took.",
-    "runbook_last_run_success": "Whether its last run succeeded.",
-    "runbook_last_success_timestamp_seconds": "When a run last succeeded.",
+    "backup_last_success_timestamp_seconds": "Last time that all streams of the account had a current backup.",
+    "backup_expected_interval_seconds": "Expected interval between backups.",
+    "backup_recovery_point_timestamp_seconds": "Oldest recovery point in the latest backup set. Messages stored after"
+    " this time may not be backed up.",
+    "backup_last_verification_timestamp_seconds": "Time of the last successful full verification, 0 if never.",
+    "backup_last_drill_timestamp_seconds": "Time of the last successful restore drill, 0 if never.",
+    "backup_last_duration_seconds": "Duration of the run that created the latest backup set.",
+    "backup_size_bytes": "Size of the latest backup set.",
+    "backup_messages": "Number of messages in the latest backup set.",
+    "backup_streams": "Number of streams in the latest backup set.",
+    "backup_sets": "Number of finished backup sets.",
+    "backup_problems": "Number of backup problems, by code (see docs/errors.md) and severity.",
+    "copy_sets_behind": "Number of finished backup sets that are newer than the latest set at the destination.",
+    "archive_recovery_point_timestamp_seconds": "Recovery point of the stream. Only exported while a continuous backup"
+    " of the account runs.",
+    "archive_missing_messages": "Number of messages known to be missing from the stream's continuous backup.",
+    "site_mirror_proven": "1 if the last status check verified the stream's mirror on the other site, otherwise 0.",
+    "site_recovery_point_timestamp_seconds": "Recovery point of the mirror. A site failure would lose later messages.",
+    "site_missing_messages": "Number of messages missing from the stream's mirror.",
+    "runbook_last_run_timestamp_seconds": "End time of the runbook's last run.",
+    "runbook_last_run_duration_seconds": "Duration of the runbook's last run.",
+    "runbook_last_run_success": "1 if the runbook's last run succeeded, otherwise 0.",
+    "runbook_last_success_timestamp_seconds": "End time of the runbook's last successful run.",
 }
 # A run that fails does not know this, so the earlier value stays.
 _LAST_SUCCESS = "runbook_last_success_timestamp_seconds"
@@ -186,7 +186,7 @@ def merged(earlier: str, samples: t.Sequence[Sample], *, some: bool = False, ret
         for one in family.samples:
             name = one.name[len(PREFIX) :]
             if not one.name.startswith(PREFIX) or name not in METRICS:
-                raise ValueError(f"it has the metric {one.name}")
+                raise ValueError(f"it contains the unknown metric {one.name}")
             sample = Sample(name, one.labels, one.value)
             if (sample.subject, name if some or name == _LAST_SUCCESS else "") not in replaced:
                 kept.append(sample)

@@ -2,16 +2,18 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The report of a runbook for people: as a page of Markdown, and as a few lines for a terminal."""
+"""The report of a runbook for people: as Markdown, as tables for a terminal, and as lists for a notification."""
 
 from __future__ import annotations
 
+import collections
 import re
 import typing as t
 
 from .._base import text
 from .._base.text import shown
 from .escaped import block, inline
+from .table import WIDTH, Column, table
 
 SCHEMA = "natsops.report/1"
 OUTCOMES = ("nothing_to_do", "planned", "done", "refused", "failed")
@@ -21,27 +23,48 @@ MAYBE = "this may be missing:"
 #: The `object` of a finding that is about nothing with a name.
 NO_OBJECT = "-"
 Json = dict[str, t.Any]
-#: The most lines on a terminal.
-MOST = 25
-_WIDTH = 720
+#: The most rows of a table on a terminal, and the most warnings or facts. A plan has a limit of its own.
+MOST_ROWS = 20
+MOST_STEPS = 60
+_LONGEST_TEXT = 720
 _MOST_COMMANDS = 4
 _LONGEST_COMMAND = 4000
 #: Of the lists of a report: the heading, and the columns.
 TABLES = {
-    "lost": ("Lost", ("account", "stream", "consumer", "since", "messages", "reason")),
+    "lost": ("Lost data", ("account", "stream", "consumer", "since", "messages", "reason")),
     "plan": ("Plan", ("step", "object", "reason", "effect")),
     "results": ("Results", ("step", "object", "status", "detail", "seconds")),
 }
-_LISTS = {"warnings": "Warnings", "evidence": "Facts", "next": "Next"}
+_LISTS = {"warnings": "Warnings", "evidence": "Facts", "next": "Next steps"}
 #: The statuses of results that are findings.
 _FINDINGS = ("critical", "warning")
 _GLOBAL = re.compile(r"(?<![\w$])\$G\b")
-_BAD = ("failed", "lost", "critical", "missing", "refused")
+_BAD = ("failed", "lost", "missing", "refused", "different", "invalid")
+_OBJECT, _REASON, _DETAIL = Column("object", "names"), Column("reason", "text"), Column("detail", "text")
+
+
+class _Row(t.NamedTuple):
+    """`kind`: what the row counts as if it is omitted. `severe` rows come first."""
+
+    cells: tuple[str, ...]
+    kind: str
+    severe: bool = False
+
+
+class _Section(t.NamedTuple):
+    title: str
+    columns: tuple[Column, ...]
+    rows: list[_Row]
+    most: int = MOST_ROWS
 
 
 def about_names(texts: t.Iterable[str]) -> list[str]:
     """The sentence that explains `$G`, if one of the texts has that name."""
-    return ["$G is the account that a server uses if none is configured."] if any(map(_GLOBAL.search, texts)) else []
+    return (
+        ["$G is the account that nats-server uses when no accounts are configured."]
+        if any(map(_GLOBAL.search, texts))
+        else []
+    )
 
 
 def markdown(report: t.Mapping[str, t.Any]) -> str:
@@ -109,8 +132,86 @@ def _list(name: str, sentences: t.Sequence[str]) -> list[str]:
     return [f"## {_LISTS[name]}", "", *(f"- {inline(sentence)}" for sentence in sentences)]
 
 
-def terminal(report: t.Mapping[str, t.Any], place: str = "", *, unabridged: bool = False) -> list[str]:
-    """At most MOST lines unless `unabridged`, the worst first, the sentence last. `place`: where the report is."""
+def terminal(
+    report: t.Mapping[str, t.Any], place: str = "", *, unabridged: bool = False, width: int = WIDTH
+) -> list[str]:
+    """Tables with the worst first, then warnings and commands, and the summary last. `place`: where the report is."""
+    lines: list[str] = []
+    for section in _sections(report):
+        rows, omitted = _selected(section.rows, None if unabridged else section.most)
+        lines += [f"{section.title}:", *table(section.columns, rows, width), *omitted, ""]
+    return _with_ending(lines, report, place, None if unabridged else MOST_ROWS)
+
+
+def listed(report: t.Mapping[str, t.Any]) -> list[str]:
+    """As `terminal`, with one unaligned line for each row. Chat and mail have proportional fonts."""
+    lines: list[str] = []
+    for section in _sections(report):
+        rows, omitted = _selected(section.rows, MOST_ROWS)
+        labels = [f"{one.heading}: " if one.heading in ("messages", "since") else "" for one in section.columns]
+        items = [" | ".join(label + cell for label, cell in zip(labels, row) if cell) for row in rows]
+        lines += [f"{section.title}:", *(f"- {item}" for item in items), *omitted]
+    return _with_ending(lines, report, "", MOST_ROWS)
+
+
+def _sections(report: t.Mapping[str, t.Any]) -> list[_Section]:
+    """The tables that have rows. Those with a severe row come first."""
+    planned = report["outcome"] in ("planned", "refused") or not report["results"]
+    sections = [
+        _Section(
+            TABLES["lost"][0],
+            (Column("status"), _OBJECT, Column("messages", "number"), Column("since"), _REASON),
+            [_loss(entry) for entry in report["lost"]],
+        ),
+        _Section(
+            "Findings",
+            (Column("severity"), Column("code"), _OBJECT, _DETAIL),
+            [_finding(entry) for entry in report["results"] if entry["status"] in _FINDINGS],
+        ),
+        _Section(
+            TABLES["plan"][0],
+            (Column("step"), _OBJECT, _REASON, Column("effect", "text")),
+            [_step(entry) for entry in report["plan"] if planned],
+            MOST_STEPS,
+        ),
+        _Section(
+            TABLES["results"][0],
+            (Column("step"), _OBJECT, Column("status"), Column("time", "number"), _DETAIL),
+            [_result(entry) for entry in report["results"] if entry["status"] not in _FINDINGS],
+        ),
+    ]
+    return sorted((one for one in sections if one.rows), key=lambda one: not any(row.severe for row in one.rows))
+
+
+def _selected(rows: t.Sequence[_Row], most: int | None) -> tuple[list[list[str]], list[str]]:
+    """The cells of the rows to print, and a line that counts the other rows, if there are any.
+
+    The kinds take turns, so that a thousand rows of one kind cannot hide the single row of another.
+    """
+    rows = sorted(rows, key=lambda row: not row.severe)
+    seen: collections.Counter[str] = collections.Counter()
+    ranks = []
+    for row in rows:
+        ranks.append((not row.severe, seen[row.kind]))
+        seen[row.kind] += 1
+    kept = [rows[at] for at in sorted(sorted(range(len(rows)), key=ranks.__getitem__)[:most])]
+    omitted = seen - collections.Counter(row.kind for row in kept)
+    kinds = text.listing((f"{shown(kind)}: {number:,}" for kind, number in omitted.items()), 4)
+    note = f"  ... and {text.count(len(rows) - len(kept), 'more row')} in the report ({kinds})"
+    return [[_cut(cell) for cell in row.cells] for row in kept], [note] if omitted else []
+
+
+def _prefixed(prefix: str, sentences: t.Sequence[str], most: int | None) -> list[str]:
+    lines = [_cut(f"{prefix}: {sentence}") for sentence in sentences[:most]]
+    omitted = len(sentences) - len(lines)
+    return [*lines, f"{prefix}: ... and {omitted:,} more in the report"] if omitted else lines
+
+
+def _with_ending(tables: list[str], report: t.Mapping[str, t.Any], place: str, most: int | None) -> list[str]:
+    """The tables, and after them the lines that never wrap: people paste them, and scripts search them."""
+    lines = tables + _prefixed("warning", report["warnings"], most)
+    if report["outcome"] == "refused":
+        lines += _prefixed("fact", report["evidence"], most)
     # A part of a command must never be pasted.
     closing = [
         "next: (this command is too long for a terminal; copy it from the report)"
@@ -123,28 +224,12 @@ def terminal(report: t.Mapping[str, t.Any], place: str = "", *, unabridged: bool
     if place:
         closing.append(f"report: {shown(place)}")
     closing.append(last(report))
-    lines = [_cut(f"{'PERHAPS LOST' if only_perhaps(entry) else 'LOST'} {_loss(entry)}") for entry in report["lost"]]
-    lines += [_cut(f"{entry['status'].upper()} {_done(entry)}") for entry in report["results"] if _bad(entry)]
-    lines += [_cut(f"warning: {warning}") for warning in report["warnings"]]
-    if report["outcome"] in ("planned", "refused") or not report["results"]:
-        lines += [_cut(f"plan: {_step(entry)}") for entry in report["plan"]]
-    lines += [_cut(_done(entry)) for entry in report["results"] if not _bad(entry)]
-    if report["outcome"] == "refused":
-        lines += [_cut(f"fact: {fact}") for fact in report["evidence"]]
-    closing[:0] = [f"note: {sentence}" for sentence in about_names([*lines[:MOST], *closing])]
-    room = MOST - len(closing)
-    if len(lines) > room and not unabridged:
-        lines = [*lines[: room - 1], f"... and {len(lines) - room + 1} more lines in the report"]
-    return lines + closing
+    return [*lines, *(f"note: {sentence}" for sentence in about_names([*lines, *closing])), *closing]
 
 
 def last(report: t.Mapping[str, t.Any]) -> str:
     """The sentence that says what happened, as the last line of a run."""
     return _cut(f"{report['verb']}: {report['outcome'].replace('_', ' ')}. {report['sentence']}")
-
-
-def _bad(entry: Json) -> bool:
-    return str(entry["status"]).startswith(_BAD)
 
 
 def shortened(sentences: str, width: int) -> str:
@@ -157,36 +242,39 @@ def shortened(sentences: str, width: int) -> str:
 
 
 def _cut(sentences: str) -> str:
-    return shortened(shown(" ".join(sentences.split())), _WIDTH)
+    return shortened(shown(" ".join(sentences.split())), _LONGEST_TEXT)
 
 
-def _loss(entry: Json) -> str:
-    name = f"{entry['account']} > {entry['stream']}" + (f" > {entry['consumer']}" if entry["consumer"] else "")
-    count = f", {text.count(entry['messages'], 'message')}" if entry["messages"] else ""
-    since = f" since {text.moment(entry['since'])}" if entry["since"] else ""
-    return f"{name}{count}{since}{': ' if entry['reason'] else ''}{entry['reason']}"
+def _loss(entry: Json) -> _Row:
+    certain = not only_perhaps(entry)
+    status = "lost" if certain else "possibly lost"
+    name = " > ".join(str(entry[key]) for key in ("account", "stream", "consumer") if entry[key])
+    messages = f"{entry['messages']:,}" if entry["messages"] else ""
+    since = text.moment(entry["since"] or "")
+    return _Row((status.upper(), name, messages, since, _shown(entry["reason"])), status, certain)
 
 
-def _done(entry: Json) -> str:
-    """What was done, with its result. Less than a second is not worth a word."""
-    seconds = float(entry["seconds"] or 0)
-    took = f" ({text.duration(seconds)})" if seconds >= 1 else ""
-    what = f"{_words(entry['step'])} {entry['object']}"
-    if entry["status"] in _FINDINGS:
-        what = _words(entry["step"]) + ("" if entry["object"] == NO_OBJECT else f" ({entry['object']})")
-    if entry["status"] == "warning":
-        return f"warning: {what}: {entry['detail']}"
-    status = "" if _bad(entry) else f"{_words(entry['status'])}{', ' if entry['detail'] else ''}"
-    return f"{what}: {status}{entry['detail']}{took}"
+def _finding(entry: Json) -> _Row:
+    code, critical = str(entry["step"]), entry["status"] == "critical"
+    name = "" if entry["object"] == NO_OBJECT else _shown(entry["object"])
+    return _Row(("CRITICAL" if critical else "warning", code, name, _shown(entry["detail"])), code, critical)
+
+
+def _step(entry: Json) -> _Row:
+    step = _words(entry["step"])
+    return _Row((step, *(_shown(entry[key]) for key in ("object", "reason", "effect"))), step)
+
+
+def _result(entry: Json) -> _Row:
+    """Less than a second is not worth a word."""
+    status, seconds = _words(entry["status"]), float(entry["seconds"] or 0)
+    bad, took = status.startswith(_BAD), text.duration(seconds) if seconds >= 1 else ""
+    step, name = _words(entry["step"]), _shown(entry["object"])
+    return _Row((step, name, status.upper() if bad else status, took, _shown(entry["detail"])), status, bad)
 
 
 def _words(text: t.Any) -> str:
     return str(text).replace("_", " ")
-
-
-def _step(entry: Json) -> str:
-    reason = f" ({entry['reason']})" if entry["reason"] else ""
-    return f"{_words(entry['step'])} {entry['object']}{reason}" + (f": {entry['effect']}" if entry["effect"] else "")
 
 
 def only_perhaps(entry: t.Mapping[str, t.Any]) -> bool:

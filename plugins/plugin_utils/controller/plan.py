@@ -11,6 +11,8 @@ from __future__ import annotations
 
 import typing as t
 
+from ansible_collections.natsops.jetstream.plugins.module_utils._render.table import Column, table
+
 from . import nodes, resources, templates
 from .credentials import Credentials
 from .state import Json, State
@@ -56,13 +58,18 @@ def _calls(plan: t.Callable[..., list[Json]], state: State, wanted: list[Json], 
     return [call for one in wanted for call in plan(state, one, *more)]
 
 
-def describe(calls: dict[str, list[Json]]) -> list[str]:
-    """A line for each call, with the names of its options but without their values."""
+def describe(calls: dict[str, list[Json]], width: int) -> list[str]:
+    """A table with a row for each call, with the names of its options but without their values."""
     keys = ("name", "workflow", "identifier", "team", "role")
     hidden = (*keys, "organization", "lookup_organization")
-    return [
-        f"{module} {' > '.join(one[key] for key in keys if key in one)}"
-        f": {'inputs' if module == 'credential' else ', '.join(key for key in one if key not in hidden) or 'name'}"
+    rows = [
+        (
+            module,
+            " > ".join(one[key] for key in keys if key in one),
+            "inputs" if module == "credential" else ", ".join(key for key in one if key not in hidden) or "name",
+        )
         for module, each in calls.items()
         for one in each
     ]
+    columns = (Column("type"), Column("object"), Column("would set", "text"))
+    return ["Plan:", *table(columns, rows, width), ""] if rows else []

@@ -144,11 +144,11 @@ def make_report(parts: t.Mapping[str, t.Any], finished_at: str = "") -> Report:
     }
     unknown = sorted(set(given) - set(report))
     if unknown:
-        raise ReportError(f"A report has no field {', '.join(unknown)}; it has {', '.join(report)}.")
+        raise ReportError(f"A report has no field {', '.join(unknown)}. Valid fields are {', '.join(report)}.")
     report.update({name: value for name, value in given.items() if value is not None})
     for name in ("verb", "started_at"):
         if not report[name]:
-            raise ReportError(f"A report needs {name}.")
+            raise ReportError(f"A report requires {name}.")
     report["duration"] = _seconds(report["started_at"], report["finished_at"])
     for name in _ENTRIES:
         report[name] = [_entry(name, entry) for entry in report[name]]
@@ -188,10 +188,12 @@ def in_account(warning: Detail, account: str) -> Detail:
 def _entry(name: str, entry: t.Any) -> Json:
     needed, optional = _ENTRIES[name]
     if not isinstance(entry, dict) or set(needed) - set(entry):
-        raise ReportError(f"{name}: {entry!r} does not have {', '.join(needed)}.")
+        raise ReportError(f"{name}: entry {entry!r} must have {', '.join(needed)}.")
     odd = sorted(set(entry) - {*needed, *optional})
     if odd:
-        raise ReportError(f"{name}: an entry has no field {', '.join(odd)}; it has {', '.join((*needed, *optional))}.")
+        raise ReportError(
+            f"{name}: an entry has no field {', '.join(odd)}. Valid fields are {', '.join((*needed, *optional))}."
+        )
     return {**{key: entry[key] for key in needed}, **optional, **entry}
 
 
@@ -200,7 +202,8 @@ def _seconds(started: str, finished: str) -> float:
         begin, end = (datetime.datetime.strptime(text, _TIME) for text in (started, finished))
     except ValueError:
         raise ReportError(
-            f"started_at and finished_at are times as in 2026-11-22T10:15:00Z, not {started!r}."
+            f"started_at and finished_at must be timestamps such as 2026-11-22T10:15:00Z, not {started!r} and "
+            f"{finished!r}."
         ) from None
     return max(0.0, (end - begin).total_seconds())
 
@@ -220,7 +223,7 @@ def sentence_of(result: object) -> str:
     errors = result.get("argument_errors")
     if errors:
         return f"{' '.join(str(error).rstrip('.') + '.' for error in errors)}"
-    text = str(message or result.get("stderr") or result.get("reason") or "It failed without a message.")
+    text = str(message or result.get("stderr") or result.get("reason") or "The task failed without a message.")
     # ansible-core before 2.19 adds where the error was.
     text = text.partition("\n\nThe error appears to be in")[0]
     # The list is so long that the terminal would cut the name of the wrong option out of the message.

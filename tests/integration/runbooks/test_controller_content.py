@@ -22,6 +22,7 @@ from servers.ansible import collections_path
 from tools import checkout
 from tools.awx import collection, graph, load
 from tools.awx.standin import ENCRYPTED, ROOT, SUPERUSER, Item, StandIn
+from tools.tables import printed_rows
 
 pytestmark = pytest.mark.timeout(1800)
 CONTENT = load.content()
@@ -144,8 +145,9 @@ def test_the_role_takes_no_image_and_no_repository_that_a_stranger_could_own(adm
 
 def test_check_mode_lists_the_changes_and_writes_nothing(admin: Admin) -> None:
     said = admin.unchanged("--check", "-vvv", inputs=INPUTS)
-    assert "would set job_template NATS backup: " in said
-    assert "would set notification_template" not in said
+    planned = [(row["type"], row["object"]) for row in printed_rows(said, "Plan")]
+    assert ("job_template", "NATS backup") in planned
+    assert "notification_template" not in dict(planned)
 
 
 def test_a_wrong_credential_field_is_named_without_its_value(admin: Admin) -> None:
@@ -166,7 +168,8 @@ def test_the_login_may_come_from_the_play(admin: Admin) -> None:
         {"module_defaults": {"group/awx.awx.controller": {"controller_oauthtoken": "{{ token }}"}}},
     ):
         play = {"roles": ["natsops.jetstream.controller_content"], "vars": {"token": SUPERUSER}, **login}
-        assert "would set credential_type" in admin.unchanged("--check", play=play, inputs=INPUTS)
+        planned = printed_rows(admin.unchanged("--check", play=play, inputs=INPUTS), "Plan")
+        assert "credential_type" in [row["type"] for row in planned]
 
 
 @pytest.mark.slow

@@ -9,9 +9,11 @@ from typing import Any
 
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
-from ansible_collections.natsops.jetstream.plugins.module_utils._render.report import MOST, terminal
+from ansible_collections.natsops.jetstream.plugins.module_utils._render.report import MOST_ROWS, terminal
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import drill
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report import make_report
+
+from tools.tables import printed_rows
 
 ROOT = "/backups"
 
@@ -113,7 +115,9 @@ def test_the_worst_comes_first_and_the_run_fails() -> None:
     assert [one["status"] for one in report["results"]] == ["different", "failed", "invalid", "identical"]
     assert report["next"] == ["ansible-playbook natsops.jetstream.backup   # a fresh backup of APP > D, APP > B"]
     many = concluded(done=done(*(stream(f"S{number}", "invalid") for number in range(400))))
-    assert len(terminal(many, "/r.md")) <= MOST
+    lines = terminal(many, "/r.md")
+    assert len(printed_rows(lines, "Results")) == MOST_ROWS
+    assert len(lines) < MOST_ROWS + 10
 
 
 @pytest.mark.parametrize(("limit", "outcome"), [({"rto": 1}, "failed"), ({"rpo": 60}, "failed"), ({"rto": 2}, "done")])

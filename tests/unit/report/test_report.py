@@ -1,7 +1,7 @@
 # Copyright (c) 2026, The natsops.jetstream authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Reports: one shape, the worst first, never more than 25 lines; and the variables that runbooks are given."""
+"""Reports: one shape, the worst first, bounded output; and the variables that runbooks are given."""
 
 from __future__ import annotations
 
@@ -13,7 +13,12 @@ import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError, one_of
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.connection_options import CONNECTION
 from ansible_collections.natsops.jetstream.plugins.module_utils._render import metrics
-from ansible_collections.natsops.jetstream.plugins.module_utils._render.report import MOST, OUTCOMES, markdown, terminal
+from ansible_collections.natsops.jetstream.plugins.module_utils._render.report import (
+    MOST_ROWS,
+    OUTCOMES,
+    markdown,
+    terminal,
+)
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report import (
     ReportError,
     make_report,
@@ -26,6 +31,7 @@ from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared.
 )
 
 from tools import checkout
+from tools.tables import printed_rows
 
 SCHEMA = json.loads((checkout.ROOT / "docs" / "report.schema.json").read_text(encoding="utf-8"))
 BASE = {"verb": "backup", "started_at": "2026-11-22T10:15:00Z"}
@@ -84,12 +90,12 @@ def test_outcome_follows_from_what_happened(more: dict[str, Any], outcome: str) 
 @pytest.mark.parametrize(
     ("parts", "words"),
     [
-        ({"verb": "x"}, "needs started_at"),
+        ({"verb": "x"}, "requires started_at"),
         ({**BASE, "colour": 1}, "no field colour"),
-        ({**BASE, "plan": [{"step": "x"}]}, "does not have step, object"),
+        ({**BASE, "plan": [{"step": "x"}]}, "must have step, object"),
         ({**BASE, "plan": [{"step": "x", "object": "y", "why": "z"}]}, "no field why"),
         ({**BASE, "outcome": "fine"}, "must be one of"),
-        ({**BASE, "started_at": "today"}, "are times"),
+        ({**BASE, "started_at": "today"}, "timestamps.*'today'"),
     ],
 )
 def test_what_is_no_report_is_refused(parts: dict[str, Any], words: str) -> None:
@@ -100,10 +106,16 @@ def test_what_is_no_report_is_refused(parts: dict[str, Any], words: str) -> None
 def test_terminal_has_the_worst_first_and_the_sentence_last() -> None:
     lines = terminal(made(sentence="Two of three."), "/r/backup.md")
     assert lines == [
-        "LOST APP > B, 3 messages since 2026-11-22 09:00:00 UTC: R1",
-        "FAILED back up APP > B: no server | answers",
+        "Lost data:",
+        "  STATUS  OBJECT   MESSAGES  SINCE                    REASON",
+        "  LOST    APP > B         3  2026-11-22 09:00:00 UTC  R1",
+        "",
+        "Results:",
+        "  STEP     OBJECT   STATUS        TIME  DETAIL",
+        "  back up  APP > B  FAILED              no server | answers",
+        "  back up  APP > A  transferred  1.5 s",
+        "",
         "warning: B is old.",
-        "back up APP > A: transferred (1.5 s)",
         "next: ansible-playbook natsops.jetstream.assess",
         "report: /r/backup.md",
         "backup: done. Two of three.",
@@ -113,8 +125,9 @@ def test_terminal_has_the_worst_first_and_the_sentence_last() -> None:
 def test_terminal_never_has_more_lines_than_fit() -> None:
     many = [{"step": "back up", "object": f"S{number}", "status": "failed"} for number in range(60)]
     lines = terminal(made(results=many, failure="It failed.", acted=True), "/r/backup.md")
-    assert len(lines) == MOST
-    assert lines[-4].startswith("... and ")
+    assert len(printed_rows(lines, "Results")) == MOST_ROWS
+    assert len(lines) == MOST_ROWS + 12
+    assert lines[-6] == "  ... and 40 more rows in the report (failed: 40)"
     assert lines[-1] == "backup: failed. It failed."
 
 
@@ -123,8 +136,10 @@ def test_no_remedy_is_cut_off(names: int) -> None:
     said = f"These are lost: {', '.join(f'STREAM_{number}' for number in range(names))}. Start n3 with its disk."
     finding = {"step": "member_dead", "object": "-", "status": "critical", "detail": said}
     lines = terminal(made(results=[finding], warnings=[said], sentence=said, lost=[], next=[]))
+    (row,) = printed_rows(lines, "Findings")
+    lines = [" ".join(row.values()), *lines[-2:]]
     assert [line.partition(" These are lost: STREAM_0")[0] for line in lines] == [
-        "CRITICAL member dead:",
+        "CRITICAL member_dead",
         "warning:",
         "backup: done.",
     ]
@@ -164,7 +179,7 @@ def test_markdown_shows_everything_once() -> None:
             "No y.",
         ),
         ({"msg": "No y.\n\nThe error appears to be in '/x/main.yml': line 3"}, "No y."),
-        ({}, "It failed without a message."),
+        ({}, "The task failed without a message."),
     ],
 )
 def test_sentence_of_a_failed_task(result: dict[str, Any], sentence: str) -> None:
@@ -216,8 +231,14 @@ def test_a_refusal_shows_its_plan_and_its_facts_on_the_terminal() -> None:
         "results": [{"step": "look", "object": "A", "status": "warning", "detail": "old"}],
     }
     assert terminal(make_report({**parts, **steps})) == [
-        "plan: create A",
-        "warning: look (A): old",
+        "Findings:",
+        "  SEVERITY  CODE  OBJECT  DETAIL",
+        "  warning   look  A       old",
+        "",
+        "Plan:",
+        "  STEP    OBJECT",
+        "  create  A",
+        "",
         "fact: It is full.",
         "restore: refused. No.",
     ]
@@ -235,7 +256,7 @@ def test_metrics_of_a_failed_run_keep_the_last_success_and_other_runbooks() -> N
         'success_timestamp_seconds{place="/r",runbook="backup"} 20.0',
         'success_timestamp_seconds{place="/r",runbook="verify"} 10.0',
     ]
-    with pytest.raises(ValueError, match="it has the metric node_load1"):
+    with pytest.raises(ValueError, match="metric node_load1"):
         run("node_load1 1\n", "backup", "done", 40)
 
 
