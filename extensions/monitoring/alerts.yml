@@ -1,5 +1,5 @@
 ---
-# Alert rules for Prometheus, from the metrics of natsops.jetstream. Guide: docs/automation.md#metrics
+# Prometheus alerting rules for the natsops.jetstream metrics. Guide: docs/automation.md#metrics
 groups:
   - name: natsops
     rules:
@@ -17,7 +17,7 @@ groups:
           severity: warning
         annotations:
           summary: "The backup of {{ $labels.account }} in {{ $labels.place }} is late"
-          description: "A backup is overdue, or failed for a stream. Read the last report of the runbook backup."
+          description: "A backup is overdue, or failed for a stream. Read the latest backup report."
 
       - alert: NatsopsBackupBroken
         # The label below overwrites that of the metric, so series that differ only in it are summed first.
@@ -26,7 +26,7 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.account }} in {{ $labels.place }}: {{ $labels.problem }} ({{ $value }})"
-          description: "docs/errors.md explains the word. Run natsops.jetstream.assess."
+          description: "Look up the problem code in docs/errors.md. Run natsops.jetstream.assess."
 
       - alert: NatsopsBackupDoubtful
         expr: natsops_backup_problems{severity="warning"} > 0
@@ -34,14 +34,14 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.account }} in {{ $labels.place }}: {{ $labels.problem }} ({{ $value }})"
-          description: "docs/errors.md explains the word."
+          description: "Look up the problem code in docs/errors.md."
 
       - alert: NatsopsBackupNotVerified
         expr: time() - natsops_backup_last_verification_timestamp_seconds > 8 * 86400
         labels:
           severity: warning
         annotations:
-          summary: "No full check of the backups of {{ $labels.account }} for more than 8 days"
+          summary: "No full backup verification for {{ $labels.account }} in more than 8 days"
           description: "Run natsops.jetstream.verify every week."
 
       - alert: NatsopsBackupNotDrilled
@@ -49,8 +49,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "No successful drill of the backups of {{ $labels.account }} for more than 35 days"
-          description: "Run natsops.jetstream.drill. Only a restore proves that a backup can be restored."
+          summary: "No successful restore drill for {{ $labels.account }} in more than 35 days"
+          description: "Run natsops.jetstream.drill to confirm that the backups can be restored."
 
       - alert: NatsopsSiteNotProven
         expr: natsops_site_mirror_proven == 0
@@ -58,8 +58,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.account }} > {{ $labels.stream }} has no proven mirror on another site"
-          description: "A loss of the site could lose everything in it. Run natsops.jetstream.site_status."
+          summary: "{{ $labels.account }} > {{ $labels.stream }} has no verified mirror on another site"
+          description: "A site failure could lose the entire stream. Run natsops.jetstream.site_status."
 
       - alert: NatsopsSiteBehind
         expr: time() - natsops_site_recovery_point_timestamp_seconds > 900
@@ -67,7 +67,7 @@ groups:
           severity: warning
         annotations:
           summary: "The mirror of {{ $labels.account }} > {{ $labels.stream }} is more than 15 minutes behind"
-          description: "Or natsops.jetstream.site_status does not run every 5 minutes. Run it now."
+          description: "The metric may also be stale. Run natsops.jetstream.site_status now and every 5 minutes."
 
       - alert: NatsopsRunbookFailed
         expr: natsops_runbook_last_run_success == 0
@@ -75,7 +75,7 @@ groups:
           severity: warning
         annotations:
           summary: "The last run of {{ $labels.runbook }} for {{ $labels.place }} failed"
-          description: "Read its report on the host. It has the next command."
+          description: "Read the report on the backup host for the cause and the next steps."
 
       - alert: NatsopsMetricsMissing
         expr: absent(natsops_backup_last_success_timestamp_seconds)
@@ -83,5 +83,5 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "Nothing is known about the backups of NATS"
-          description: "Check jetstream_metrics, and the textfile collector of the node exporter."
+          summary: "NATS backup metrics are missing"
+          description: "Check jetstream_metrics and the node exporter's textfile collector."

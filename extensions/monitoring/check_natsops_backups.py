@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Check for Nagios and Icinga. It reads the file of jetstream_backup_metrics, and needs Python alone."""
+"""Nagios and Icinga check for JetStream backups. Reads the jetstream_backup_metrics file, and requires only Python."""
 
 from __future__ import annotations
 
@@ -52,7 +52,7 @@ def judge(
     for word, days in (("verification", options.verified), ("drill", options.drilled)):
         last = figures.get(f"backup_last_{word}_timestamp_seconds")
         if days and last is not None and time.time() - last > days * DAY:
-            found.append((WARNING, f"{account}: no {word} for more than {days} days"))
+            found.append((WARNING, f"{account}: no {word} for more than {days} day{'' if days == 1 else 's'}"))
     name = re.sub("['=|]", "_", f"{account} {place}")
     data.append(f"'{name} age'={age:.0f}s;{late:.0f};{missing:.0f};0")
     for word, unit in (("size_bytes", "B"), ("messages", ""), ("streams", "")):
@@ -64,9 +64,17 @@ def judge(
 def main() -> int:
     """Print one line, and return the state as the exit code."""
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("file", help="the file that jetstream_backup_metrics writes")
-    parser.add_argument("--verified", type=int, default=8, metavar="DAYS", help="0 does not look at full checks")
-    parser.add_argument("--drilled", type=int, default=35, metavar="DAYS", help="0 does not look at drills")
+    parser.add_argument("file", help="metrics file written by jetstream_backup_metrics")
+    parser.add_argument(
+        "--verified",
+        type=int,
+        default=8,
+        metavar="DAYS",
+        help="maximum age of the last full verification (0: no limit)",
+    )
+    parser.add_argument(
+        "--drilled", type=int, default=35, metavar="DAYS", help="maximum age of the last restore drill (0: no limit)"
+    )
     try:
         options = parser.parse_args()
     except SystemExit as exc:
@@ -77,7 +85,7 @@ def main() -> int:
         print(f"BACKUP UNKNOWN - {exc}")
         return UNKNOWN
     if not any(account for account, _runbook, _place in subjects):
-        print(f"BACKUP UNKNOWN - {options.file} has no account")
+        print(f"BACKUP UNKNOWN - {options.file} contains no account metrics")
         return UNKNOWN
     found, data = [], []
     for (account, runbook, place), values in sorted(subjects.items()):
@@ -87,7 +95,8 @@ def main() -> int:
     found.sort(key=lambda one: -one[0])
     state = found[0][0] if found else OK
     accounts = {account for account, _runbook, _place in subjects if account}
-    told = "; ".join(text for _state, text in found) or f"the backups of {len(accounts)} accounts are current"
+    noun = "account" if len(accounts) == 1 else "accounts"
+    told = "; ".join(text for _state, text in found) or f"the backups of {len(accounts)} {noun} are current"
     print(f"BACKUP {STATES[state]} - {told.replace('|', '/')} | {' '.join(data)}")
     return state
 

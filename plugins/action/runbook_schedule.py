@@ -66,7 +66,10 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         warnings += [one for runbook in plan.jobs for one in _unknown(runbook, variables, task_vars)]
         if self._connection.transport == "local":
             lost = sorted(name for name in os.environ if name.startswith("NATS_") and name not in own["environment"])
-            warnings += [f"The jobs do not inherit {name}. See backup_host_environment." for name in lost]
+            warnings += [
+                f"Scheduled jobs do not inherit {name}. If they need it, add it to backup_host_environment."
+                for name in lost
+            ]
         digest, archive = pack()
         return {
             **found,

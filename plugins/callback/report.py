@@ -9,19 +9,19 @@ from __future__ import annotations
 DOCUMENTATION = """
 name: report
 type: aggregate
-short_description: Write a page about each run
+short_description: Write an HTML report for each playbook run
 version_added: 1.0.0
 author:
   - The natsops.jetstream authors (@natsops)
 description:
-  - Writes one HTML file for each run of ansible-playbook. It has the plan, the results, the warnings and the next
-    commands of each runbook, and all tasks with their times. The page needs no other file.
-  - Results of tasks with C(no_log) are not in it. The file has mode 0600.
+  - Writes one self-contained HTML file for each ansible-playbook run. It shows each runbook's plan, results, warnings
+    and next steps, and all tasks with their durations.
+  - Results of tasks with C(no_log) are omitted. The file has mode 0600.
 requirements:
-  - Enable it, for example with C(ANSIBLE_CALLBACKS_ENABLED=natsops.jetstream.report).
+  - Enable the callback, for example with C(ANSIBLE_CALLBACKS_ENABLED=natsops.jetstream.report).
 options:
   directory:
-    description: Directory of the pages. It is created if it is missing.
+    description: Directory for the HTML reports. It is created if it does not exist.
     type: path
     default: "."
     env:
@@ -43,7 +43,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._render.report i
 from ansible_collections.natsops.jetstream.plugins.module_utils._render.run_page import run_page
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report import now, sentence_of, texts
 
-_HIDDEN = "The output is hidden, because the task has no_log."
+_HIDDEN = "The output is hidden because the task sets no_log."
 _LONGEST = 2000
 
 
@@ -117,7 +117,7 @@ class CallbackModule(CallbackBase):  # type: ignore[misc]
             os.makedirs(directory, exist_ok=True)
             replace_file(path, run_page(each_text(run, without_secrets)).encode(errors="backslashreplace"))
         except OSError as exc:
-            self._display.warning(f"The page about this run cannot be written to {directory}: {exc}.")
+            self._display.warning(f"Cannot write the HTML report to {directory}: {exc}.")
         else:
             self._display.display(f"page: {path}")
 

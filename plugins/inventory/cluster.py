@@ -8,31 +8,31 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 name: cluster
-short_description: The servers of a NATS cluster as hosts
+short_description: Discover the servers of a NATS cluster as inventory hosts
 version_added: 1.0.0
 author:
   - The natsops.jetstream authors (@natsops)
 description:
-  - Asks the servers through the system account, and makes each of them a host. This includes all clusters of a
-    super-cluster, and leafnodes that share the system account.
-  - The name of the file must end in C(jetstream.yml) or C(jetstream.yaml).
-  - A host has the name of its server. Characters other than letters, digits, C(_), C(.) and C(-) become C(_).
-  - A member of the meta group that does not answer is a host too, with the state C(offline). The plugin looks once, so
-    a server that takes longer than a second to answer is C(offline) as well.
-  - Every host is in the group C(natsops_servers), and in those of its facts, such as C(natsops_cluster_C1),
+  - Discovers servers through the system account, and adds each one as a host. This includes all clusters of a
+    supercluster, and leafnodes that share the system account.
+  - The inventory file name must end in C(jetstream.yml) or C(jetstream.yaml).
+  - The host name is the server name. Characters other than letters, digits, C(_), C(.) and C(-) are replaced with C(_).
+  - An unresponsive meta group member is added with the state C(offline). The plugin polls once, so a server that takes
+    more than a second to respond is also C(offline).
+  - Every host is in C(natsops_servers) and in groups derived from its properties, such as C(natsops_cluster_C1),
     C(natsops_domain_hub), C(natsops_tag_az_1), C(natsops_version_2_14_10), C(natsops_state_online),
     C(natsops_state_offline), C(natsops_jetstream_on), C(natsops_jetstream_off), C(natsops_meta_leader) and
-    C(natsops_leafnode). Each JetStream domain has a meta leader of its own.
+    C(natsops_leafnode). Each JetStream domain has its own meta leader.
   - The host variables are C(natsops_name), C(natsops_peer), C(natsops_id), C(natsops_state), C(natsops_cluster),
     C(natsops_domain), C(natsops_version), C(natsops_tags), C(natsops_jetstream), C(natsops_health),
     C(natsops_store_dir), C(natsops_meta_member), C(natsops_meta_leader), C(natsops_leafnode), C(natsops_address) and
     C(natsops_route_address). Most of them are empty if the server is offline.
-  - C(natsops_address) is the address that the server reports to its clients (C(client_advertise), or the address in
-    C(listen)). It becomes C(ansible_host), unless an earlier inventory has set that. A server that listens on
-    C(0.0.0.0) or on a loopback address reports none. An address that several servers report does not count, because it
-    may be a load balancer. Then Ansible connects to the host's name.
-  - C(natsops_route_address) is the address that other servers of its cluster see. It is often an internal one. Use it
-    with O(compose).
+  - C(natsops_address) is the address that the server advertises to clients (C(client_advertise), or the address in
+    C(listen)). It is used as C(ansible_host), unless an earlier inventory source sets that variable.
+  - A server that listens on C(0.0.0.0) or a loopback address advertises no address. An address shared by several
+    servers is ignored, because it may be a load balancer. In both cases, Ansible connects to the host name.
+  - C(natsops_route_address) is the server's address as seen by its cluster peers, often an internal one. Use it with
+    O(compose).
 options:
   plugin:
     description: The name of this plugin.
@@ -41,7 +41,7 @@ options:
     choices: [natsops.jetstream.cluster]
   domain:
     description:
-      - The JetStream domain whose servers become hosts. By default those of all domains.
+      - Include only servers in this JetStream domain. By default, all domains are included.
       - If not set, the value of the environment variable E(NATS_JS_DOMAIN) is used.
     type: str
 extends_documentation_fragment:
@@ -50,7 +50,7 @@ extends_documentation_fragment:
   - natsops.jetstream.connection
 notes:
   - The connection options can contain templates with lookups and extra variables.
-  - Text from the servers is never run as a template.
+  - Strings returned by servers are never evaluated as templates.
 """
 
 EXAMPLES = r"""
@@ -61,7 +61,7 @@ servers: [tls://n1.example.net:4222, tls://n2.example.net:4222]
 credentials: /etc/nats/sys.creds
 
 ---
-# The servers have short names, and Ansible reaches them by their full ones.
+# The servers have short names, but Ansible needs fully qualified domain names.
 plugin: natsops.jetstream.cluster
 servers: [tls://n1.example.net:4222]
 credentials: /etc/nats/sys.creds
@@ -69,7 +69,7 @@ compose:
   ansible_host: inventory_hostname ~ '.example.net'
 
 ---
-# The servers listen on 0.0.0.0, and the machine that runs Ansible is in their network.
+# The servers listen on 0.0.0.0, and the control node is in their network.
 plugin: natsops.jetstream.cluster
 servers: [nats://10.0.0.1:4222]
 user: admin
@@ -131,7 +131,7 @@ class InventoryModule(BaseInventoryPlugin, Constructable, Cacheable):  # type: i
         unknown = sorted(str(name) for name in config if not self.has_option(name))
         if unknown:
             raise AnsibleParserError(
-                f"There is no option {', '.join(unknown)}. This command lists all options: ansible-doc -t inventory"
+                f"Unsupported options: {', '.join(unknown)}. To list the valid options, run: ansible-doc -t inventory"
                 f" {self.NAME}"
             )
         found = self._found(path, config, cache)
@@ -141,7 +141,7 @@ class InventoryModule(BaseInventoryPlugin, Constructable, Cacheable):  # type: i
         for facts in found["hosts"]:
             name = servers.host_name(facts)
             if names.setdefault(name, facts) is not facts:
-                self.display.warning(f"Two servers would be the host {name}. Only the first is in the inventory.")
+                self.display.warning(f"Two servers map to the host name {name}. Only the first was added. Rename one.")
                 continue
             self._add(name, facts)
 

@@ -138,7 +138,7 @@ async def run(queue: Queue, args: t.Mapping[str, t.Any]) -> None:
     """Hand events to the rules until it is cancelled. Raises NatsError for what no new try can mend."""
     params, options = read_arguments("advisories", args, SPEC)
     if params["buffer"] < 1:
-        raise OptionsError("advisories: buffer must be 1 event or more.")
+        raise OptionsError("advisories: buffer must be at least 1.")
     wanted, pauses = Wanted(params), Pauses()
     follow = _follow_stream if params["stream"] else _listen
     lost_at = 0.0
@@ -187,7 +187,7 @@ async def _listen(connection: Connection, params: Json, wanted: Wanted, queue: Q
 
     def refused(error: NatsError) -> None:
         if isinstance(error, PermissionDeniedError):
-            LOGGER.warning("%s Its events do not arrive.", error)
+            LOGGER.warning("%s Events on that subject are not received.", error)
 
     await connection.subscriptions.require(1 + len(SUBJECTS))
     connection.watch(refused)
@@ -201,7 +201,7 @@ async def _listen(connection: Connection, params: Json, wanted: Wanted, queue: Q
         except asyncio.TimeoutError:
             continue
         if dropped and buffer.empty():
-            LOGGER.warning("%d events came faster than the rules could take them, and were left out.", dropped)
+            LOGGER.warning("The event buffer overflowed (events dropped: %d). Increase buffer, or set stream.", dropped)
             await queue.put({"source": "advisories", "kind": "events_dropped", "count": dropped, "data": {}})
             dropped = 0
     raise connection.lost
@@ -218,11 +218,11 @@ async def _follow_stream(connection: Connection, params: Json, wanted: Wanted, q
             await api.create_consumer(stream, config)
     except ApiError as exc:
         if exc.err_code in NO_CONSUMER:
-            remedy = "Raise max_consumers of the stream or the account, or name an existing consumer in durable"
+            remedy = "Raise max_consumers for the stream or account, or set durable to an existing consumer"
             raise OptionsError(f"advisories: {exc.message}. {remedy}.") from exc
         if exc.error != "stream_not_found":
             raise
-        raise OptionsError(f"advisories: this account has no stream {stream}. Create it first.") from exc
+        raise OptionsError(f"advisories: stream {stream} does not exist in this account. Create it first.") from exc
     request = json.dumps({"batch": 1, "expires": int(_PULL * 1e9)}).encode()
     subject = f"{api.prefix}.CONSUMER.MSG.NEXT.{stream}.{durable}"
     # Not Connection.request: what a stream delivers has the subject of the event, and not that of the inbox.
@@ -251,5 +251,5 @@ async def _next(arrived: asyncio.Queue[t.Any], connection: Connection, timeout: 
             return await within(arrived.get(), _LOOK)
         except asyncio.TimeoutError:
             if time.monotonic() > end:
-                raise RequestTimeoutError(f"The stream did not answer within {timeout:g} s.") from None
+                raise RequestTimeoutError(f"The stream did not respond within {timeout:g} s.") from None
     raise connection.lost

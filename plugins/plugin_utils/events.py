@@ -41,9 +41,7 @@ def read_arguments(name: str, args: t.Mapping[str, t.Any], spec: ArgumentSpec) -
     """The checked arguments of a source with their defaults, and its connection. Raises OptionsError."""
     connection = args.get("connection") or {}
     if not isinstance(connection, t.Mapping):
-        raise OptionsError(
-            f"{name}: connection must be a dictionary with connection options, such as jetstream_system."
-        )
+        raise OptionsError(f"{name}: connection must be a dictionary of connection options, such as jetstream_system.")
     # An entry of jetstream_accounts has a name, too.
     given = {**{key: value for key, value in connection.items() if key != "name"}, **args}
     for key in ("connection", "eda_feedback_queue"):
@@ -52,7 +50,7 @@ def read_arguments(name: str, args: t.Mapping[str, t.Any], spec: ArgumentSpec) -
     unknown = sorted(map(str, given.keys() - full.argument_spec.keys()))
     if unknown:
         known = ", ".join(sorted(("connection", *full.argument_spec)))
-        raise OptionsError(f"{name}: there is no argument {', '.join(unknown)}. The arguments are {known}.")
+        raise OptionsError(f"{name}: unsupported arguments: {', '.join(unknown)}. Valid arguments are {known}.")
     arguments = read_options(full.argument_spec, given)
     if arguments.errors:
         raise OptionsError(f"{name}: {' '.join(arguments.errors)}")
@@ -82,6 +80,6 @@ class Pauses:
 
     async def wait(self, log: t.Callable[..., None], error: NatsError) -> None:
         """Say what is wrong and when the next try is, and wait."""
-        log("%s The next try is in %g s.", shown(error), self._next)
+        log("%s Retrying in %g s.", shown(error), self._next)
         await asyncio.sleep(self._next)
         self._next = min(self._next * 2, _LONGEST_PAUSE)

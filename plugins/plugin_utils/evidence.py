@@ -43,8 +43,8 @@ def with_evidence(module: str, result: Json) -> Json:
         # ssh writes its farewell to stderr, and the terminal has the traceback.
         if output.startswith("Shared connection to"):
             output = str(result.get("module_stdout") or "").strip()
-        cause = shown(without_secrets(output.rpartition("\n")[2].strip()))[-_LONGEST:] or "it printed nothing"
-        return _failure(result, f"{module} ended without a result: {cause.rstrip('.')}. Run with -vvv for details.")
+        cause = shown(without_secrets(output.rpartition("\n")[2].strip()))[-_LONGEST:] or "no output"
+        return _failure(result, f"{module} exited without a result: {cause.rstrip('.')}. Run with -vvv for details.")
     proof = _PROOF.get(module, "duration")
     # A command that has an exit code has run. Its caller judges the code.
     if proof in result and (proof == "rc" or not result.get("failed")):

@@ -99,7 +99,9 @@ class ModuleAction(ActionBase):  # type: ignore[misc]
         try:
             return not check_type_bool(self._templar.template(task_vars.get(SETTING, False))) and bool(_linked_files())
         except TypeError:
-            Display().warning(f"{SETTING} is neither true nor false. The modules are packed, as with true.")
+            Display().warning(
+                f"{SETTING} must be true or false. Assuming true, so modules are packaged with AnsiballZ."
+            )
             return False
 
     def _empty_module(self, task_vars: Json) -> t.Any:

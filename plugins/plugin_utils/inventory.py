@@ -55,8 +55,8 @@ async def _look(context: Context) -> Hosts:
 def _warnings(found: Hosts) -> t.Iterator[str]:
     for name in found.twins:
         yield module.safe_line(
-            f"More than one server is named {name}. Only the first is a host of the inventory. Give each server a name"
-            " of its own. If they are in different JetStream domains, you can also set domain."
+            f"More than one server is named {name}. Only the first was added to the inventory. Use unique server "
+            "names, or set domain if the servers are in different JetStream domains."
         )
 
 

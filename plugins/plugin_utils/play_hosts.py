@@ -20,7 +20,7 @@ def misplaced_hosts(variables: t.Mapping[str, t.Any]) -> str:
         with contextlib.suppress(AnsibleError):  # The variables of other hosts may be in a vault that is closed.
             if "natsops_hosts" in variables["hostvars"][host]:
                 return (
-                    f"The inventory sets natsops_hosts only for {host} or its group, where a playbook cannot see it."
-                    " Move it to the vars of all, or give it with -e. Nothing was touched."
+                    f"The inventory sets natsops_hosts only for {host} or its group, where a playbook cannot read "
+                    "it. Move it to the vars of the all group, or pass it with -e. Nothing was changed."
                 )
     return ""

@@ -120,10 +120,10 @@ def old_backups(paths: t.Iterable[str], max_age: float, now: float) -> list[Json
         for account, about in sets.items():
             times = {name: one.current_at or about.finished_at for name, one in about.streams.items()} if about else {}
             old += [f"{account} > {name}" for name, at in times.items() if now - parse_ns(at) / 1e9 > max_age]
-    remedy = "Run natsops.jetstream.backup, and look why the last runs did not."
+    remedy = "Run natsops.jetstream.backup, and check why recent backups failed or did not run."
     found = [
-        ("backup_old", old, f"Last found current more than {duration(max_age)} ago.", remedy),
-        ("backup_missing", missing, "There is no finished set.", remedy),
+        ("backup_old", old, f"The recovery point is more than {duration(max_age)} old.", remedy),
+        ("backup_missing", missing, "The account has no finished backup set.", remedy),
         ("not_checked", list(unreadable), " ".join(unreadable.values()), ""),
     ]
     return [
@@ -151,9 +151,9 @@ async def run(queue: Queue, args: t.Mapping[str, t.Any]) -> None:
     """Look again and again until it is cancelled. Raises NatsError for what no new try can mend."""
     params, options = read_arguments("watch", args, SPEC)
     if params["interval"] <= 0 or params["lasting"] < 0:
-        raise OptionsError("watch: interval must be more than 0 seconds, and lasting 0 or more.")
+        raise OptionsError("watch: interval must be greater than 0, and lasting must not be negative.")
     if params["max_backup_age"] is not None and not params["backups"]:
-        raise OptionsError("watch: max_backup_age needs backups, the directory of the repository.")
+        raise OptionsError("watch: max_backup_age requires backups. Set backups to the repository directories.")
     # One look each time: what a module waits for, `Changes` does.
     context = Context({**params, "simulate_loss": [], "streams": False, "sample_interval": 0.0}, True, options)
     changes, least = Changes(params["lasting"]), SEVERITIES.index(params["severity"])
@@ -187,5 +187,5 @@ async def run(queue: Queue, args: t.Mapping[str, t.Any]) -> None:
 
 
 def _no_answer(error: NatsError) -> Json:
-    remedy = "Look at the servers, and at the network between. If the cluster is lost, see docs/restore.md."
+    remedy = "Check the servers and the network connection. If the cluster is lost, see docs/restore.md."
     return {"id": _NO_ANSWER, "severity": "critical", "objects": [], "detail": error.message, "remedy": remedy}

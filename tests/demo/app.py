@@ -27,7 +27,7 @@ from servers import Cluster
 
 T = TypeVar("T")
 ABOUT = {
-    "ORDERS": "3 replicas, published to all the time",
+    "ORDERS": "3 replicas, continuous publishing",
     "METRICS": "1 replica",
     "JOBS": "work queue, 3 replicas",
     "KV_SETTINGS": "key-value bucket, 3 replicas",
@@ -93,7 +93,7 @@ class App(kit.App):
                 return await work()
             except _ERRORS as exc:
                 if time.monotonic() > deadline:
-                    raise AppError(f"{what} is not possible: {exc!r}") from exc
+                    raise AppError(f"{what} failed: {exc!r}") from exc
             await asyncio.sleep(0.1)
 
     async def _send(self, stream: str, count: int) -> None:
@@ -223,5 +223,5 @@ class App(kit.App):
         deadline = time.monotonic() + timeout
         while seen := self.call(unsettled()):
             if time.monotonic() > deadline:
-                raise AppError(f"ORDERS and its mirror are not settled after {timeout:g} s: {seen}")
+                raise AppError(f"ORDERS and its mirror did not catch up within {timeout:g} s: {seen}")
             time.sleep(0.2)

@@ -33,15 +33,15 @@ def continuous(story: Story) -> None:
         while len(seen) < 4:
             seen.add(playbooks.newest_set("APP"))
             if archive.poll() is not None or time.monotonic() > deadline:
-                raise AppError("the playbook archive writes no increments")
+                raise AppError("the archive playbook wrote no incremental backups")
             time.sleep(0.2)
-        story.tell(f"The playbook archive adds an increment every {INTERVAL} s, while an application publishes")
+        story.tell(f"Continuous backup writes an incremental backup every {INTERVAL} s while an application publishes")
         app.rest()
         app.settle(3)
         moment = datetime.datetime.now(datetime.timezone.utc).isoformat(timespec="milliseconds")
         counted, payloads = app.count(), app.payloads("ORDERS")
         app.work()
-        story.tell(f"At {moment[11:23]} a plain consumer counts {counted['ORDERS']} messages in ORDERS")
+        story.tell(f"At {moment[11:23]}, an independent client counts {counted['ORDERS']} messages in ORDERS")
         time.sleep(random.uniform(2 * INTERVAL, 4 * INTERVAL))
     finally:
         kill_tree(archive.pid)
@@ -57,8 +57,8 @@ def continuous(story: Story) -> None:
     back |= {"restore_on_conflict": "replace", "restore_replace_confirm": ["APP > ORDERS"]}
     story.play("restore", "done", **back)
     if app.payloads("ORDERS") != payloads:
-        raise AppError(f"ORDERS is not as it was at {moment}")
-    story.tell(f"ORDERS is back as it was at {moment[11:23]}, message by message")
+        raise AppError(f"ORDERS differs from its state at {moment}")
+    story.tell(f"Point-in-time restore: every message in ORDERS matches its state at {moment[11:23]}")
 
 
 def _count_lost(story: Story, restored: list[str]) -> None:
@@ -67,11 +67,13 @@ def _count_lost(story: Story, restored: list[str]) -> None:
     if any(number < max(map(int, there)) for number in lost):
         raise AppError(f"messages in the middle of ORDERS are lost: {lost}")
     if len(lost) > RATE * (INTERVAL + WORK):
-        raise AppError(f"{len(lost)} messages of ORDERS are lost, more than one interval has")
+        raise AppError(f"ORDERS lost {len(lost)} messages, more than were published in one interval")
     named = next(int(one.rpartition("@")[2]) for one in restored if one.startswith("APP > ORDERS @"))
     if named != len(there):
-        raise AppError(f"the report says that ORDERS is back up to sequence {named}, and it has {len(there)} messages")
+        raise AppError(
+            f"the report says that ORDERS was restored up to sequence {named}, but it has {len(there)} messages"
+        )
     story.tell(
-        f"A plain consumer misses the last {len(lost)} messages of ORDERS, published in the last interval. The report"
-        f" says so: ORDERS is back up to sequence {named}"
+        f"Client check: ORDERS lost only messages from the last interval ({len(lost)} in total). This matches the "
+        f"report: ORDERS was restored up to sequence {named}"
     )

@@ -61,7 +61,7 @@ class Story(Teller):
             node.wipe()
         self.cluster.start()
         self.app.reconnect()
-        self.tell("All servers are killed and their disks wiped; three empty ones have started under their names")
+        self.tell("Killed all servers and wiped their disks. Started three empty servers with the same names")
 
     def expect_lost(self, report: dict[str, Any], stream: str, count: int) -> None:
         """A plain consumer misses exactly the messages that the report names."""
@@ -70,8 +70,8 @@ class Story(Teller):
         told = sum(int(one["messages"] or 0) for one in named)
         expect(
             len(lost) == told == count,
-            f"of {stream} a plain consumer misses {len(lost)} messages, the report names {told}, and {count} were"
-            " published in between",
+            f"{stream} is missing {len(lost)} messages, the report lists {told}, and {count} were published since the "
+            "backup",
         )
         # What is lost is published again, as the owner of the stream would do from what the report says.
         self.app.acknowledged[stream] = [number for number in self.app.acknowledged[stream] if number not in lost]
@@ -104,17 +104,17 @@ def node_loss(story: Story) -> None:
     victim = home_of(story)
     story.cluster.node(victim).kill()
     story.cluster.node(victim).wipe()
-    story.tell(f"{victim} is killed with kill -9, and its disk is gone: it had the only copy of METRICS")
+    story.tell(f"Killed {victim} with kill -9 and wiped its disk. It held the only replica of METRICS")
     report = story.play("assess", "done nothing_to_do")
-    expect(victim in report["sentence"] + str(report["evidence"]), f"assess does not see that {victim} is dead")
+    expect(victim in report["sentence"] + str(report["evidence"]), f"assess did not detect that {victim} is dead")
     lost = {"node_loss_server": victim, "node_loss_disk": "lost"}
     story.play("node_loss", "planned", **lost)
     report = story.play("node_loss", "done", **lost, node_loss_confirm_dead=victim)
     expect(not story.app.lost("ORDERS"), "acknowledged messages of ORDERS are lost")
     story.expect_lost(report, "METRICS", SINCE)
     story.tell(
-        f"A plain consumer has counted: of ORDERS, published to all the time, nothing is lost; of METRICS exactly the"
-        f" {SINCE} messages since its backup, as the report says"
+        f"Client check: ORDERS lost nothing, despite continuous publishing. METRICS lost exactly the {SINCE} messages "
+        "published since its backup, as reported"
     )
     story.play("node_loss", "nothing_to_do", **lost, node_loss_confirm_dead=victim)
 
@@ -129,13 +129,16 @@ def quorum_loss(story: Story) -> None:
     dead = sorted(node.name for node in story.cluster.running if node.name != survivor)
     for name in dead:
         story.cluster.node(name).kill()
-    story.tell(f"{' and '.join(dead)} are killed: {survivor} alone is no quorum, nothing can be written")
+    story.tell(f"Killed {' and '.join(dead)}. {survivor} alone has no quorum, so writes fail")
     rescues = story.cluster.line >= (2, 15)
     if not rescues:
         story.play("quorum_loss", "planned", quorum_loss_dead=dead)
         story.cluster.start(timeout=120)
         story.cluster.settle(*ABOUT)
-        story.tell(f"nats-server {story.cluster.version} has no rescue, so both are started again with their disks")
+        story.tell(
+            f"nats-server {story.cluster.version} does not support meta group rescue, so both servers restart with "
+            "their disks"
+        )
     outcomes = "done failed" if rescues else "nothing_to_do failed"
     report = story.play("quorum_loss", outcomes, quorum_loss_dead=dead, quorum_loss_confirm_dead=dead)
     expect(bool(report["results"]) or not rescues, "the report of quorum_loss has no results")
@@ -146,19 +149,19 @@ def quorum_loss(story: Story) -> None:
     story.app.publish("ORDERS", 10)
     for stream in ("ORDERS", "METRICS", "JOBS"):
         expect(not story.app.lost(stream), f"acknowledged messages of {stream} are lost")
-    story.tell("The streams take messages again, and a plain consumer has found every one of them")
+    story.tell("The streams accept messages again. Client check: no acknowledged message is missing")
     if rescues:
         for _server in dead:
             story.cluster.add_node(wait=False)
         story.cluster.settle(*ABOUT)
         story.app.reconnect()
-        story.tell("Two new, empty servers are started: every stream has its replicas again")
+        story.tell("Started two new, empty servers. All streams are fully replicated again")
     for finding in story.play("assess", "done nothing_to_do")["details"]["findings"]:
         if finding["id"] == "stream_sourcing_stalled":
             story.app.api("STREAM.LEADER.STEPDOWN.ORDERS_COPY")
-            story.tell(f"The mirror has stalled, so the operator follows the remedy. {finding['remedy']}")
+            story.tell(f"The mirror has stalled, so the operator applies the suggested fix. {finding['remedy']}")
     story.app.settle(3)
-    story.tell("The mirror has every message of ORDERS")
+    story.tell("The mirror has caught up with ORDERS")
     story.app.work()
 
 
@@ -177,15 +180,15 @@ def cluster_loss(story: Story) -> None:
     report = story.play("cluster_loss", "done", cluster_loss_confirm=cluster.nodes[0].cluster_name)
     story.app.settle(3)
     found = story.app.count()
-    expect(found == counted, f"a plain consumer counts {found}, and counted {counted} before")
+    expect(found == counted, f"the client counted {found}, but {counted} before")
     story.expect_lost(report, "ORDERS", SINCE)
     for (stream, durable), taken in CONSUMERS.items():
         following = story.app.next_of(stream, durable)
-        expect(following == taken + 1, f"{durable} would go on with {following} of {stream}, not with {taken + 1}")
+        expect(following == taken + 1, f"{durable} would resume {stream} at message {following} instead of {taken + 1}")
     listed = ", ".join(f"{name} {count}" for name, count in found.items())
     story.tell(
-        f"A plain consumer has counted what was there at the backup ({listed}); lost are exactly the {SINCE} messages"
-        " since, which the report names. Consumers go on where they were"
+        f"Client check: the message counts match the backup ({listed}). Only the {SINCE} messages published after it "
+        "are lost, as reported. Consumers resume from their saved positions"
     )
     story.play("cluster_loss", "nothing_to_do", cluster_loss_confirm=cluster.nodes[0].cluster_name)
 
@@ -226,7 +229,7 @@ class Beside:
         except subprocess.TimeoutExpired:
             code = None
         print(f"\nMeanwhile, on another cluster\n{self._log.read_text(encoding='utf-8')}", end="", flush=True)
-        expect(code == 0, f"a chapter that was told beside the others {'failed' if code else 'did not end'}")
+        expect(code == 0, f"a parallel chapter {'failed' if code else 'did not finish'}")
 
     def __enter__(self) -> Beside:
         return self
@@ -252,11 +255,15 @@ def tell_story(chapters: list[str]) -> None:
     ):
         story = Story(cluster, app, Playbooks(Path(directory), cluster))
         ports = ", ".join(str(node.port) for node in cluster.nodes)
-        story.tell(f"A JetStream cluster of {size} nats-servers {cluster.version} is up on 127.0.0.1, ports {ports}")
+        story.tell(
+            f"Started a {size}-node JetStream cluster (nats-server {cluster.version}) on 127.0.0.1, ports {ports}"
+        )
         app.prepare()
         app.settle(3)
         listed = "; ".join(f"{name} ({about})" for name, about in ABOUT.items())
-        story.tell(f"The account APP has the streams {listed}; {len(CONSUMERS)} consumers have taken some of it")
+        story.tell(
+            f"Account APP has the streams {listed}. {len(CONSUMERS)} consumers have acknowledged some of the messages"
+        )
         app.work()
         for chapter in chapters:
             print(f"\n{chapter}", flush=True)
@@ -268,7 +275,7 @@ def main(words: list[str]) -> int:
     for number in SIGNALS:
         signal.signal(number, interrupted)
     if words and words[0] not in (*CHAPTERS, SITE):
-        print(f"There is no chapter {words[0]!r}; there are: {', '.join((*CHAPTERS, SITE))}.", file=sys.stderr)
+        print(f"Unknown chapter {words[0]!r}. Choose one of: {', '.join((*CHAPTERS, SITE))}.", file=sys.stderr)
         return 2
     started = time.monotonic()
     try:
@@ -284,12 +291,12 @@ def main(words: list[str]) -> int:
                 for beside in besides:
                     beside.tell()
     except KeyboardInterrupt as exc:
-        print(f"\nInterrupted by {exc or 'SIGINT'}; everything that was started is stopped.", file=sys.stderr)
+        print(f"\nInterrupted by {exc or 'SIGINT'}. Stopped all demo processes.", file=sys.stderr)
         return 130
     except (DemoError, AppError, PlaybookError, BinaryError, ServerError) as exc:
         print(f"\nFAILED: {exc}", *getattr(exc, "__notes__", ()), sep="\n", file=sys.stderr)
         return 1
-    print(f"\nEverything was as it should be, and is stopped again: {time.monotonic() - started:.0f} s in all.")
+    print(f"\nAll checks passed in {time.monotonic() - started:.0f} s. Stopped all demo processes.")
     return 0
 
 

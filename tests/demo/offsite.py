@@ -33,11 +33,11 @@ def offsite(story: Story) -> None:
         counted = app.count()
         stored = [one.read_bytes() for one in (s3.home / "data").rglob("*") if one.is_file()]
         if any(name.encode() in content for name in counted for content in stored):
-            raise AppError("the copy in S3 shows the name of a stream")
-        story.tell(f"{PLACE} is a real S3 server. It has no name of a stream, and no message that can be read")
+            raise AppError("the off-site copy in S3 exposes a stream name")
+        story.tell(f"The off-site copy {PLACE} is on a real S3 server. Stream names and messages are encrypted")
         story.playbooks.lose_disk()
         story.lose_cluster()
-        story.tell("The disk of the backup host is wiped, too. A bucket and a key are left")
+        story.tell("Wiped the backup host's disk as well. Only the S3 bucket and the private key remain")
         there = {"jetstream_repository": PLACE, "jetstream_store": s3.options, "jetstream_identity_file": str(file)}
         there["jetstream_fetch_path"] = str(Path(safe) / "fetched")
         story.play("cluster_loss", "planned", **there)
@@ -45,9 +45,9 @@ def offsite(story: Story) -> None:
         app.settle(3)
         found = app.count()
         if found != counted:
-            raise AppError(f"a plain consumer counts {found}, and counted {counted} before")
+            raise AppError(f"the client counted {found}, but {counted} before")
         for (stream, durable), taken in CONSUMERS.items():
             if app.next_of(stream, durable) != taken + 1:
-                raise AppError(f"{durable} does not go on where it was in {stream}")
+                raise AppError(f"{durable} did not resume from its saved position in {stream}")
         listed = ", ".join(f"{name} {count}" for name, count in found.items())
-        story.tell(f"A plain consumer has counted every message ({listed}). Consumers go on where they were")
+        story.tell(f"Client check: all messages were restored ({listed}). Consumers resume from their saved positions")

@@ -68,7 +68,7 @@ class Recording:
         self.type(command)
         printed, got = self._in_terminal(command)
         if got != code:
-            raise SystemExit(f"{command} ended with {got}, not with {code}:\n{printed}")
+            raise SystemExit(f"{command} exited with {got} instead of {code}:\n{printed}")
         # Players cut pauses: several short ones stay.
         for _pause in range(round(READING / LONGEST_PAUSE)):
             time.sleep(LONGEST_PAUSE)
@@ -123,20 +123,20 @@ def session(recording: Recording, cluster: Cluster, app: App) -> None:
     """What the picture shows."""
     playbook = "ansible-playbook -i inventory.yml natsops.jetstream"
     recording.run(f"{playbook}.backup")
-    recording.remark("Somebody deletes a stream. Bring it back:")
+    recording.remark("A stream is deleted by accident. Restore it:")
     recording.run("nats stream rm JOBS --force")
     recording.run(f"{playbook}.restore")
     victim = cluster.stream_leader("METRICS").name
     cluster.node(victim).kill()
     cluster.node(victim).wipe()
-    recording.remark(f"{victim} has died, and with its disk the only copy of METRICS. What now?")
+    recording.remark(f"{victim} is dead, and its disk held the only replica of METRICS. Plan the recovery:")
     plan = f"{playbook}.node_loss -e node_loss_server={victim} -e node_loss_disk=lost"
     recording.run(plan)
     recording.run(f"{plan} -e node_loss_confirm_dead={victim}")
     recording.show(PROMPT)
     missing = app.lost("METRICS")
     if missing:
-        raise SystemExit(f"a plain consumer misses {len(missing)} messages of METRICS")
+        raise SystemExit(f"METRICS is missing {len(missing)} messages")
 
 
 def main() -> int:

@@ -109,10 +109,10 @@ class Playbooks:
                 raise
         new = sorted(set(self.reports.glob(f"{verb}-*.json")) - before)
         if not new:
-            raise PlaybookError(f"the playbook {verb} left no report:\n{output}")
+            raise PlaybookError(f"playbook {verb} wrote no report:\n{output}")
         report: dict[str, Any] = json.loads(new[-1].read_text(encoding="utf-8"))
         if report["outcome"] not in outcomes.split():
-            raise PlaybookError(f"the playbook {verb} ended as {report['outcome']}, not as {outcomes}:\n{output}")
+            raise PlaybookError(f"playbook {verb} had the outcome {report['outcome']}, expected {outcomes}:\n{output}")
         return report
 
 

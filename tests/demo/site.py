@@ -63,7 +63,7 @@ class Scene(Teller):
         """How many acknowledged messages a site lacks. None may be there twice."""
         found = Counter(message.sha256 for name in NAMES for message in oracle.dump(site, name))
         sums = [one for app in apps for one in app.sums()]
-        expect(all(found[one] < 2 for one in sums), "messages are there twice")
+        expect(all(found[one] < 2 for one in sums), "messages are duplicated")
         return sum(not found[one] for one in sums)
 
     def publish(self, site: Any, word: str, count: int) -> App:
@@ -84,7 +84,9 @@ def site() -> None:
         for name in NAMES:
             kit.create(scene.a, name)
             kit.consumer(scene.a, name, "worker")
-        scene.tell("Two sites, A and B, are joined by a leafnode. A has the streams ORDERS and EVENTS, with consumers")
+        scene.tell(
+            "Sites A and B are linked by a leafnode connection. A has the streams ORDERS and EVENTS, with consumers"
+        )
         planned = _switch(scene)
         _lose(scene, planned)
 
@@ -96,8 +98,8 @@ def _switch(scene: Scene) -> App:
         scene.run("site_switch", site_switch_confirm="A")
         scene.run("site_failback", site_failback_confirm="A")
     missing = scene.missing(scene.a, app)
-    expect(not missing, f"{missing} messages are lost by a planned switch")
-    scene.tell(f"Meanwhile {app.count} messages were acknowledged. A plain client finds each of them once")
+    expect(not missing, f"the switchover lost {missing} messages")
+    scene.tell(f"Client check: each of the {app.count} messages acknowledged in the meantime is stored exactly once")
     scene.run("site_sync")
     return app
 
@@ -109,32 +111,32 @@ def _lose(scene: Scene, planned: App) -> None:
     scene.link.cut()
     last = scene.publish(a, "last", BEFORE)
     a.kill()
-    scene.tell(f"The link breaks. A takes {last.count} more messages, and is killed")
+    scene.tell(f"The link fails. Site A accepts {last.count} more messages, and is then killed")
     with App(b, "after") as after:
         report = scene.run("site_failover", site_failover_confirm="A")
         after.wait(50)
-    expect({one["stream"] for one in report["lost"]} == set(NAMES), "the report does not name both streams")
+    expect({one["stream"] for one in report["lost"]} == set(NAMES), "the report does not list both streams")
     found = scene.missing(b, planned, after), scene.missing(b, last)
-    expect(found == (0, last.count), f"B lacks {found}")
-    scene.tell(f"A plain client counts on B: only the last {last.count} messages are missing, as the report warned")
+    expect(found == (0, last.count), f"site B is missing {found}")
+    scene.tell(f"Client check on site B: only the last {last.count} messages are missing, as the report warned")
 
     a.start()
     wrong = scene.publish(a, "wrong", AFTER)
     scene.link.resume()
     scene.join()
-    scene.tell(f"Somebody starts A again. It takes {wrong.count} messages, although B has taken over: a split brain")
+    scene.tell(f"Split brain: site A restarts after the failover to B, and accepts {wrong.count} messages")
     report = scene.run("site_status")
-    expect({one["step"] for one in report["results"]} == {"mirror_split"}, "site_status does not see the split brain")
+    expect({one["step"] for one in report["results"]} == {"mirror_split"}, "site_status did not detect the split brain")
     report = scene.run("site_failback", "planned")
     only = last.count + wrong.count
-    expect(str(only) in report["sentence"], f"the plan does not name the {only} messages that only A has")
+    expect(str(only) in report["sentence"], f"the plan does not list the {only} messages that exist only on site A")
     report = scene.run("site_failback", site_failback_confirm="A")
     for name, one in (("A", a), ("B", b)):
         found = scene.missing(one, planned, after), scene.missing(one, last, wrong)
-        expect(found == (0, only), f"{name} lacks {found}")
+        expect(found == (0, only), f"{name} is missing {found}")
     saved = sorted({one["saved"] for one in report["details"]["rejoin"]})
     expect(all(Path(path).is_dir() for path in saved), f"there is no backup in {saved}")
     scene.tell(
-        f"A has its streams back. A plain client finds every other message once on both sites. The {only} messages that"
-        " only A had are in the backups that the report names"
+        f"Site A is active again. The {only} messages that existed only on A are in the safety backups listed in the "
+        "report. Client check: both sites store all other messages exactly once"
     )

@@ -42,7 +42,7 @@ def keeping_evidence(servers: Callable[[], list[Server]], work: Path) -> Iterato
             error.add_note(f"{server.name}: {server.monitor('/healthz') if server.running else 'not running'}")
         if (work / "reports").is_dir():
             shutil.copytree(work / "reports", kept / "reports")
-        error.add_note(f"The server logs, the state of the streams and the reports are in {kept}")
+        error.add_note(f"Server logs, stream states and reports are in {kept}")
         raise
 
 
@@ -63,5 +63,5 @@ class Teller:
     def play(self, verb: str, outcomes: str, **own: Any) -> dict[str, Any]:
         """Run a playbook that may end so, tell the last word of its report, and return that."""
         report = self.playbooks.run(verb, outcomes, **own)
-        self.tell(f"natsops.jetstream.{verb} says: {report['sentence']}")
+        self.tell(f"natsops.jetstream.{verb}: {report['sentence']}")
         return report

@@ -27,19 +27,20 @@ def undo(story: Story) -> None:
     app.work()
     time.sleep(3)
     expect(bool(app.lost("ORDERS")), "the purge removed nothing")
-    story.tell(f"Somebody purges ORDERS. A plain consumer misses {purged:,} messages, and the application goes on")
+    story.tell(f"An accidental purge removes {purged:,} messages from ORDERS. The application keeps publishing")
     merge = {"restore_account": "APP", "restore_streams": ["ORDERS"], "restore_on_conflict": "merge"}
     story.play("restore", "done", **merge)
     story.play("restore", "nothing_to_do", **merge)
     app.rest()
     expect(not app.lost("ORDERS"), "acknowledged messages of ORDERS are lost")
     numbers = [int(data) for data in app.payloads("ORDERS")]
-    expect(numbers == sorted(set(numbers)), "messages of ORDERS are out of order, or there twice")
+    expect(numbers == sorted(set(numbers)), "messages in ORDERS are out of order or duplicated")
     for stream, durable in CONSUMERS:
         if stream == "ORDERS":
             following = app.next_of(stream, durable)
-            expect(following == purged + 1, f"{durable} would go on with {following}, not with {purged + 1}")
+            expect(following == purged + 1, f"{durable} would resume at message {following} instead of {purged + 1}")
     story.tell(
-        f"A plain consumer finds every acknowledged message, once and in order: the {purged:,} that were purged, and"
-        f" the {len(numbers) - purged:,} that came since, also during the merge. Consumers go on where they were"
+        f"Client check: every acknowledged message is stored once and in order. That covers {purged:,} purged "
+        f"messages and {len(numbers) - purged:,} newer ones, including those published during the merge. Consumers "
+        "keep their positions"
     )

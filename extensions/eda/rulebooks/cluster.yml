@@ -1,5 +1,5 @@
 ---
-# Looks at the cluster, and shows what to do. It never changes the cluster. Guide: docs/automation.md#events
+# Monitors the cluster and plans repairs. It never changes the cluster. Guide: docs/automation.md#events
 - name: Watch a JetStream cluster
   hosts: all,localhost
   sources:
@@ -10,7 +10,7 @@
         max_backup_age: "{{ jetstream_max_backup_age | default(none) }}"
   rules:
     # Without node_loss_confirm_dead the runbook only shows its plan. Empty here, so that no other variable confirms it.
-    - name: Plan what to do without the server that is dead
+    - name: Plan the recovery from a dead server
       condition: event.finding == "member_dead" and event.change == "appeared" and event.count == 1
       action:
         run_playbook:
@@ -19,7 +19,7 @@
             node_loss_server: "{{ event.objects[0] }}"
             node_loss_confirm_dead: ""
 
-    - name: Assess what is critical
+    - name: Assess the cluster after a critical finding
       condition: event.severity == "critical" and event.change != "gone"
       throttle:
         once_within: 5 minutes

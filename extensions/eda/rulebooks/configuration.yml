@@ -1,6 +1,6 @@
 ---
 # Backs up an account after its streams were created, changed or deleted. Guide: docs/automation.md#events
-- name: Back up after a change of streams
+- name: Back up after stream changes
   hosts: all,localhost
   sources:
     - name: Advisories
@@ -9,7 +9,7 @@
         events: [stream_created, stream_updated, stream_deleted]
         repeat_after: 0
   rules:
-    - name: Back up when the changes are over
+    - name: Back up one minute after a stream change
       condition: event.source == "advisories"
       throttle:
         once_after: 1 minute

@@ -96,9 +96,9 @@ def _problems(account: Json, limits: Limits) -> t.Iterator[Json]:
         yield _without_streams(problem, account)
     for one in account["sets"]:
         if not one["whole"]:
-            yield problem("set_unfinished", "warning", "", one["set"], f"The set is not whole: {one['trouble']}")
+            yield problem("set_unfinished", "warning", "", one["set"], f"Unfinished backup set: {one['trouble']}")
         elif one["newest"] and not one["complete"]:
-            text = "The newest set is not complete: not every stream is current in it."
+            text = "The latest backup set is incomplete: at least one stream has no current backup in it."
             yield problem("set_incomplete", "error", "", one["set"], text)
     for word, where, text in trends(account["sets"], limits.now, limits.max_unverified):
         yield problem(word, "warning", "", where, text)
@@ -111,7 +111,7 @@ def _problems(account: Json, limits: Limits) -> t.Iterator[Json]:
         for text, places in found.items():
             # Sets share what did not change: one damaged file can be in many.
             where = account["newest"] if account["newest"] in places else places[-1]
-            also = f"; the same in {count(len(places) - 1, 'other set')}" if len(places) > 1 else ""
+            also = f"; also in {count(len(places) - 1, 'other set')}" if len(places) > 1 else ""
             severity = "lost" if where == account["newest"] else "error"
             yield problem("backup_damaged", severity, row["stream"], where, f"{text}{also}")
         if account["newest"] in row["cells"]:
@@ -120,38 +120,38 @@ def _problems(account: Json, limits: Limits) -> t.Iterator[Json]:
 
 
 def _of_vanished(problem: t.Callable[..., Json], one: Json) -> Json:
-    kept = f"since {one['since'][:16]}Z. This set stays until the stream is restored or given up."
+    kept = f"since {one['since'][:16]}Z. This set is kept until you restore the stream or accept the loss."
     if one["exists"]:
-        return problem("stream_went_back", "warning", one["stream"], one["set"], f"It lacks messages {kept}")
-    return problem("stream_deleted", "warning", one["stream"], one["set"], f"It is gone {kept}")
+        return problem("stream_went_back", "warning", one["stream"], one["set"], f"Messages missing {kept}")
+    return problem("stream_deleted", "warning", one["stream"], one["set"], f"Stream missing {kept}")
 
 
 def _without_streams(problem: t.Callable[..., Json], account: Json) -> Json:
     if account.get("encrypted") and account.get("stream_names"):
-        text = f"The streams are encrypted: {', '.join(account['stream_names'])}. Set identity_file to see more."
+        text = f"The streams are encrypted: {', '.join(account['stream_names'])}. Set identity_file to see details."
         return problem("encrypted", "warning", "", "", text)
     if account.get("encrypted"):
-        return problem("encrypted", "warning", "", "", "The streams are encrypted. Set identity_file to see them.")
-    return problem("no_backups", "error", "", "", "There is no backup of any stream.")
+        return problem("encrypted", "warning", "", "", "The streams are encrypted. Set identity_file to list them.")
+    return problem("no_backups", "error", "", "", "The account has no stream backups.")
 
 
 def _of_newest(problem: t.Callable[..., Json], stream: str, where: str, cell: Json, limits: Limits) -> t.Iterator[Json]:
     reason = cell.get("reason", "")
     if cell["status"] in ("failed", "carried"):
-        old = "an older backup stands in for it" if cell["status"] == "carried" else "there is none in the newest set"
-        yield problem(f"backup_{cell['status']}", "error", stream, where, f"The last backup failed, {old}: {reason}")
+        old = "an older one was carried over" if cell["status"] == "carried" else "the latest set has none"
+        yield problem(f"backup_{cell['status']}", "error", stream, where, f"The last backup failed, so {old}: {reason}")
     elif cell["status"] == "skipped":
         yield problem("backup_skipped", "warning", stream, where, f"Not backed up: {reason}")
     if cell.get("suspect"):
-        text = f"Suspect: {cell['suspect']}. Keep the backups before this one."
+        text = f"Suspect: {cell['suspect']}. Keep the earlier backups."
         yield problem("backup_suspect", "error", stream, where, text)
     drill = cell.get("drill")
     if drill and not drill["passed"]:
-        text = f"The drill of {drill['time'][:16]}Z ended with {drill['status']}."
+        text = f"The restore drill at {drill['time'][:16]}Z failed with status {drill['status']}."
         yield problem("drill_failed", "error", stream, where, text)
     at = cell.get("current_at") or cell.get("backed_up")
     if limits.max_age is not None and at and limits.now - seconds(at) > limits.max_age:
-        yield problem("backup_old", "error", stream, where, f"Too old: last found current {at[:16]}Z.")
+        yield problem("backup_old", "error", stream, where, f"Backup too old: its recovery point is {at[:16]}Z.")
 
 
 def seconds(moment: str) -> float:
@@ -181,7 +181,9 @@ def trends(sets: t.Sequence[Json], now: float, max_unverified: float | None) -> 
     if max_unverified is not None:
         last = max(one.get("verified") or "" for one in whole)
         if now - seconds(last or whole[0]["finished_at"]) > max_unverified:
-            wording = f"The last full check was on {last[:16]}Z." if last else "No backup ever had a full check."
+            wording = (
+                f"The last full verification was at {last[:16]}Z." if last else "No backup was ever fully verified."
+            )
             yield "sets_unverified", newest["set"], wording
     recent = whole[-_MOST:]
     if len(recent) < _FEWEST:
@@ -191,18 +193,18 @@ def trends(sets: t.Sequence[Json], now: float, max_unverified: float | None) -> 
     if now - ends[-1] > max(5 * usual, _QUIET):
         runs = seconds(newest["checked"]) > ends[-1]
         why = (
-            "Runs find no change in any stream. Check whether applications still publish, and whether this is the right"
+            "Backups run, but no stream changes. Check that applications still publish, and that this is the right"
             " cluster."
             if runs
-            else "Check whether the runs still start."
+            else "Check that scheduled backups still run."
         )
         rhythm = duration(round(usual))
         yield (
             "sets_stopped",
             newest["set"],
-            f"No new set since {newest['finished_at'][:16]}Z. Before, there was one every {rhythm}. {why}",
+            f"No new backup set since {newest['finished_at'][:16]}Z. The usual interval was {rhythm}. {why}",
         )
     before = statistics.median(one["size"] for one in recent[:-1])
     if before > _SMALL and newest["size"] < before / 2:
-        text = f"The set has {size(newest['size'])}. Sets before it had {size(before)}. Check whether data is missing."
+        text = f"The backup set shrank from a typical {size(before)} to {size(newest['size'])}. Check for missing data."
         yield "set_shrank", newest["set"], text

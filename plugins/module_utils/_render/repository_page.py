@@ -21,14 +21,14 @@ Json = dict[str, t.Any]
 COLUMNS = 14
 _MARKS = {
     "new": ("●", "", "new data"),
-    "same": ("○", "dim", "as in the set before"),
-    "carried": ("◐", "warn", "older backup, the last try failed"),
+    "same": ("○", "dim", "unchanged since the previous set"),
+    "carried": ("◐", "warn", "backup failed, older backup carried over"),
     "skipped": ("·", "dim", "not backed up"),
     "failed": ("✕", "bad", "failed"),
     "foreign": ("?", "warn", "not listed in the set"),
 }
 _DAMAGED = ("✕", "bad", "damaged")
-_SUSPECT = ("?", "bad", "suspect: it may hold less than the stream should have")
+_SUSPECT = ("?", "bad", "suspect: messages may be missing")
 _ABSENT = ("", "dim", "not in this set")
 _SEVERITIES = {"lost": ("bad", "backup damaged"), "error": ("bad", "error"), "warning": ("warn", "warning")}
 #: The most points of a line. More sets share a point, which shows the largest value: an outlier is never hidden.
@@ -57,14 +57,17 @@ def verdict(overview: Json) -> tuple[str, str]:
     problems, summary = overview["problems"], overview["summary"]
     bad = [one for one in problems if one["severity"] != "warning"]
     if bad:
-        wording = "One problem needs attention" if len(bad) == 1 else f"{len(bad)} problems need attention. The worst"
+        wording = "1 problem needs attention" if len(bad) == 1 else f"{len(bad)} problems need attention. Most severe"
         return f"{wording}: {_said(bad[0])}", "bad"
     if problems:
-        return f"Every newest backup is there, with {count(len(problems), 'warning')}: {_said(problems[0])}", "warn"
+        return f"No errors, {count(len(problems), 'warning')}. {_said(problems[0])}", "warn"
     streams = summary["streams"]
     if streams < 2:
-        return "The newest backup has no known problem." if streams else "The newest sets hold no streams.", ""
-    return f"All {streams:,} streams have a newest backup without a known problem.", ""
+        return (
+            "The latest backup has no known problems." if streams else "The latest backup sets contain no streams.",
+            "",
+        )
+    return f"The latest backups of all {streams:,} streams have no known problems.", ""
 
 
 def _said(problem: Json) -> str:
@@ -86,12 +89,12 @@ def _figures(summary: Json) -> str:
     streams = summary["streams"]
     figures = [
         ("Accounts", f"{summary['accounts']}"),
-        ("Streams in the newest sets", f"{streams}"),
+        ("Streams in latest sets", f"{streams}"),
         ("Messages", f"{summary['messages']:,}<small>{size(summary['bytes'])}</small>"),
-        ("Sets", f"{summary['sets']}<small>{size(summary['disk'])} on disk</small>"),
-        ("All backed up as of", moment(summary["oldest"])),
-        ("Verified in full", f"{summary['verified_full']} of {streams}"),
-        ("Came back in a drill", f"{summary['drilled']} of {streams}"),
+        ("Backup sets", f"{summary['sets']}<small>{size(summary['disk'])} on disk</small>"),
+        ("Oldest recovery point", moment(summary["oldest"])),
+        ("Fully verified", f"{summary['verified_full']} of {streams}"),
+        ("Passed a restore drill", f"{summary['drilled']} of {streams}"),
     ]
     return "<dl>" + "".join(f"<div><dt>{name}</dt><dd>{value}</dd></div>" for name, value in figures) + "</dl>"
 
@@ -106,7 +109,7 @@ def _problems(problems: t.Sequence[Json]) -> str:
             f'<tr><td class="{kind}">{word}</td><td>{text(one["account"])}</td><td>{text(one["stream"])}</td>'
             f'<td>{text(one["set"])}</td><td class="text">{text(one["text"])}</td></tr>'
         )
-    head = "<tr><th>Kind</th><th>Account</th><th>Stream</th><th>Set</th><th>What</th></tr>"
+    head = "<tr><th>Severity</th><th>Account</th><th>Stream</th><th>Backup set</th><th>Problem</th></tr>"
     return f"<h2>Problems</h2>{table(head, rows, 'stack')}"
 
 
@@ -119,7 +122,7 @@ def _account(account: Json) -> str:
         for name in shown
     )
     head = (
-        '<tr><th>Stream</th><th class="num">Messages</th><th class="num">Size</th><th>Last found current</th>'
+        '<tr><th>Stream</th><th class="num">Messages</th><th class="num">Size</th><th>Recovery point</th>'
         f"<th>Verified</th><th>Drill</th>{columns}</tr>"
     )
     rows = [_row(row, shown) for row in account["streams"]]
@@ -128,7 +131,7 @@ def _account(account: Json) -> str:
     if account["named"] and account["named"] != account["account"]:
         about.append(f"account <code>{text(account['named'])}</code>")
     if newest and newest["set"]:
-        about.append(f"newest whole set <code>{text(newest['set'])}</code>")
+        about.append(f"latest finished set <code>{text(newest['set'])}</code>")
     if older > 0:
         about.append(f"{count(older, 'older set')} {is_or_are(older)} not shown")
     note = f'<p class="dim">{"; ".join(about)}</p>'
@@ -148,7 +151,7 @@ def _row(row: Json, shown: t.Sequence[str]) -> str:
             f"<td>{_drill(cell['drill'])}</td>",
         ]
     else:
-        reason = cell.get("reason") or ("it was not in the newest set any more" if not cell else cell["status"])
+        reason = cell.get("reason") or ("not in the latest set" if not cell else cell["status"])
         parts.append(f'<td colspan="5" class="dim">{text(reason)}</td>')
     for name in shown:
         mark, kind, meaning = mark_of(row["cells"].get(name))
@@ -160,7 +163,7 @@ def _row(row: Json, shown: t.Sequence[str]) -> str:
 
 def _since(cell: Json) -> str:
     """From when on each moment can be restored, for a backup with increments."""
-    return f"<small>any moment since {moment(cell['since'])}</small>" if cell.get("since") else ""
+    return f"<small>point-in-time restore from {moment(cell['since'])}</small>" if cell.get("since") else ""
 
 
 def mark_of(cell: Json | None) -> tuple[str, str, str]:
@@ -191,8 +194,8 @@ def _drill(found: Json | None) -> str:
 
 
 def _legend(overview: Json) -> str:
-    signs = ", ".join(f"{mark} {meaning}" for mark, _kind, meaning in (*_MARKS.values(), _DAMAGED) if mark)
-    notes = [f"{signs}.", *_about_names(overview), "Written by natsops.jetstream from what lies in the repository."]
+    signs = "; ".join(f"{mark} {meaning}" for mark, _kind, meaning in (*_MARKS.values(), _DAMAGED) if mark)
+    notes = [f"{signs}.", *_about_names(overview), "Generated by natsops.jetstream from the repository contents."]
     return f"<footer>{''.join(f'<p>{note}</p>' for note in notes)}</footer>"
 
 
@@ -214,9 +217,9 @@ def charts(account: Json) -> str:
     sizes = [(ends[one["set"]], float(one["size"])) for one in sets]
     durations = [(ends[one["set"]], taken(one)) for one in sets]
     drawn = (
-        _chart("Oldest backup at the next run", ages, duration),
-        _chart("Size of the set", sizes, size),
-        _chart("Duration of the run", durations, duration),
+        _chart("Peak recovery point age", ages, duration),
+        _chart("Backup set size", sizes, size),
+        _chart("Backup duration", durations, duration),
     )
     return f'<div class="charts">{"".join(drawn)}</div>'
 
@@ -237,13 +240,13 @@ def _chart(title: str, points: t.Sequence[Point], unit: t.Callable[[float], str]
         for time, value in fewer(points)
     ]
     line = " ".join(f"{x:.1f},{y:.1f}" for x, y in places)
-    said = html.escape(f"{title}: last {unit(last)}, at most {unit(most)}")
+    said = html.escape(f"{title}: latest {unit(last)}, maximum {unit(most)}")
     return (
         f"<figure><figcaption>{html.escape(title)}<b>{html.escape(unit(last))}</b></figcaption>"
         f'<svg viewBox="0 -2 {_WIDTH:g} {_HEIGHT + 4:g}" preserveAspectRatio="none" role="img" aria-label="{said}">'
         f'<polygon points="{places[0][0]:.1f},{_HEIGHT:g} {line} {places[-1][0]:.1f},{_HEIGHT:g}"></polygon>'
         f'<polyline points="{line}"></polyline></svg>'
-        f"<small><span>{_day(begin)}</span><span>at most {html.escape(unit(most))}</span>"
+        f"<small><span>{_day(begin)}</span><span>maximum {html.escape(unit(most))}</span>"
         f"<span>{_day(end)}</span></small>"
         "</figure>"
     )
@@ -265,15 +268,15 @@ def markdown(overview: Json) -> str:
     if overview["problems"]:
         lines += ["", "## Problems", ""]
         lines += _table(
-            ("kind", "account", "stream", "set", "what"),
+            ("severity", "account", "stream", "backup set", "problem"),
             [(one["severity"], one["account"], one["stream"], one["set"], one["text"]) for one in overview["problems"]],
         )
     for account in overview["accounts"]:
         lines += ["", f"## {_cell(account['account'])}", ""]
         newest = account["newest"]
-        lines += [code(account["directory"]) + (f", newest whole set {code(newest)}" if newest else ""), ""]
+        lines += [code(account["directory"]) + (f", latest finished set {code(newest)}" if newest else ""), ""]
         lines += _table(
-            ("stream", "messages", "size", "last found current", "verified", "drill"),
+            ("stream", "messages", "size", "recovery point", "verified", "drill"),
             [_markdown_row(row) for row in account["streams"]],
             numbers=("messages", "size"),
         )
@@ -287,16 +290,16 @@ def _markdown_figures(overview: Json) -> str:
     return (
         f"{code(overview['path'])}, as of {_moment(overview['as_of'])}: {count(summary['accounts'], 'account')},"
         f" {count(summary['streams'], 'stream')}, {count(summary['messages'], 'message')},"
-        f" {count(summary['sets'], 'set')},"
-        f" {size(summary['disk'])} on disk; {summary['verified_full']} verified in full, {summary['drilled']} came"
-        " back in a drill."
+        f" {count(summary['sets'], 'backup set')},"
+        f" {size(summary['disk'])} on disk. {count(summary['verified_full'], 'backup')} passed full verification,"
+        f" and {count(summary['drilled'], 'backup')} passed a restore drill."
     )
 
 
 def _markdown_row(row: Json) -> tuple[str, ...]:
     cell = row["newest"] or {}
     if "backed_up" not in cell:
-        return (row["stream"], "", "", cell.get("reason") or cell.get("status") or "not in the newest set", "", "")
+        return (row["stream"], "", "", cell.get("reason") or cell.get("status") or "not in the latest set", "", "")
     verified, drill = cell["verified"], cell["drill"]
     wording = f"{verified['level']} {_moment(verified['time'])}" if verified else "never"
     return (
@@ -304,7 +307,7 @@ def _markdown_row(row: Json) -> tuple[str, ...]:
         f"{cell['messages']:,}",
         size(cell["size"]),
         _moment(cell.get("current_at") or cell["backed_up"])
-        + (f", any moment since {_moment(cell['since'])}" if cell.get("since") else ""),
+        + (f", point-in-time restore from {_moment(cell['since'])}" if cell.get("since") else ""),
         "damaged" if cell["problems"] else "suspect" if cell.get("suspect") else wording,
         f"{drill['status']} {_moment(drill['time'])}" if drill else "never",
     )

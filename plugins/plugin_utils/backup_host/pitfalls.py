@@ -19,13 +19,13 @@ def pitfalls(jobs: t.Mapping[str, Json]) -> t.Iterator[str]:
         if backup[name]:
             yield f"backup_{name} applies to every scheduled backup, until this playbook runs without it."
     if is_address(backup["repository"]) and any(_key(backup)) and not _entry(backup, backup).get("recipients"):
-        yield "The repository is not encrypted: that needs an entry for it in jetstream_copies, with recipients."
+        yield "The repository is not encrypted. To encrypt it, add an entry for it with recipients to jetstream_copies."
     for runbook in (one for one in ("verify", "drill") if one in jobs):
         entry, key = _entry(backup, jobs[runbook]), _key(jobs[runbook])
         if (entry.get("recipients") and not any(key)) or (entry.get("metadata_recipients") and key == _key(backup)):
             yield (
-                f"{runbook} fails without a key that opens messages. Give it one in {runbook}_identity_file, or set"
-                f' backup_host_{runbook}_schedule to "".'
+                f"{runbook} will fail without a private key that decrypts messages. Set {runbook}_identity_file, or "
+                f'set backup_host_{runbook}_schedule to "".'
             )
 
 

@@ -34,9 +34,12 @@ def layout(own: Json) -> dict[str, str]:
     for name in ("path", "config_path", "home"):
         # Units and scripts have them without quotes.
         if not re.fullmatch(r"(/[\w.-]+)+/?", str(own[name])):
-            raise InputError(f"backup_host_{name} must be an absolute path of letters, digits and the signs . _ -")
+            raise InputError(
+                f"backup_host_{name} must be an absolute path that uses only letters, digits, dots, underscores and "
+                "hyphens."
+            )
     if not re.fullmatch(r"\w[\w.-]*", own["user"] or ""):
-        raise InputError("backup_host_user must be the name of a user.")
+        raise InputError("backup_host_user must be a valid user name.")
     return {
         **{name: os.path.join(own["path"], name) for name in ("venv", "releases", "server")},
         "launcher": os.path.join(own["path"], "bin/natsops-run"),
@@ -94,11 +97,11 @@ class Plan:
         environment = self._own["environment"]
         if runbook == "backup" and not job["accounts"] and not {"NATS_URL", "NATS_CONTEXT"} & set(environment):
             raise InputError(
-                "The jobs do not inherit your environment. Set jetstream_accounts, or put NATS_URL and the login into"
-                " backup_host_environment."
+                "Scheduled jobs do not inherit your environment. Set jetstream_accounts, or add NATS_URL and the "
+                "credentials to backup_host_environment."
             )
         if runbook == "assess" and not job["system"]:
-            self.notices.append("assess is not scheduled: it needs jetstream_system.")
+            self.notices.append("assess is not scheduled: it requires jetstream_system.")
         elif runbook == "drill" and not has_server:
             if any(name.endswith("_server_binary") for name in read):
                 raise InputError(
@@ -196,7 +199,7 @@ def _check(own: Json) -> None:
     if not all(re.fullmatch(r"[A-Za-z_][A-Za-z0-9_]*", str(name)) for name in own["environment"]):
         raise InputError("Each key of backup_host_environment must be the name of an environment variable.")
     if own["server_url"] and not re.fullmatch(r"sha(256|384|512):\S+", own["server_checksum"] or ""):
-        raise InputError("backup_host_server_url needs backup_host_server_checksum, as sha256:<digest>.")
+        raise InputError("backup_host_server_url requires backup_host_server_checksum, in the form sha256:<checksum>.")
 
 
 def _file_name(text: str) -> str:

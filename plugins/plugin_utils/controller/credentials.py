@@ -58,8 +58,8 @@ class Credentials:
         """What identifies the credential for a module. Raises InputError."""
         if not self.find(key) and key not in self.inputs:
             raise InputError(
-                f"There is no credential {self.name(key)} of the type {KINDS[key][0]}. Create it, or set"
-                f" controller_content_inputs.{key}."
+                f"Credential {self.name(key)} of type {KINDS[key][0]} does not exist. Create it, or set "
+                f"controller_content_inputs.{key}."
             )
         return str(self.find(key).get("id", self.name(key)))
 
@@ -87,7 +87,7 @@ class Credentials:
                 verb = "update" if found else "create"
                 raise InputError(f"Only a superuser can {verb} the credential type {kind['name']}. {_REMEDY}")
         if unknown := sorted({*self.names, *self.inputs} - set(KINDS)):
-            raise InputError(f"The role has no credential {_shown(unknown[0])}. The keys are {', '.join(KINDS)}.")
+            raise InputError(f"Unknown credential key {_shown(unknown[0])}. Valid keys are {', '.join(KINDS)}.")
         if problems := [one for key in self.inputs for one in self._problems(key, wanted, calls)]:
             raise InputError(" ".join(problems))
         return calls, warnings
@@ -102,11 +102,12 @@ class Credentials:
         problems = []
         for field, value in given.items():
             if field not in newest and field not in fields:
-                problems.append(f"{place} has the unknown field {_shown(field)}. The fields are {', '.join(newest)}.")
+                problems.append(f"{place} has the unknown field {_shown(field)}. Valid fields are {', '.join(newest)}.")
             elif field not in fields:
                 problems.append(
-                    f"{place}.{field} is newer than the credential type {name}, and AWX cannot add a field to a type"
-                    " in use. Delete its credentials, then run this again as a superuser, with all their fields."
+                    f"{place}.{field} is missing from the installed credential type {name}, and AWX cannot add a "
+                    "field to a type in use. Delete the credentials of that type, then rerun as a superuser with all "
+                    "their fields set."
                 )
             elif value and not isinstance(value, bool if fields[field] == "boolean" else str):
                 problems.append(f"{place}.{field} must be a {fields[field]}, not {type(value).__name__}.")

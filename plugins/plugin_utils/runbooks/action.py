@@ -195,8 +195,8 @@ def unread_variables(task_vars: Json) -> str:
     if here in places or not os.path.isdir("group_vars"):
         return ""
     return (
-        "Ansible does not read group_vars in the current directory, because no inventory beside it was given. Add -i"
-        " with your inventory file."
+        "Ansible ignores group_vars in the current directory, because this run uses no inventory from there. Pass "
+        "your inventory file with -i."
     )
 
 
@@ -229,11 +229,11 @@ def refusal(verb: str, given: t.Any, options: t.Any) -> str:
     accounts, system = f"{verb}_accounts", f"{verb}_system"
     if verb in _NEED_ACCOUNTS and not known.get(accounts):
         return (
-            f"{accounts} is empty: give one entry for each account, with name and its connection options, or set"
-            " jetstream_accounts for all runbooks."
+            f"{accounts} is empty. List each account with its name and connection options, or set "
+            "jetstream_accounts for all runbooks."
         )
     if verb.startswith(_SITES) and not known.get(f"{verb}_site"):
-        return f"{verb}_site is empty: give the connection options of the standby site, or set jetstream_site."
+        return f"{verb}_site is empty. Set it to the standby site's connection options, or set jetstream_site."
     try:
         for name in (f"{verb}_site", f"{verb}_origin"):
             variables.check_connection(known.get(name) or {}, name)
@@ -253,17 +253,17 @@ def _check_store(store: t.Any, name: str) -> None:
     """Raise InputError for options that no store has. Ansible would show their values, which may be secrets."""
     known = sorted({one.name for one in dataclasses.fields(Login)} - {"nats"} | set(CONNECTION))
     if not isinstance(store, dict) or set(store) - set(known):
-        raise InputError(f"{name} must be a dictionary with some of {', '.join(known)}.")
+        raise InputError(f"{name} must be a dictionary. Valid keys are {', '.join(known)}.")
 
 
 def _check_copies(copies: t.Any, name: str) -> None:
     """Raise InputError or StoreError for places that cannot be meant."""
     if not isinstance(copies, list):
-        raise InputError(f"{name} must be a list of places, each with dest.")
+        raise InputError(f"{name} must be a list of destinations, each with dest.")
     for index, one in enumerate(copies):
         if not isinstance(one, dict) or not one.get("dest") or set(one) - {"dest", *_OF_COPIES}:
-            raise InputError(f"{name}[{index}] must have dest, and may have {', '.join(_OF_COPIES)}.")
+            raise InputError(f"{name}[{index}] must have dest. The only other valid keys are {', '.join(_OF_COPIES)}.")
         parse_place(str(one["dest"]))
         _check_store(one.get("store") or {}, f"{name}[{index}].store")
     if len({str(one["dest"]) for one in copies}) < len(copies):
-        raise InputError(f"{name} has the same dest twice.")
+        raise InputError(f"{name} lists the same dest twice. Remove the duplicate.")

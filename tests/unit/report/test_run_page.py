@@ -31,10 +31,10 @@ def page(**parts: Any) -> str:
 @pytest.mark.parametrize(
     ("parts", "verdict"),
     [
-        ({"tasks": [task("a"), task("b", "ignored")]}, '"verdict ">2 tasks, and none failed.'),
+        ({"tasks": [task("a"), task("b", "ignored")]}, '"verdict ">2 tasks ran without failures.'),
         ({"tasks": [task("a"), task("b", "unreachable")]}, '"verdict bad">1 of 2 tasks failed.'),
-        ({"reports": [runbook(), runbook()]}, '"verdict ">2 runbooks ended well.'),
-        ({"reports": [runbook(), runbook(failure="No.")]}, '"verdict bad">1 of 2 runbooks did not end well.'),
+        ({"reports": [runbook(), runbook()]}, '"verdict ">2 runbooks succeeded.'),
+        ({"reports": [runbook(), runbook(failure="No.")]}, '"verdict bad">1 of 2 runbooks failed or refused to run.'),
     ],
 )
 def test_the_verdict_is_the_worst_of_the_run(parts: dict[str, Any], verdict: str) -> None:

@@ -19,62 +19,62 @@ if _ROOT not in sys.path:
 
 DOCUMENTATION = r"""
 name: advisories
-short_description: Receive what JetStream and the servers announce
+short_description: Receive JetStream advisories and NATS system events
 version_added: 1.0.0
 author:
   - The natsops.jetstream authors (@natsops)
 description:
-  - Receives JetStream advisories and system events, and hands each of them to the rules as an event.
-  - A connection belongs to one account. Use the source once with the system account for events about servers and the
-    meta group, and once for each account with streams.
-  - After a lost connection the source connects again, to any server of the cluster. Without O(stream), events of that
-    time are missing. The source then sends an event of the kind C(events_missed).
-  - It ends with an error if a server refuses the credentials.
-  - An event has C(kind), C(time), C(id) and C(data), the whole message. Where the message names them, it also has
-    C(stream), C(consumer), C(account), C(server) and C(reason).
-  - C(stream_created), C(stream_updated) and C(stream_deleted) say that a stream changed. A server that starts also
-    announces its streams as created.
-  - C(stream_leader_elected), C(consumer_leader_elected) and C(domain_leader_elected) say that a stream, a consumer or
-    the meta group has a new leader. C(stream_quorum_lost) and C(consumer_quorum_lost) say that one has no quorum.
-  - C(consumer_max_deliveries) says that a message reached the maximum number of deliveries.
-  - C(server_shutdown) and C(server_lame_duck) say that a server stops. One that is killed cannot announce it.
-  - C(login_refused) and C(client_error) say that a server refused a client, or closed its connection after an error.
-  - Other advisories have a kind that is made in the same way from their subject.
+  - Subscribes to JetStream advisories and system events, and passes each one to the rulebook.
+  - A connection belongs to one account. Add one source with the system account for server and meta group events, and
+    one for each account that has streams.
+  - If the connection is lost, the source reconnects to any server in the cluster. Unless O(stream) is set, it misses
+    the events published in between, and emits an C(events_missed) event.
+  - The source exits with an error if a server rejects the credentials.
+  - Each event has C(kind), C(time), C(id) and C(data), the complete advisory. It also has C(stream), C(consumer),
+    C(account), C(server) and C(reason) if the advisory contains them.
+  - C(stream_created), C(stream_updated) and C(stream_deleted) report stream changes. A starting server also reports
+    its existing streams as created.
+  - C(stream_leader_elected), C(consumer_leader_elected) and C(domain_leader_elected) report a new stream, consumer or
+    meta leader. C(stream_quorum_lost) and C(consumer_quorum_lost) report lost quorum.
+  - C(consumer_max_deliveries) reports that a message reached C(max_deliver).
+  - C(server_shutdown) and C(server_lame_duck) report that a server is shutting down. A killed server sends neither.
+  - C(login_refused) reports an authentication failure, and C(client_error) a client connection closed after an error.
+  - For other advisories, the kind is derived from the subject in the same way.
 options:
   connection:
     description:
-      - The connection options as a dictionary, such as the variable C(jetstream_system) of the runbooks. Options of the
-        source itself take precedence.
+      - Connection options as a dictionary, such as the runbook variable C(jetstream_system). Options set directly on
+        the source take precedence.
     type: dict
   events:
-    description: Kinds of events, or globs.
+    description: Event kinds to emit, as names or glob patterns.
     type: list
     elements: str
     default: ["*"]
   streams:
-    description: Names of streams, or globs. Events that are not about a stream always arrive.
+    description: Stream names or glob patterns. This filter does not apply to events without a stream.
     type: list
     elements: str
     default: ["*"]
   repeat_after:
     description:
-      - Seconds in which the same kind of event about the same object is sent once. The next event has the number of
-        events left out in C(repeated).
+      - Seconds to suppress further events of the same kind for the same object. The next event reports the number of
+        suppressed events in C(repeated).
     type: float
     default: 60
   buffer:
     description:
-      - The most events that wait for the rules. If more arrive, the source leaves them out, and sends their number in
-        an event of the kind C(events_dropped).
+      - Maximum number of events queued for the rulebook. The source drops further events, and reports their number in
+        an C(events_dropped) event.
     type: int
     default: 1000
   stream:
     description:
-      - Name of a stream that keeps the events, for example with the subject C($JS.EVENT.ADVISORY.>). The source reads
-        it from where it stopped, also after a restart. Nothing is left out, and an event can arrive twice.
+      - Name of a stream that stores the events, for example with the subject C($JS.EVENT.ADVISORY.>). The source
+        resumes from its last position, even after a restart. No event is dropped, but one can be delivered twice.
     type: str
   durable:
-    description: Name of the consumer on O(stream). Two rulebooks need two names.
+    description: Name of the durable consumer on O(stream). Use a different name for each rulebook.
     type: str
     default: ansible-rulebook
 extends_documentation_fragment:

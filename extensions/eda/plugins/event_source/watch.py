@@ -19,47 +19,46 @@ if _ROOT not in sys.path:
 
 DOCUMENTATION = r"""
 name: watch
-short_description: Watch a cluster and its backups
+short_description: Monitor a JetStream cluster and its backups
 version_added: 1.0.0
 author:
   - The natsops.jetstream authors (@natsops)
 description:
-  - Looks at the cluster again and again, as M(natsops.jetstream.jetstream_cluster_info) does. It sends an event when a
-    finding appears, gets worse, or is gone.
-  - One event covers all objects with the same finding. A finding that comes and goes in less than O(lasting) seconds
-    makes no event.
-  - An event has C(finding), a stable word, and C(change), which is C(appeared), C(worse) or C(gone). It also has
-    C(severity), C(objects), their number C(count), C(new) (the objects since the last event), C(detail) and
-    C(remedy). If it is gone, C(objects) has those that had it.
-  - If no server answers, the finding is C(no_answer). If a server refuses the credentials, the source ends with
-    an error.
-  - The other options are those of M(natsops.jetstream.jetstream_cluster_info). Use credentials of the system account.
+  - Polls the cluster with the checks of M(natsops.jetstream.jetstream_cluster_info). Emits an event when a finding
+    appears, gets worse or is resolved.
+  - One event covers all objects with the same finding. A finding that lasts less than O(lasting) seconds is ignored.
+  - Each event has C(finding), a stable code, and C(change), which is C(appeared), C(worse) or C(gone) (resolved).
+  - It also has C(severity), C(objects), C(count) (the number of objects), C(new) (objects added since the last event),
+    C(detail) and C(remedy). For a resolved finding, C(objects) lists the objects that were affected.
+  - If no server responds, the finding is C(no_answer). The source exits with an error if a server rejects the
+    credentials.
+  - The remaining options are those of M(natsops.jetstream.jetstream_cluster_info). Use system account credentials.
 options:
   connection:
     description:
-      - The connection options as a dictionary, such as the variable C(jetstream_system) of the runbooks. Options of the
-        source itself take precedence.
+      - Connection options as a dictionary, such as the runbook variable C(jetstream_system). Options set directly on
+        the source take precedence.
     type: dict
   interval:
-    description: Seconds from one look to the next. Each look lists all streams, so use more for thousands of streams.
+    description: Polling interval in seconds. Each poll lists all streams, so increase it for thousands of streams.
     type: float
     default: 5
   lasting:
-    description: Seconds that a finding must last before it appears, and be absent before it is gone.
+    description: Seconds that a finding must persist before it is reported, or be absent before it counts as resolved.
     type: float
     default: 4
   severity:
-    description: The least severity that makes an event.
+    description: Minimum severity that triggers an event.
     type: str
     choices: [critical, warning, info]
     default: warning
   max_backup_age:
     description:
-      - Seconds after which the backup of a stream in O(backups) is too old. The finding is C(backup_old), or
-        C(backup_missing) for an account without a finished set.
+      - Maximum age in seconds of a stream backup in O(backups). An older backup is reported as C(backup_old), and an
+        account without a finished backup set as C(backup_missing).
     type: float
   backups:
-    description: Directories of repositories, on the host that runs ansible-rulebook.
+    description: Repository directories on the host that runs ansible-rulebook.
     type: list
     elements: path
     default: []
