@@ -75,57 +75,25 @@ plugin_routing:
   filter:
     answer:
       redirect: natsops.jetstream.survey_text
-      deprecation:
-        removal_version: 2.0.0
-        warning_text: Use natsops.jetstream.survey_text.
     answers:
       redirect: natsops.jetstream.survey_list
-      deprecation:
-        removal_version: 2.0.0
-        warning_text: Use natsops.jetstream.survey_list.
     one_of:
       redirect: natsops.jetstream.survey_choice
-      deprecation:
-        removal_version: 2.0.0
-        warning_text: Use natsops.jetstream.survey_choice.
     failure:
       redirect: natsops.jetstream.runbook_failure
-      deprecation:
-        removal_version: 2.0.0
-        warning_text: Use ansible_failed_result.msg.
-    accounts:
-      deprecation:
-        removal_version: 2.0.0
-        warning_text: Use map(attribute='name'). The runbooks check their accounts themselves.
-    connection:
-      deprecation:
-        removal_version: 2.0.0
-        warning_text: The modules and runbooks check their connection options themselves.
-    report:
-      deprecation:
-        removal_version: 2.0.0
-        warning_text: Each runbook writes its report as JSON.
-    report_lines:
-      deprecation:
-        removal_version: 2.0.0
-        warning_text: Each runbook prints these lines at its end.
-    report_markdown:
-      deprecation:
-        removal_version: 2.0.0
-        warning_text: Each runbook writes its report as Markdown.
     prepare:
       tombstone:
         removal_version: 1.0.0
-        warning_text: It took private facts of the roles. Run the role, and read its report.
+        warning_text: This filter worked on private facts of the roles. Run the role and read its report instead.
     decide:
       tombstone:
         removal_version: 1.0.0
-        warning_text: It took private facts of the roles. Run the role, and read its report.
+        warning_text: This filter worked on private facts of the roles. Run the role and read its report instead.
     conclude:
       tombstone:
         removal_version: 1.0.0
-        warning_text: It took private facts of the roles. Run the role, and read its report.
+        warning_text: This filter worked on private facts of the roles. Run the role and read its report instead.
     summarize:
       tombstone:
         removal_version: 1.0.0
-        warning_text: It took private facts of the roles. Run the role, and read its report.
+        warning_text: This filter worked on private facts of the roles. Run the role and read its report instead.

@@ -1,16 +1,12 @@
 ---
 DOCUMENTATION:
   name: accounts
-  short_description: Check a list of accounts and return their names
+  short_description: Validate a list of accounts and return their names
   version_added: 0.1.0
-  deprecated:
-    removed_in: 2.0.0
-    why: The roles no longer use it.
-    alternative: Use map(attribute='name'). The runbooks check their accounts themselves.
   author:
     - The natsops.jetstream authors (@natsops)
   description:
-    - Checks that every entry has a name of its own and only connection options, and returns the names.
+    - Verifies that every entry has a unique name and only valid connection options, and returns the names.
   positional: name, needed
   options:
     _input:
@@ -18,7 +14,7 @@ DOCUMENTATION:
       type: list
       required: true
     name:
-      description: Name of the variable, for the message of an error.
+      description: Variable name to use in error messages.
       type: str
       default: accounts
     needed:
@@ -27,11 +23,11 @@ DOCUMENTATION:
       default: true
 
 EXAMPLES: |
-  - name: Refuse a list that is wrong
+  - name: Validate the accounts
     ansible.builtin.set_fact:
       names: "{{ my_accounts | natsops.jetstream.accounts('my_accounts') }}"
 
 RETURN:
   _value:
-    description: Names of the accounts, in their order.
+    description: The account names, in input order.
     type: list

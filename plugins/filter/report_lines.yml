@@ -1,31 +1,27 @@
 ---
 DOCUMENTATION:
   name: report_lines
-  short_description: Return the lines of a report for the terminal
+  short_description: Format a report for the terminal
   version_added: 0.1.0
-  deprecated:
-    removed_in: 2.0.0
-    why: The roles no longer use it.
-    alternative: Each runbook prints these lines at its end.
   author:
     - The natsops.jetstream authors (@natsops)
   description:
-    - At most 25 lines, the worst first, the sentence last.
+    - Returns an excerpt of the report, with the most severe entries first and the summary last.
   positional: place
   options:
     _input:
-      description: A report, as natsops.jetstream.report makes it.
+      description: A report from P(natsops.jetstream.report#filter).
       type: dict
       required: true
     place:
-      description: Where the whole report is written.
+      description: Path of the full report, to print with the excerpt.
       type: str
       default: ""
 
 EXAMPLES: |
-  - name: Show what matters
+  - name: Print the report
     ansible.builtin.debug:
-      msg: "{{ whole | natsops.jetstream.report_lines('/var/log/natsops/backup.md') }}"
+      msg: "{{ my_report | natsops.jetstream.report_lines('/var/log/natsops/backup.md') }}"
 
 RETURN:
   _value:

@@ -30,7 +30,7 @@ PLANTED = [
         "\nset_done:",
         "module jetstream_account_restore returns set_finished",
     ),
-    ("plugins/filter/deprecated.py", '"connection": _connection,', "", "filter connection"),
+    ("plugins/filter/compatibility.py", '"connection": _connection,', "", "filter connection"),
     ("meta/runtime.yml", "    answers:", "    replies:", "filter answers"),
     (
         "roles/backup/defaults/main.yml",

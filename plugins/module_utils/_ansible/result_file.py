@@ -59,7 +59,7 @@ def bounded(values: Json, path: str | None, secrets: Secrets) -> tuple[Json, str
         text = f"Could not write the result file, so the task returns the full result. {exc}"
         return values, Note("result_not_saved", text)
     omitted = {key: _instead(key, value) for key, value in sorted(values.items()) if _size(value) > _SMALL}
-    # Without a path, the file and omitted are deprecated: they are for playbooks that were written for 1.0.0.
+    # Without a path, the file and omitted are there for playbooks that were written for 1.0.0.
     kept = {key: value for key, value in values.items() if not (path and key in omitted)}
     return {**kept, "result_file": file, "omitted": omitted}, ""
 

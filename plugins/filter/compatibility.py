@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Filters of 0.1.0 that the roles no longer use. meta/runtime.yml deprecates them."""
+"""Filters of 0.1.0 that the roles do not use. They stay supported for existing playbooks."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ Filter = t.Callable[..., t.Any]
 def _accounts(accounts: t.Any, name: str = "accounts", needed: bool = True) -> list[str]:
     names = [entry["name"] for entry in variables.check_accounts(accounts, name)]
     if needed and not names:
-        raise InputError(f"{name} is empty: give one entry for each account, with name and connection options.")
+        raise InputError(f"{name} is empty. Add one entry per account, with name and connection options.")
     return names
 
 

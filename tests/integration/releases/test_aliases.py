@@ -44,8 +44,7 @@ def test_filters():
     for result, words in zip(played.results[len(FILTERS) :], REFUSED.values()):
         assert result["failed"], result
         assert words in result["msg"]
-    for advice in ("Use natsops.jetstream.survey_text.", "Each runbook writes its report as Markdown."):
-        assert advice in " ".join(played.output.split())
+    assert "DEPRECATION" not in played.output
 
 
 def test_playbooks(make_server, tmp_path):
@@ -55,7 +54,7 @@ def test_playbooks(make_server, tmp_path):
     runbooks = Runbooks(server, tmp_path, **own)
     before = oracle.picture(server, ["JOBS", "ORDERS"])
     ran = runbooks.run("account_backup", natsops_exclude=["KV_*"])
-    assert (ran.code, ran.recap["changed"], "deprecated" in ran.output) == (0, 1, True), ran.output
+    assert (ran.code, ran.recap["changed"], "deprecated" in ran.output) == (0, 1, False), ran.output
     assert sorted(path.name for path in (tmp_path / "APP").iterdir()) == ["COPY", "GONE", "JOBS", "NEWS", "ORDERS"]
     rounds.delete(server, ["KV_settings", "COPY", "GONE", "JOBS", "NEWS"])
     rounds.publish(server, "ORDERS.new", b"since")
