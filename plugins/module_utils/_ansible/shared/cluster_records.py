@@ -91,11 +91,12 @@ class ClusterRecords:
                 self._records.delete(_LOSSES, name)
 
     def _losses(self) -> dict[str, list[str]]:
-        stored = self._records.read_all(_LOSSES)
+        return {name: self._accepted(name, one) for name, one in self._records.read_all(_LOSSES).items()}
+
+    def _accepted(self, name: str, content: bytes) -> list[str]:
+        where = self._records.location(_LOSSES, name)
         try:
-            return {name: formats.read_note(one, _ACCEPTED, self._where)["given_up"] for name, one in stored.items()}
+            return list(formats.read_note(content, _ACCEPTED, where)["given_up"])
         except ValueError as exc:
-            text = (
-                f"A record of accepted losses in {self._where} is damaged: {exc}. Delete the objects at that location."
-            )
+            text = f"The record of accepted losses {where} is damaged: {exc}. Delete it, and accept those losses again."
             raise StoreError(text, error="backup_invalid") from None
