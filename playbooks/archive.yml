@@ -1,5 +1,5 @@
 ---
-# Options: roles/archive/meta/argument_specs.yml; guide: docs/backup.md#the-archive
+# Options: roles/archive/meta/argument_specs.yml; guide: docs/backup.md#continuous-backup
 - name: Read the inventory
   ansible.builtin.import_playbook: common/inventory.yml
 

@@ -1,5 +1,5 @@
 ---
-# Options: roles/cluster_loss/meta/argument_specs.yml; guide: docs/restore.md#a-whole-cluster
+# Options: roles/cluster_loss/meta/argument_specs.yml; guide: docs/restore.md#restore-a-cluster
 - name: Read the inventory
   ansible.builtin.import_playbook: common/inventory.yml
 

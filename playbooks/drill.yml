@@ -1,5 +1,5 @@
 ---
-# Options: roles/drill/meta/argument_specs.yml; guide: docs/verify.md#a-drill
+# Options: roles/drill/meta/argument_specs.yml; guide: docs/verify.md#restore-drills
 - name: Read the inventory
   ansible.builtin.import_playbook: common/inventory.yml
 

@@ -1,5 +1,5 @@
 ---
-# Options: roles/notify/meta/argument_specs.yml; guide: docs/automation.md#messages-to-people
+# Options: roles/notify/meta/argument_specs.yml; guide: docs/automation.md#notifications
 - name: Read the inventory
   ansible.builtin.import_playbook: common/inventory.yml
 

@@ -1,5 +1,5 @@
 ---
-# Options: roles/site_failback/meta/argument_specs.yml; guide: docs/sites.md#go-back
+# Options: roles/site_failback/meta/argument_specs.yml; guide: docs/sites.md#failback
 - name: Read the inventory
   ansible.builtin.import_playbook: common/inventory.yml
 

@@ -1,5 +1,5 @@
 ---
-# Options: roles/site_failover/meta/argument_specs.yml; guide: docs/sites.md#take-over-from-a-lost-site
+# Options: roles/site_failover/meta/argument_specs.yml; guide: docs/sites.md#failover
 - name: Read the inventory
   ansible.builtin.import_playbook: common/inventory.yml
 

@@ -1,5 +1,5 @@
 ---
-# Options: roles/site_status/meta/argument_specs.yml; guide: docs/sites.md#prove-the-lag
+# Options: roles/site_status/meta/argument_specs.yml; guide: docs/sites.md#check-the-replication-lag
 - name: Read the inventory
   ansible.builtin.import_playbook: common/inventory.yml
 

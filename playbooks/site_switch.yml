@@ -1,5 +1,5 @@
 ---
-# Options: roles/site_switch/meta/argument_specs.yml; guide: docs/sites.md#switch-on-purpose
+# Options: roles/site_switch/meta/argument_specs.yml; guide: docs/sites.md#switchover
 - name: Read the inventory
   ansible.builtin.import_playbook: common/inventory.yml
 

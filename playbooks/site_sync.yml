@@ -1,5 +1,5 @@
 ---
-# Options: roles/site_sync/meta/argument_specs.yml; guide: docs/sites.md#sync-every-minute
+# Options: roles/site_sync/meta/argument_specs.yml; guide: docs/sites.md#create-the-mirrors
 - name: Read the inventory
   ansible.builtin.import_playbook: common/inventory.yml
 

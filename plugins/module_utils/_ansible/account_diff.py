@@ -119,11 +119,7 @@ def shown(one: Difference) -> Json:
 def diff_sentence(found: t.Sequence[Difference], where: str) -> str:
     """One sentence about all differences."""
     if not found:
-        return (
-            f"A{where[1:]} matches the declaration."
-            if where.startswith("account ")
-            else f"{where} matches the declaration."
-        )
+        return f"No drift: {where} matches the declaration."
     parts = []
     for kind in KINDS:
         labels = [one.label for one in found if one.kind == kind]

@@ -25,6 +25,7 @@ from .._nats.servers import PING
 from .._nats.unfinished import open_config
 from .._repository.checks.compare import recovery_unfinished
 from .._repository.errors import BackupError, CriticalWarningError, SnapshotError
+from .._repository.local.set_file import NOT_BACKED_UP
 from .._repository.manifest import SourceRecord, source_records
 
 # How often to ask the leader again, and the seconds before each time. A follower that starts needs a few.
@@ -148,8 +149,8 @@ def _check_held(info: StreamInfo) -> None:
     """Refuse a stream that is held and empty: a backup of it would replace the last good one. Raises BackupError."""
     if recovery_unfinished(info):
         raise BackupError(
-            f"Cannot back up stream {info.name}: it is on hold and stays empty until it is restored. Its last backup "
-            "was kept. Run jetstream_account_recover first, or run node_loss or quorum_loss again.",
+            f"Stream {info.name} was {NOT_BACKED_UP}: it is on hold and stays empty until it is restored. Its last "
+            "backup was kept. Run jetstream_account_recover first, or run node_loss or quorum_loss again.",
             error="stream_held",
         )
 
@@ -157,8 +158,8 @@ def _check_held(info: StreamInfo) -> None:
 def restore_unfinished(stream: str) -> BackupError:
     """The error for a stream that a restore has deleted, or has not yet given all its messages and settings."""
     return BackupError(
-        f"Cannot back up stream {stream}: a restore or merge is in progress or was interrupted. Its last backup was "
-        "kept. If the restore or merge was interrupted, run it again.",
+        f"Stream {stream} was {NOT_BACKED_UP}: a restore or merge is in progress or was interrupted. Its last backup "
+        "was kept. If the restore or merge was interrupted, run it again.",
         error="restore_unfinished",
     )
 
@@ -235,7 +236,7 @@ async def check_empty_leader(js: JetStream, info: StreamInfo) -> None:
             late = {server for server in sorted(late) if await _answers(js, server)}
     if late:
         raise BackupError(
-            f"Cannot back up stream {info.name}: it is empty on its leader, but {', '.join(sorted(late))} "
+            f"Stream {info.name} was {NOT_BACKED_UP}: it is empty on its leader, but {', '.join(sorted(late))} "
             f"{is_or_are(len(late))} not following that leader and may have the messages. Its last backup was kept. "
             "Run the assess runbook with system account credentials.",
             error="stray_copy",

@@ -77,7 +77,7 @@ controller_workflows:
             - identifier: approval
       - identifier: approval
         unified_job_template:
-          name: 'NATS restore: carry out the plan?'
+          name: 'NATS restore: execute the plan?'
           description: Review the plan job's output before approving. A timeout counts as a denial.
           timeout: 3600
           type: workflow_approval
@@ -375,7 +375,7 @@ controller_workflows:
             - identifier: approval
       - identifier: approval
         unified_job_template:
-          name: 'NATS lost quorum: are these servers dead for good?'
+          name: 'NATS lost quorum: are these servers permanently lost?'
           description: Review the plan job's output before approving. A timeout counts as a denial.
           timeout: 3600
           type: workflow_approval
@@ -588,7 +588,7 @@ controller_workflows:
             - identifier: approval
       - identifier: approval
         unified_job_template:
-          name: 'NATS evacuation: may this server be emptied?'
+          name: 'NATS evacuation: move all replicas off this server?'
           description: Review the plan job's output before approving. A timeout counts as a denial.
           timeout: 3600
           type: workflow_approval
@@ -666,7 +666,7 @@ controller_workflows:
             - identifier: approval
       - identifier: approval
         unified_job_template:
-          name: 'NATS new disks: may the disks of these servers be deleted?'
+          name: 'NATS new disks: wipe the disks of these servers?'
           description: Review the plan job's output before approving. A timeout counts as a denial.
           timeout: 3600
           type: workflow_approval
@@ -746,7 +746,7 @@ controller_workflows:
             - identifier: approval
       - identifier: approval
         unified_job_template:
-          name: 'NATS scale-down: may these servers leave for good?'
+          name: 'NATS scale-down: decommission these servers?'
           description: Review the plan job's output before approving. A timeout counts as a denial.
           timeout: 3600
           type: workflow_approval
@@ -825,7 +825,7 @@ controller_workflows:
             - identifier: approval
       - identifier: approval
         unified_job_template:
-          name: 'NATS salvage: is the server off, and its disk to be read?'
+          name: 'NATS salvage: is the server off, and is its disk readable?'
           description: Review the plan job's output before approving. A timeout counts as a denial.
           timeout: 3600
           type: workflow_approval
@@ -1009,7 +1009,7 @@ controller_workflows:
             - identifier: approval
       - identifier: approval
         unified_job_template:
-          name: 'NATS site switch: may publishers wait for some seconds?'
+          name: 'NATS site switch: block publishers briefly for the switchover?'
           description: Review the plan job's output before approving. A timeout counts as a denial.
           timeout: 3600
           type: workflow_approval
@@ -1080,7 +1080,7 @@ controller_workflows:
             - identifier: approval
       - identifier: approval
         unified_job_template:
-          name: 'NATS site failback: carry out the plan?'
+          name: 'NATS site failback: execute the plan?'
           description: Review the plan job's output before approving. A timeout counts as a denial.
           timeout: 3600
           type: workflow_approval
@@ -1176,7 +1176,7 @@ controller_workflows:
             - identifier: approval
       - identifier: approval
         unified_job_template:
-          name: 'NATS state: make the accounts as declared?'
+          name: 'NATS state: apply the declared state?'
           description: Review the plan job's output before approving. A timeout counts as a denial.
           timeout: 3600
           type: workflow_approval

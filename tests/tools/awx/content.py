@@ -224,7 +224,7 @@ WORKFLOWS = (
         "Plan, request approval, take a safety backup, restore, and check the result",
         _guarded(
             "restore",
-            "NATS restore: carry out the plan?",
+            "NATS restore: execute the plan?",
             after=(Node("safety_backup", "NATS safety backup", success=("restore",)),),
         ),
         "restore",
@@ -243,7 +243,7 @@ WORKFLOWS = (
     Workflow(
         "NATS lost quorum",
         "Plan, request approval from the recovery team, recover quorum, and check the result",
-        _guarded("quorum_loss", "NATS lost quorum: are these servers dead for good?"),
+        _guarded("quorum_loss", "NATS lost quorum: are these servers permanently lost?"),
         "quorum_loss",
     ),
     Workflow(
@@ -255,25 +255,25 @@ WORKFLOWS = (
     Workflow(
         "NATS evacuation with approval",
         "Plan, request approval, evacuate a running server, and check the result",
-        _guarded("evacuate", "NATS evacuation: may this server be emptied?"),
+        _guarded("evacuate", "NATS evacuation: move all replicas off this server?"),
         "evacuate",
     ),
     Workflow(
         "NATS new disks with approval",
         "Plan, request approval, replace server disks, and check the result",
-        _guarded("replace_disks", "NATS new disks: may the disks of these servers be deleted?"),
+        _guarded("replace_disks", "NATS new disks: wipe the disks of these servers?"),
         "replace_disks",
     ),
     Workflow(
         "NATS scale-down with approval",
         "Plan, request approval, remove servers from the cluster, and check the result",
-        _guarded("scale_down", "NATS scale-down: may these servers leave for good?"),
+        _guarded("scale_down", "NATS scale-down: decommission these servers?"),
         "scale_down",
     ),
     Workflow(
         "NATS salvage with approval",
         "Plan, request approval, salvage streams from a dead server's disk, and check the result",
-        _guarded("salvage", "NATS salvage: is the server off, and its disk to be read?"),
+        _guarded("salvage", "NATS salvage: is the server off, and is its disk readable?"),
         "salvage",
     ),
     Workflow(
@@ -289,19 +289,19 @@ WORKFLOWS = (
     Workflow(
         "NATS site switch with approval",
         "Plan, request approval, switch over to the standby site, and check the result",
-        _guarded("site_switch", "NATS site switch: may publishers wait for some seconds?", look="NATS site status"),
+        _guarded("site_switch", "NATS site switch: block publishers briefly for the switchover?", look="NATS site status"),
         "site_switch",
     ),
     Workflow(
         "NATS site failback with approval",
         "List messages that exist only on the recovered site, request approval, fail back, and check the result",
-        _guarded("site_failback", "NATS site failback: carry out the plan?", look="NATS site status"),
+        _guarded("site_failback", "NATS site failback: execute the plan?", look="NATS site status"),
         "site_failback",
     ),
     Workflow(
         "NATS state with approval",
         "Plan, request approval, apply the declared state, and check the result",
-        _guarded("state", "NATS state: make the accounts as declared?"),
+        _guarded("state", "NATS state: apply the declared state?"),
         "state",
     ),
     Workflow(

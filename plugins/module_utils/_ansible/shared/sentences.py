@@ -127,8 +127,7 @@ def _why(one: Json, release_line: str) -> str:
         return f"memory stream on {release_line}"
     if one.get("error") == "restore_unfinished":
         return "unfinished restore"
-    reason = str(one.get("reason") or "").removeprefix(f"Cannot back up stream {one['stream']}: ")
-    return cut(reason.partition(":")[0])
+    return cut(str(one.get("reason") or "").partition(":")[0])
 
 
 def drill_sentence(evidence: Json) -> str:

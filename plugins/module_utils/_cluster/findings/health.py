@@ -153,7 +153,7 @@ def _members(picture: Picture) -> Found:
             detail = (
                 f"The server runs JetStream (health: {server.health or 'unknown'}), but is not a meta group member."
             )
-            remedy = "No streams are placed on it. If you removed it, it rejoins in 5 minutes. Otherwise, restart it."
+            remedy = "It receives no streams. If you removed it, it can rejoin within 5 minutes. If not, restart it."
             yield Finding("zombie_server", WARNING, (server.label,), detail, remedy)
         elif server.alive and server.member and not server.jetstream:
             detail = (

@@ -26,6 +26,8 @@ FORMAT = 1
 #: What stands between the head of the file and its streams.
 STREAMS = b',\n "streams": '
 _NUMBERED = record({"set": both(whole, one_of(FORMAT))})
+#: Part of the stored format: every release recognizes a refused backup by this phrase in its reason.
+NOT_BACKED_UP = "not backed up"
 
 
 @dataclasses.dataclass(frozen=True)
@@ -46,8 +48,7 @@ class Member:
     @property
     def refused(self) -> bool:
         """Whether the backup refused an empty stream that has messages elsewhere. Files have only the words for it."""
-        # The first phrase is in the set files of earlier releases.
-        return "not backed up" in self.reason or "last backup was kept" in self.reason
+        return NOT_BACKED_UP in self.reason
 
 
 @dataclasses.dataclass(frozen=True)

@@ -533,16 +533,15 @@ def failures_of(runs: t.Sequence[RestoreRun]) -> list[tuple[str, str]]:
 
 
 def describe_failure(name: str, why: str) -> str:
-    """An entry of `failures_of` as a sentence. Most module errors already say what cannot be done."""
-    return f"{'' if why.startswith('Cannot ') else 'Cannot restore '}{name}: {why.rstrip('.')}."
+    """An entry of `failures_of` as a sentence."""
+    return f"{name}: {why.rstrip('.')}."
 
 
 def describe_failures(runs: t.Sequence[RestoreRun]) -> str:
     """The summary of restores with at least one failure. A failure can be that of an entire account."""
-    (name, why), *others = failures_of(runs)
+    failures = failures_of(runs)
     done = sum(one["status"] in _DONE for run in runs for one in streams_of(run))
-    summary = describe_failure(name, why)
-    summary += f" {text.count(len(others), 'other restore')} also failed." if others else ""
+    summary = f"{text.count(len(failures), 'restore')} failed. {describe_failure(*failures[0])}"
     return summary + (f" Restored {text.count(done, 'stream')}." if done else "")
 
 
