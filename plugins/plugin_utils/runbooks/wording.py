@@ -18,7 +18,7 @@ _SERVERS = ("node_loss", "quorum_loss", "salvage")
 #: Options that these have as variables of their own.
 _OWN = ("placement", "accept_stale", "last_picture", "wait_timeout")
 _NAMES = "|".join(sorted({*restoring.OPTIONS, *_OWN, "on_conflict"}))
-_ASKED = re.compile(rf"\b([Ss]et|[Gg]ive|[Ss]ay|where) ({_NAMES})\b( to merge\b)?")
+_ASKED = re.compile(rf"\b([Ss]et) ({_NAMES})\b( to merge\b)?")
 # These are for tasks that somebody writes: a runbook has no such variable or result, and needs none.
 _WITHOUT = (
     (re.compile(r"then set fenced\. Or set frozen_timeout to 130: "), "then rerun the runbook: "),
@@ -36,7 +36,7 @@ _MODULES = {
     "jetstream_site_rejoin": "site_failback",
 }
 _NAMED = re.compile("|".join(_MODULES))
-_NEW_SERVER = re.compile(r"\b([Ss]tart|[Aa]dd) a server(?: first,)? with a new name")
+_NEW_SERVER = re.compile(r"\b([Ss]tart|[Aa]dd) a server with a new name")
 
 
 def on_kubernetes(value: t.Any) -> t.Any:
