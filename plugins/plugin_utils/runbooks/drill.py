@@ -205,13 +205,8 @@ def conclude(facts: Facts) -> Draft:
     missed = _missed(facts, summary)
     bad = [one for one in rows if not one["identical"]]
     if bad or missed:
-        first = [f"{label(one, repository)} {_SAID[one['status']]}: {_detail(one)}" for one in bad[:3]]
-        counted = (
-            f"{text.count(len(bad), 'backup')}{f' of {len(rows)}' if len(bad) < len(rows) else ''} failed the restore "
-            "drill. "
-            if bad
-            else ""
-        )
+        first = [f"{label(one, repository)} {_SAID[one['status']]}: {_detail(one).rstrip('.')}." for one in bad[:3]]
+        counted = f"{text.count_of(len(bad), len(rows), 'backup')} failed the restore drill. " if bad else ""
         failure = counted + " ".join([*first, *missed]) + text.and_more(len(bad) - 3)
         report.update({"failure": failure, "acted": True, "next": _next(bad, repository)})
         return verdict.close(report, broken=broken, unchecked=unchecked)

@@ -14,7 +14,7 @@ PAGE = page.PAGE.read_text(encoding="utf-8")
 
 def test_every_workflow_is_listed_as_it_is() -> None:
     assert page.written(PAGE, CONTENT) == PAGE, "run make generate"
-    assert "| NATS lost server | assess → plan (in any case) → approval → **node loss** → assess |" in PAGE
+    assert "| NATS lost server | assess → plan (always) → approval → **node loss** → assess |" in PAGE
 
 
 def test_a_changed_workflow_makes_another_table() -> None:

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import dataclasses
 import random
+import re
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -77,10 +78,10 @@ def test_the_same_is_the_same(backup: Backup, archived: list[Fields], process: b
 @pytest.mark.parametrize(
     ("place", "value", "text"),
     [
-        (1, 5, "other time"),
-        (2, b"other.subject", "other subject"),
-        (3, b"NATS/1.0\r\nA: b\r\n\r\n", "other headers"),
-        (4, b"something else", "other data"),
+        (1, 5, "time"),
+        (2, b"other.subject", "subject"),
+        (3, b"NATS/1.0\r\nA: b\r\n\r\n", "headers"),
+        (4, b"something else", "data"),
     ],
 )
 def test_any_field_counts(backup: Backup, archived: list[Fields], place: int, value: Any, text: str) -> None:
@@ -88,7 +89,9 @@ def test_any_field_counts(backup: Backup, archived: list[Fields], place: int, va
     changed: Any = list(archived[number])
     changed[place] = value
     found = compared(backup, [*archived[:number], tuple(changed), *archived[number + 1 :]])
-    assert found.differences == (f"message {changed[0]}: restored with {text}",)
+    assert [(one.partition(":")[0], re.findall("time|subject|headers|data", one)) for one in found.differences] == [
+        (f"message {changed[0]}", [text])
+    ]
     assert (found.count, found.gone) == (1, 0)
 
 
@@ -163,9 +166,9 @@ def consumer(**changes: Any) -> ConsumerInfo:
     ("changes", "text"),
     [
         ({}, ""),
-        ({"delivered": {"consumer_seq": 7, "stream_seq": 8}}, "delivered up to 9 in the backup, 8 in the stream"),
-        ({"num_ack_pending": 1}, "2 messages wait for acknowledgement in the backup, 1 in the stream"),
-        ({"ack_floor": {"consumer_seq": 4, "stream_seq": 3}}, "acknowledged up to 4 in the backup, 3"),
+        ({"delivered": {"consumer_seq": 7, "stream_seq": 8}}, "delivered.* 9 .*backup.* 8 .*stream"),
+        ({"num_ack_pending": 1}, "2 pending.*backup.* 1 .*stream"),
+        ({"ack_floor": {"consumer_seq": 4, "stream_seq": 3}}, "acknowledged.* 4 .*backup.* 3 .*stream"),
         ({"config": {"durable_name": "c", "ack_policy": "all"}}, "ack_policy"),
         ({"name": "other"}, "not restored"),
     ],
@@ -174,4 +177,4 @@ def test_consumers(backup: Backup, changes: dict[str, Any], text: str) -> None:
     own = with_consumer(backup, 4)
     found = consumer_differences(own, own.consumers, [consumer(**changes)], StreamState(first_seq=1))
     assert len(found) == (1 if text else 0), found
-    assert text in "".join(found)
+    assert re.search(text, "".join(found))

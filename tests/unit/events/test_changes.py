@@ -102,9 +102,9 @@ def test_a_name_is_never_a_template() -> None:
 
 
 def test_a_wrong_argument_is_named() -> None:
-    with pytest.raises(OptionsError, match="advisories: there is no argument strems"):
+    with pytest.raises(OptionsError, match=r"advisories:.* strems"):
         events.read_arguments("advisories", {"strems": ["A"], "eda_feedback_queue": 1}, advisories.SPEC)
-    with pytest.raises(OptionsError, match="connection must be a dictionary"):
+    with pytest.raises(OptionsError, match=r"connection.*dictionary"):
         events.read_arguments("advisories", {"connection": "nats://x"}, advisories.SPEC)
 
 

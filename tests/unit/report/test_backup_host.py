@@ -39,12 +39,12 @@ def test_libraries(job, variables, optional):
     ("backup", "verify_key", "notice"),
     [
         ({}, "/key", ""),
-        ({}, "", "verify fails"),
-        ({"copies": [ENCRYPTED | {"metadata_recipients": ["age2"]}]}, "/key", "verify fails"),
+        ({}, "", "verify_identity_file"),
+        ({"copies": [ENCRYPTED | {"metadata_recipients": ["age2"]}]}, "/key", "verify_identity_file"),
         ({"copies": [ENCRYPTED | {"metadata_recipients": ["age2"]}]}, "/other", ""),
-        ({"copies": []}, "/key", "not encrypted"),
+        ({"copies": []}, "/key", "jetstream_copies"),
         ({"repository": "/backups"}, "/key", ""),
-        ({"emptied": ["APP"]}, "/key", "every scheduled backup"),
+        ({"emptied": ["APP"]}, "/key", "backup_emptied"),
     ],
 )
 def test_pitfalls(backup, verify_key, notice):

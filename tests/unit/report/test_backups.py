@@ -14,6 +14,7 @@ from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import 
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report import make_report
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared import restoring
 
+from unit.report.mentions import Mentions
 from unit.report.playing import PLAYBOOK, Host, failure, play, steps
 
 SET = "20261122T020000Z"
@@ -86,13 +87,13 @@ def would(status: str, stream: str = "ORDERS", **more: Any) -> dict[str, Any]:
 @pytest.mark.parametrize(
     ("more", "words"),
     [
-        ({"options": {"replica": 1}}, "it takes config, replicas"),
-        ({"set": "x", "before": "y"}, "exclude each other"),
-        ({"accounts": ["AP"]}, "must be one of: APP. Did you mean APP"),
-        ({"stored": []}, "There are no backups in /r"),
+        ({"options": {"replica": 1}}, r"replica\b.*config, replicas"),
+        ({"set": "x", "before": "y"}, "cluster_loss_set.*cluster_loss_before"),
+        ({"accounts": ["AP"]}, "'AP'.*APP.*APP"),
+        ({"stored": []}, "no backups.* /r"),
         ({"cluster": {"failed": True, "msg": "No server answered."}}, "No server answered"),
-        ({"cluster": picture(scope="account")}, "not credentials of the system account"),
-        ({"cluster": picture(servers=[server("n1", alive=False)])}, "No server with JetStream answers"),
+        ({"cluster": picture(scope="account")}, "cluster_loss_system.*system account"),
+        ({"cluster": picture(servers=[server("n1", alive=False)])}, "No JetStream server"),
     ],
 )
 def test_cluster_loss_refuses_wrong_variables(more: dict[str, Any], words: str) -> None:
@@ -107,12 +108,12 @@ NO_QUORUM["meta"] = {**NO_QUORUM["meta"], "has_quorum": False, "live_voters": 1}
 @pytest.mark.parametrize(
     ("found", "more", "words"),
     [
-        (stored(config={"num_replicas": 5}), {}, "3 servers answered, and APP > ORDERS need 5"),
-        (stored(config={"placement": {"tags": ["az:1"]}}), {}, "tags az:1, and 0 of the target's have them"),
-        (stored(bytes=2 << 30), {}, "need 6.0 GiB of storage, and the servers' limits are 3.0 GiB"),
-        (stored(config={"storage": "memory"}, bytes=4 << 20), {}, "of memory"),
-        (stored(), {"cluster": NO_QUORUM}, "The quorum is lost"),
-        (stored(), {"streams": ["ORDER"]}, "must be one of: ORDERS"),
+        (stored(config={"num_replicas": 5}), {}, "APP > ORDERS.* 5 servers.* 3 .*cluster_loss_options.replicas"),
+        (stored(config={"placement": {"tags": ["az:1"]}}), {}, r"az:1.* 0\b.*cluster_loss_options.placement"),
+        (stored(bytes=2 << 30), {}, r"6\.0 GiB.*storage.* 3\.0 GiB"),
+        (stored(config={"storage": "memory"}, bytes=4 << 20), {}, r"4\.0 MiB.*memory"),
+        (stored(), {"cluster": NO_QUORUM}, "lost quorum"),
+        (stored(), {"streams": ["ORDER"]}, "'ORDER'.*ORDERS"),
     ],
 )
 def test_cluster_loss_refuses_a_target_that_cannot_hold_it(
@@ -135,13 +136,13 @@ def test_cluster_loss_plans_confirms_and_counts_what_is_lost() -> None:
     decision = cluster_loss.decide(facts)
     assert (decision["confirmed"], decision["target"]) == (False, "C1")
     assert decision["plan"][0]["effect"] == "50 messages, 1 consumer"
-    assert "There are backups of OLD" in decision["warnings"][0]
+    assert decision["warnings"][0] == Mentions("OLD", "cluster_loss_accounts")
     planned = make_report(
         {**cluster_loss.conclude({**facts, "decision": decision}), "started_at": "2026-11-22T10:00:00Z"}
     )
     assert planned["outcome"] == "planned"
-    assert planned["sentence"].endswith("under next. Still broken: account OLD is not in cluster_loss_accounts.")
-    with pytest.raises(InputError, match="to confirm it must be 'C1'"):
+    assert planned["sentence"] == Mentions("next", "Still broken:", "OLD", "cluster_loss_accounts")
+    with pytest.raises(InputError, match=r"cluster_loss_confirm.*'C2'.*'C1'"):
         cluster_loss.decide({**facts, "confirm": "C2"})
     decision = cluster_loss.decide({**facts, "confirm": "C1"})
     assert decision["confirmed"]
@@ -156,26 +157,26 @@ def test_one_stream_that_cannot_come_back_does_not_keep_the_others() -> None:
     runs = [preview(would("would_create"), would("failed", "B", reason="It is damaged."), failed=True, error="x")]
     facts = looked(stored(), stored("B"), previews=runs, confirm="C1")
     decision = cluster_loss.decide(facts)
-    assert [one["msg"] for one in decision["warnings"]] == ["APP > B cannot be restored: It is damaged."]
+    assert [one["msg"] for one in decision["warnings"]] == [Mentions("APP > B", "It is damaged.")]
     assert [step["object"] for step in decision["plan"]] == ["APP > ORDERS"]
     after = [preview(would("created"), would("failed", "B", reason="It is damaged."), failed=True, error="x")]
     report = make_report(
         {**cluster_loss.conclude({**facts, "decision": decision, "runs": after}), "started_at": "2026-11-22T10:00:00Z"}
     )
     assert report["outcome"] == "failed"
-    assert report["sentence"].startswith("1 of 2 streams not restored")
+    assert report["sentence"] == Mentions("1 restore", "APP > B: It is damaged.", "1 stream")
     only = [preview(would("failed", reason="No room."), failed=True, error="x")]
-    with pytest.raises(InputError, match="Nothing was touched"):
+    with pytest.raises(InputError, match=r"Nothing was changed.*APP > ORDERS: No room"):
         cluster_loss.decide({**facts, "previews": only})
 
 
 @pytest.mark.parametrize(
     ("more", "words"),
     [
-        ({"account": "AP"}, "restore_account is 'AP'; it must be one of: APP"),
-        ({"into": "APP"}, "restore_into needs restore_account"),
-        ({"stream_name": "X"}, "needs restore_account and the one stream"),
-        ({"account": "APP", "stream_name": "X", "streams": ["A*"]}, "without a glob"),
+        ({"account": "AP"}, "restore_account.*'AP'.*APP"),
+        ({"into": "APP"}, "restore_into.*restore_account"),
+        ({"stream_name": "X"}, "restore_stream_name.*restore_account.*restore_streams"),
+        ({"account": "APP", "stream_name": "X", "streams": ["A*"]}, "restore_streams.*wildcards"),
     ],
 )
 def test_restore_refuses_what_cannot_be_meant(more: dict[str, Any], words: str) -> None:
@@ -186,20 +187,17 @@ def test_restore_refuses_what_cannot_be_meant(more: dict[str, Any], words: str) 
 @pytest.mark.parametrize(
     ("status", "more", "sentence"),
     [
-        ("unchanged", {}, "1 stream is as in the backup."),
-        (
-            "unchanged",
-            {"streams": ["ORDERS"]},
-            "1 stream is as in the backup. This run looked only at the chosen streams.",
-        ),
-        ("skipped", {"on_conflict": "skip"}, "0 streams are as in the backup. Skipped: APP > ORDERS."),
+        ("unchanged", {}, Mentions("1 stream")),
+        ("unchanged", {"streams": ["ORDERS"]}, Mentions("1 stream", "selected")),
+        ("skipped", {"on_conflict": "skip"}, Mentions("Skipped: APP > ORDERS")),
     ],
 )
-def test_restore_speaks_only_of_what_it_compared(status: str, more: dict[str, Any], sentence: str) -> None:
+def test_restore_speaks_only_of_what_it_compared(status: str, more: dict[str, Any], sentence: Mentions) -> None:
     facts = looked(stored(), previews=[preview(would(status))], **more)
-    assert (
-        restore.conclude({**facts, "decision": restore.decide(facts)})["sentence"] == f"Nothing to restore: {sentence}"
-    )
+    report = restore.conclude({**facts, "decision": restore.decide(facts)})
+    assert (report["outcome"], report["sentence"]) == ("nothing_to_do", sentence)
+    assert ("selected" in report["sentence"]) == ("streams" in more)
+    assert ("1 stream" in report["sentence"]) == (status == "unchanged")
 
 
 def test_restore_wants_every_replaced_stream_confirmed() -> None:
@@ -209,16 +207,16 @@ def test_restore_wants_every_replaced_stream_confirmed() -> None:
     )
     decision = restore.decide(facts)
     assert (decision["confirmed"], decision["missing"]) == (False, ["APP > ORDERS"])
-    assert decision["plan"][0]["effect"].endswith("60 messages of the live stream are deleted")
+    assert decision["plan"][0]["effect"] == Mentions("deletes", "60 live messages")
     assert restore.decide({**facts, "replace_confirm": ["APP > ORDERS", "APP > B"]})["confirmed"]
-    with pytest.raises(InputError, match="Did you mean APP > ORDERS"):
+    with pytest.raises(InputError, match=r"'APP > ORDER'.*APP > ORDERS\?"):
         restore.decide({**facts, "replace_confirm": ["APP > ORDER"]})
 
 
 @pytest.mark.parametrize(
     ("keep", "words"),
     [
-        ({"lst": 1}, "no field lst"),
+        ({"lst": 1}, "backup_keep.* lst"),
         ({"last": 0}, "1 or more"),
         ({"days": "x"}, "0 or more"),
         ({"last": True}, "number"),
@@ -250,7 +248,7 @@ def test_backup_tells_of_each_account_and_fails_for_one() -> None:
     runs = [{"account": "A", "backup": good, "pruned": {}}, {"account": "B", "backup": bad, "pruned": {}}]
     report = make_report({**backup.conclude({"runs": runs}), "started_at": "2026-11-22T10:00:00Z"})
     assert report["outcome"] == "failed"
-    assert report["sentence"].startswith("1 account of 2 failed. B: Another run")
+    assert report["sentence"] == Mentions("1 error", "B: Another run")
     assert [(one["object"], one["status"]) for one in report["results"]] == [("A", "done"), ("B", "failed")]
 
 
@@ -264,7 +262,9 @@ def test_backup_says_how_many_streams_are_increments() -> None:
     streams = [{"stream": "A", "status": "transferred", "new_messages": 3}, {"stream": "B", "status": "transferred"}]
     done = {"changed": True, "summary": {"transferred": 2, "unchanged": 4}, "bytes": 5, "set": SET, "streams": streams}
     report = backup.conclude({"runs": [{"account": "APP", "backup": done, "pruned": {}}]})
-    assert report["results"][0]["detail"] == f"2 transferred (1 as an increment), 4 unchanged, 5 B in set {SET}"
+    assert report["results"][0]["detail"] == Mentions(
+        "2 streams transferred", "1 incrementally", "4 streams unchanged", "5 B", f"{SET}"
+    )
     assert [one["new_messages"] for one in report["streams"]] == [3, None]
 
 
@@ -287,8 +287,8 @@ def test_a_backup_names_a_stream_that_vanished() -> None:
     facts = {"runs": [{"account": "APP", "backup": done}]}
     report = make_report({**backup.conclude(facts), "started_at": "2026-11-22T10:00:00Z"})
     assert report["outcome"] == "done"
-    assert "3 streams of 1 account" in report["sentence"]
-    assert "APP > ORDERS is gone since an earlier backup" in report["sentence"]
+    assert report["sentence"] == Mentions("3 streams", "1 account")
+    assert report["sentence"] == Mentions("APP > ORDERS", "no longer exists")
     restore, given_up = report["next"]
     assert "-e restore_set=20261121T020000Z" in restore
     assert '{"backup_given_up": ["APP > ORDERS"]}' in given_up
@@ -335,8 +335,8 @@ def test_assess_fails_when_told_to_and_keeps_no_picture_with_a_hole() -> None:
     report = make_report({**assess.conclude({**facts, "decision": decision}), "started_at": "2026-11-22T10:00:00Z"})
     assert report["outcome"] == "failed"
     assert report["next"] == ["ansible-playbook natsops.jetstream.node_loss -e node_loss_server=n2"]
-    assert any("7 messages that the last picture saw came after it" in fact for fact in report["evidence"])
-    assert any("/l/latest-picture.json keeps the last healthy one" in warning for warning in report["warnings"])
+    assert Mentions("APP > ALONE", "7 newer messages") in report["evidence"]
+    assert Mentions("not saved", "/l/latest-picture.json") in report["warnings"]
 
 
 NEWEST = {"account": "APP", "set": SET, "path": f"/r/APP/{SET}", "newest": True, "complete": True}
@@ -360,74 +360,72 @@ def night(*, copied: Any = None, thinned: Any = None, pruned: Any = None, change
 @pytest.mark.parametrize(
     ("own", "sentence"),
     [
-        ({"keep": 7}, "backup_keep is 7; it must be a dictionary"),
-        ({"copies": [{"dest": FAR, "keep": {"daily": 0}}]}, "keep of s3://far in backup_copies.daily is 0"),
-        ({"shard_hosts": ["a"], "shard_host": "b"}, "backup_shard_hosts lacks this host, b. It has a."),
-        ({"shard_hosts": ["a"], "shard_host": "a", "copies": []}, "backup_shard_hosts needs backup_copies"),
-        ({"given_up": ["ORDERS"]}, "backup_given_up: 'ORDERS' does not name a stream."),
-        ({"given_up": ["AP > ORDERS"]}, "backup_given_up names AP; the accounts are APP."),
+        ({"keep": 7}, Mentions("backup_keep", "7", "dictionary")),
+        ({"copies": [{"dest": FAR, "keep": {"daily": 0}}]}, Mentions("s3://far", "backup_copies.daily", "0")),
+        ({"shard_hosts": ["a"], "shard_host": "b"}, Mentions("b", "backup_shard_hosts", "(a)")),
+        (
+            {"shard_hosts": ["a"], "shard_host": "a", "copies": []},
+            Mentions("backup_shard_hosts", "requires backup_copies"),
+        ),
+        ({"given_up": ["ORDERS"]}, Mentions("backup_given_up", "'ORDERS'")),
+        ({"given_up": ["AP > ORDERS"]}, Mentions("backup_given_up", "AP", "APP")),
     ],
 )
-def test_a_backup_refuses_wrong_variables_before_it_begins(own: dict[str, Any], sentence: str) -> None:
+def test_a_backup_refuses_wrong_variables_before_it_begins(own: dict[str, Any], sentence: Mentions) -> None:
     report = night(**own)
-    assert (report["outcome"], report["sentence"][: len(sentence)], report["results"]) == ("refused", sentence, [])
+    assert (report["outcome"], report["sentence"], report["results"]) == ("refused", sentence, [])
 
 
 def test_a_backup_reports_its_copies_and_what_it_removed() -> None:
     copied = {"changed": True, "copied": [{"bytes": 2048}], "accounts": [{"waits_for": ["h2"]}]}
     removed = {"changed": True, "removed": ["OLD"]}
     report = night(copied=copied, thinned=removed, pruned=removed, keep={"daily": 7, "within": "1y"}, emptied=["ACC1"])
-    assert report["sentence"] == (
-        "1 stream of 1 account is backed up and checked; 1 changed, 1 old set removed. 1 set copied to 1 place."
-        " The whole set appears there when h2 sent the other streams."
+    assert report["sentence"] == Mentions(
+        "1 stream", "1 account", "1 stream", "1 old backup set", "1 backup set", "1 destination", "h2"
     )
     assert steps(report)[1:] == [
         "remove old sets APP | removed | OLD",
-        "copy to s3://far | done | 1 set, 2.0 KiB",
+        Mentions("copy to s3://far | done", "1 backup set", "2.0 KiB"),
         "remove old copies s3://far/APP | removed | OLD",
     ]
-    assert report["plan"][0]["effect"] == "/r/APP, sets kept: daily 7, within 1y"
+    assert report["plan"][0]["effect"] == Mentions("/r/APP", "daily 7, within 1y")
     quiet = night(changed=False, thinned={"removed": []})
-    assert (quiet["outcome"], quiet["sentence"][:20]) == ("nothing_to_do", "Nothing has changed:")
+    assert (quiet["outcome"], quiet["sentence"]) == ("nothing_to_do", Mentions("unchanged"))
 
 
 @pytest.mark.parametrize(
     ("results", "words"),
     [
-        ({"copied": failure("Denied.")}, "But the copy to s3://far failed."),
+        ({"copied": failure("Denied.")}, Mentions("copy", "s3://far", "failed")),
         (
             {"copied": failure("Denied.", accounts=[{"account": "APP", "behind": 2, "newest": ""}])},
-            "But s3://far has no copy of APP yet.",
+            Mentions("s3://far", "no", "APP"),
         ),
         (
             {"copied": failure("Denied.", accounts=[{"account": "APP", "behind": 2, "newest": "OLD"}])},
-            "But s3://far is 2 sets of APP behind, its newest is OLD.",
+            Mentions("s3://far", "2 backup sets", "APP", "OLD"),
         ),
-        ({"thinned": failure("Denied.")}, "But s3://far/APP still has its old copies."),
-        ({"pruned": failure("Denied.")}, "APP: old sets could not be removed: Denied."),
+        ({"thinned": failure("Denied.")}, Mentions("pruning", "s3://far/APP")),
+        ({"pruned": failure("Denied.")}, Mentions("APP", "prune", "Denied.")),
     ],
 )
-def test_a_backup_fails_if_a_copy_or_a_prune_does(results: dict[str, Any], words: str) -> None:
+def test_a_backup_fails_if_a_copy_or_a_prune_does(results: dict[str, Any], words: Mentions) -> None:
     report = night(**results)
-    assert (report["outcome"], words in report["sentence"], report["next"]) == ("failed", True, [f"{PLAYBOOK}backup"])
+    assert (report["outcome"], report["sentence"], report["next"]) == ("failed", words, [f"{PLAYBOOK}backup"])
     assert [one["success"] for one in report["details"]["copy_and_prune"]] == [False]
 
 
 @pytest.mark.parametrize(
     ("own", "info", "sentence"),
     [
-        (
-            {"accounts": [{"name": "A"}, {"name": "B"}]},
-            {},
-            "One run follows one account. Set archive_account to one of A, B",
-        ),
-        ({"account": "AP"}, {}, "archive_account is 'AP'; it must be one of: APP."),
-        ({"accounts": []}, {"account": ""}, "archive_accounts is empty, and the server does not say which account"),
+        ({"accounts": [{"name": "A"}, {"name": "B"}]}, {}, Mentions("archive_account", "A, B")),
+        ({"account": "AP"}, {}, Mentions("archive_account", "'AP'", "APP")),
+        ({"accounts": []}, {"account": ""}, Mentions("archive_accounts", "empty")),
     ],
 )
-def test_an_archive_follows_one_account(own: Any, info: dict[str, Any], sentence: str) -> None:
+def test_an_archive_follows_one_account(own: Any, info: dict[str, Any], sentence: Mentions) -> None:
     report = play("archive", Host(info=info), **own)
-    assert (report["outcome"], report["sentence"][: len(sentence)]) == ("refused", sentence)
+    assert (report["outcome"], report["sentence"]) == ("refused", sentence)
 
 
 def test_an_archive_reports_how_far_it_was_behind() -> None:
@@ -436,9 +434,9 @@ def test_an_archive_reports_how_far_it_was_behind() -> None:
     report = play("archive", Host(info={"account": "APP"}), {"followed": followed}, accounts=[])
     assert steps(report) == ["follow APP | done | Followed.", "interval T | failed | No leader."]
     assert report["evidence"] == [
-        "APP > S: a full backup in place of an increment: purged.",
-        "Sets with increments need a merge before the nats command line can restore them.",
-        "The archive was at most 9.0 s behind, and 2.0 s in 99 of 100 intervals.",
+        Mentions("APP > S", "full backup", "purged"),
+        Mentions("Consolidate", "nats CLI"),
+        Mentions("9.0 s", "2.0 s", "99th"),
     ]
     failed = play("archive", Host(), {"followed": failure("The disk is full.", changed=True)})
     assert (failed["outcome"], failed["next"]) == ("failed", [f"{PLAYBOOK}archive -e archive_account=APP"])
@@ -451,29 +449,30 @@ def verified(found: dict[str, Any], host: Host | None = None, **own: Any) -> dic
 @pytest.mark.parametrize(
     ("found", "finding"),
     [
-        (failure("There is no /r/APP."), "APP: There is no /r/APP."),
-        ({"sets": [{**NEWEST, "trouble": "Its index is lost."}]}, "APP: Its index is lost."),
-        ({"sets": []}, "APP: there is no finished set"),
+        (failure("There is no /r/APP."), Mentions("APP: There is no /r/APP.")),
+        ({"sets": [{**NEWEST, "trouble": "Its index is lost."}]}, Mentions("APP: Its index is lost.")),
+        ({"sets": []}, Mentions("APP", "no finished")),
         (
             {
                 "sets": [
                     {**NEWEST, "complete": False, "streams": {"A": {"status": "current"}, "B": {"status": "failed"}}}
                 ]
             },
-            f"APP: the set {SET} is not complete: B",
+            Mentions("APP", f"{SET}", "incomplete", "B"),
         ),
         (
             {
                 "sets": [NEWEST],
                 "backups": [stored(valid=False, problems=[{"severity": "error", "message": "cut off"}])],
             },
-            "APP > ORDERS: cut off",
+            Mentions("APP > ORDERS: cut off"),
         ),
     ],
 )
-def test_a_verification_fails_with_what_it_found(found: dict[str, Any], finding: str) -> None:
+def test_a_verification_fails_with_what_it_found(found: dict[str, Any], finding: Mentions) -> None:
     report = verified(found)
-    assert (report["outcome"], report["sentence"]) == ("failed", f"1 finding. {finding}")
+    assert (report["outcome"], report["sentence"]) == ("failed", finding)
+    assert report["sentence"] == Mentions("1 problem")
 
 
 def test_a_verification_counts_only_what_it_checked() -> None:
@@ -482,15 +481,12 @@ def test_a_verification_counts_only_what_it_checked() -> None:
         "backups": [stored(increments=2, since="2026-11-21T02:00:00Z"), stored("B", level="none")],
     }
     report = verified(found, Host(backup_info=found), accounts=[], level="full")
-    assert (
-        report["sentence"]
-        == "1 backup of 1 account checked (full). None is damaged. Not checked: 1 backup (the time was up)."
+    assert report["sentence"] == Mentions(
+        "1 backup", "1 account", "full", "no damage", "Not checked: 1 backup", "time limit"
     )
-    assert report["warnings"] == ["1 backup not checked now: the time was up. The next run checks them first."]
-    assert report["evidence"][1] == "APP: 1 stream can be restored to any moment since 2026-11-21 02:00:00 UTC."
-    assert verified({}, Host(backup_info={"sets": []}), accounts=[])["sentence"].startswith(
-        "There are no backups in /r"
-    )
+    assert report["warnings"] == [Mentions("time limit", "1 backup", "next run")]
+    assert report["evidence"][1] == Mentions("APP", "1 stream", "2026-11-21 02:00:00 UTC")
+    assert verified({}, Host(backup_info={"sets": []}), accounts=[])["sentence"] == Mentions("no backups", "/r")
 
 
 def test_a_wrong_key_is_no_finding_about_the_backups() -> None:
@@ -507,16 +503,16 @@ def repository(*streams: dict[str, Any], **answers: Any) -> Host:
 @pytest.mark.parametrize(
     ("host", "own", "sentence"),
     [
-        (repository(), {"set": SET, "before": "T"}, "restore_set and restore_before exclude each other"),
-        (repository(), {"as_of": "T"}, "restore_as_of needs an S3 bucket that keeps versions"),
-        (repository(), {"streams": ["X*"]}, "No stream of the backups matches restore_streams; they have ORDERS."),
-        (repository(backup_info=failure("There is no such set.")), {}, "There is no such set."),
-        (repository(account_restore=failure("Denied.")), {}, "Nothing was touched. APP: Denied."),
+        (repository(), {"set": SET, "before": "T"}, Mentions("restore_set", "restore_before")),
+        (repository(), {"as_of": "T"}, Mentions("restore_as_of", "versioned")),
+        (repository(), {"streams": ["X*"]}, Mentions("restore_streams", "ORDERS")),
+        (repository(backup_info=failure("There is no such set.")), {}, Mentions("There is no such set.")),
+        (repository(account_restore=failure("Denied.")), {}, Mentions("Nothing was changed", "APP: Denied.")),
     ],
 )
-def test_a_restore_is_refused_before_it_touches_anything(host: Host, own: dict[str, Any], sentence: str) -> None:
+def test_a_restore_is_refused_before_it_touches_anything(host: Host, own: dict[str, Any], sentence: Mentions) -> None:
     report = play("restore", host, **own)
-    assert (report["outcome"], report["sentence"][: len(sentence)]) == ("refused", sentence)
+    assert (report["outcome"], report["sentence"]) == ("refused", sentence)
 
 
 def test_a_replacement_names_its_safety_backup() -> None:
@@ -524,24 +520,20 @@ def test_a_replacement_names_its_safety_backup() -> None:
     host = repository(would("would_replace", lost={"messages": 3}, **saved))
     own: dict[str, Any] = {"on_conflict": "replace", "safety_path": "/kept"}
     asked = play("restore", host, **own)
-    assert asked["plan"][0]["effect"].endswith(
-        "3 messages of the live stream are deleted, after a safety backup to /kept (9 B)"
-    )
+    assert asked["plan"][0]["effect"] == Mentions("deletes", "3 live messages", "/kept (9 B)")
     assert '"restore_replace_confirm": ["APP > ORDERS"]' in asked["next"][0]
     own["replace_confirm"] = ["APP > ORDERS"]
-    assert play("restore", host, check=True, **own)["sentence"] == "1 stream would be restored."
+    assert play("restore", host, check=True, **own)["sentence"] == Mentions("Would", "1 stream")
     moment = {"exact": False, "from": "2026-11-22T01:00:00Z", "to": "2026-11-22T01:05:00Z"}
     done = {"changed": True, "streams": [would("replaced", selected={"moment": moment}, **saved)]}
     (result,) = steps(play("restore", host, {"restored": [done]}, **own))
-    assert (
-        "the old stream is saved in /kept; as it was between 2026-11-22 01:00:00 UTC and 2026-11-22 01:05:00" in result
-    )
+    assert result == Mentions("/kept", "2026-11-22 01:00:00 UTC", "2026-11-22 01:05:00 UTC")
 
 
 def test_a_merge_is_confirmed_only_where_jobs_may_come_again() -> None:
     merge: dict[str, Any] = {"returned": 5, "kept": 2, "removed": {"max_msgs": 1}, "jobs_again": 0}
     planned = play("restore", repository(would("would_merge", merge=merge)), check=True, on_conflict="merge")
-    assert planned["plan"][0]["effect"] == "5 messages to return, 2 live messages kept; max_msgs keeps 1 message out"
+    assert planned["plan"][0]["effect"] == Mentions("5 messages", "2 live messages", "max_msgs", "1 message")
     assert planned["next"] == []
 
     queue = repository(would("would_merge", merge={**merge, "jobs_again": 5}))
@@ -550,9 +542,7 @@ def test_a_merge_is_confirmed_only_where_jobs_may_come_again() -> None:
     assert '"restore_replace_confirm": ["APP > ORDERS"]' in asked["next"][0]
     done = {"changed": True, "streams": [would("merged", merge={**merge, "jobs_again": 5, "held_seconds": 0.31})]}
     report = play("restore", queue, {"restored": [done]}, on_conflict="merge", replace_confirm=["APP > ORDERS"])
-    assert report["sentence"].endswith(
-        "Up to 5 finished jobs may come again. Limits keep 1 message out. Publishers were held for at most 0.3 s."
-    )
+    assert report["sentence"] == Mentions("5 acknowledged messages", "limits", "1 message", "0.3 s")
 
 
 def test_one_stream_comes_from_a_place_under_another_name_as_of_a_moment() -> None:
@@ -568,15 +558,15 @@ def test_one_stream_comes_from_a_place_under_another_name_as_of_a_moment() -> No
 @pytest.mark.parametrize(
     ("status", "read", "outcome", "sentence"),
     [
-        ("would_create", {}, "planned", "1 stream would be restored into C1."),
-        ("unchanged", {}, "nothing_to_do", "1 stream is there as in the backups."),
-        ("would_create", {"content": "ew=="}, "refused", "The last picture /l/latest-picture.json is damaged"),
+        ("would_create", {}, "planned", Mentions("1 stream", "C1")),
+        ("unchanged", {}, "nothing_to_do", Mentions("1 stream")),
+        ("would_create", {"content": "ew=="}, "refused", Mentions("/l/latest-picture.json", "damaged")),
     ],
 )
-def test_a_new_cluster_gets_what_it_lacks(status: str, read: dict[str, Any], outcome: str, sentence: str) -> None:
+def test_a_new_cluster_gets_what_it_lacks(status: str, read: dict[str, Any], outcome: str, sentence: Mentions) -> None:
     host = repository(would(status), slurp=read, stat={"stat": {"exists": "content" in read}}, cluster_info=picture())
     report = play("cluster_loss", host, check=True, confirm="C1")
-    assert (report["outcome"], report["sentence"][: len(sentence)]) == (outcome, sentence)
+    assert (report["outcome"], report["sentence"]) == (outcome, sentence)
 
 
 def assessment(cluster: Any = None, own: dict[str, Any] | None = None, **answers: Any) -> dict[str, Any]:
@@ -594,31 +584,31 @@ def test_assess_warns_of_a_simulated_loss_that_costs_data() -> None:
     pictures = [picture(streams=[LIVE]), loss("n1"), loss("n2", {"name": "APP > ORDERS", "effect": "loses_data"})]
     report = assessment(pictures, {"simulate_loss": ["n1", "az:b"]})
     (found,) = steps(report)
-    assert found.startswith("loss_simulated az:b (n2) | warning | 2 of 3 are left. 1 would lose data: APP > ORDERS")
-    assert "If n1 died: 2 of 3 are left. Nothing is lost." in report["evidence"]
+    assert found == Mentions(
+        "loss_simulated az:b (n2) | warning | 2 of 3 are left.", "1 stream", "APP > ORDERS (loses data)"
+    )
+    assert Mentions("n1: 2 of 3 are left.", "No data") in report["evidence"]
 
 
 @pytest.mark.parametrize(
     ("error", "without_sets", "said"),
     [
-        ("path_not_found", [], "There are no backups yet in /r."),
-        ("set_not_found", [], "There are no backups yet in /r."),
-        ("path_not_backup", [], "There are no backups yet in /r."),
-        ("path_not_backup", [{"stream": "A"}], "Its own words. No stream was compared with a backup."),
+        ("path_not_found", [], ("yet", "/r")),
+        ("set_not_found", [], ("yet", "/r")),
+        ("path_not_backup", [], ("yet", "/r")),
+        ("path_not_backup", [{"stream": "A"}], ("Its own words.", "compared")),
     ],
 )
 def test_the_first_assess_says_that_there_are_no_backups_yet(error, without_sets, said) -> None:
     answers = [failure("Its own words.", error=error), {"backups": without_sets}]
     report = assessment(own={"repository": "/r"}, backup_info=answers)
-    assert report["sentence"] == f"1 critical finding. Worst: no backups. {said}"
+    assert report["sentence"] == Mentions("1 critical finding", "no backups", *said)
 
 
 def test_assess_keeps_its_old_picture_if_the_place_cannot_be_read() -> None:
     report = assessment(own={"repository": FAR}, backup_info=failure("Denied.", error="store_denied"))
-    assert report["sentence"] == "1 critical finding. Worst: no backups. Denied. No stream was compared with a backup."
-    assert report["warnings"] == [
-        "This picture was not saved, because the backups in the object store could not be read."
-    ]
+    assert report["sentence"] == Mentions("1 critical finding", "no backups", "Denied.", "compared")
+    assert report["warnings"] == [Mentions("not saved", "object store")]
     assert assessment(failure("No server answered."))["outcome"] == "refused"
 
 
@@ -626,28 +616,28 @@ def test_assess_tells_of_streams_that_no_live_server_has() -> None:
     missing = {"id": "stream_missing", "severity": "critical", "objects": ["APP > A"], "detail": "-", "remedy": ""}
     held = [{"account": "APP", "stream": "B", "name": "APP > B", "consumer": name} for name in ("", "c")]
     report = assessment(picture(findings=[missing], only_on_dead=held), {"repository": FAR})
-    assert report["next"] == [f"# Start a server that fits the placement of APP > A, then: {PLAYBOOK}assess"]
-    assert [one for one in report["evidence"] if "APP > B" in one] == ["APP > B: there is no backup of it."]
-    assert report["warnings"] == ["This picture was not saved, because streams have lost messages since then."]
+    assert report["next"] == [Mentions("# ", "placement", "APP > A", f"{PLAYBOOK}assess")]
+    assert [one for one in report["evidence"] if "APP > B" in one] == [Mentions("no backup")]
+    assert report["warnings"] == [Mentions("not saved", "lost messages")]
 
 
 def test_assess_looks_at_the_second_site() -> None:
     own = {"site": {"servers": ["b"]}}
     silent = assessment(own=own, info=failure("No server answered."))
-    assert silent["sentence"].endswith("The standby site was not examined: No server answered.")
+    assert silent["sentence"] == Mentions("standby site", "No server answered.")
     mirrors = [
         {"stream": name, "state": "current", "proven": True, "lag_messages": 0, "lag_seconds": 0.0}
         for name in ("EVENTS", "ORDERS")
     ]
     info = {"account": "APP", "server": {"domain": "B"}}
     report = assessment(own=own, info=info, site_info={"streams": mirrors, "findings": []})
-    assert report["sentence"].endswith("Second site: 2 of 2 streams with a proven mirror, which lacks nothing.")
+    assert report["sentence"] == Mentions("Standby site", "for 2 streams", "no lag")
     assert report["streams"][0]["mirror"] == "current"
 
 
 def test_a_new_cluster_is_not_filled_with_credentials_that_fail() -> None:
     other = {"source": {"account": "B", "into": "B", "set": SET}, "result": failure("Denied.")}
-    with pytest.raises(InputError, match=r"^Nothing was touched\. B: Denied\.$"):
+    with pytest.raises(InputError, match=r"^Nothing was changed.* B: Denied\.$"):
         cluster_loss.decide(looked(stored(), previews=[preview(would("would_create")), other]))
 
 
@@ -667,13 +657,11 @@ def test_the_tags_of_a_placement_count_as_they_do_for_a_server(tags: list[str], 
         cluster_loss.decide(looked(stored(config=config), cluster=picture(servers=servers)))
 
     decide(fitting)
-    with pytest.raises(InputError, match=f"and {fitting} of the target's have them"):
+    with pytest.raises(InputError, match=rf" {fitting + 1} servers.* {fitting}\b.*cluster_loss_options.placement"):
         decide(fitting + 1)
 
 
 def test_a_restore_counts_only_the_messages_that_it_restored() -> None:
     host = repository(would("would_create"), would("unchanged", "EVENTS"))
     done = {"changed": True, "streams": [would("created"), would("unchanged", "EVENTS")]}
-    assert play("restore", host, {"restored": [done]})["sentence"].startswith(
-        "1 stream restored and compared (50 messages)"
-    )
+    assert play("restore", host, {"restored": [done]})["sentence"] == Mentions("1 stream", "(50 messages)")

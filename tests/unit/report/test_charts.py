@@ -54,9 +54,9 @@ def test_a_year_of_sets_makes_a_small_page() -> None:
     lines = re.findall(r'<polyline points="([^"]*)"', made)
     assert len(lines) == 3
     assert all(SETS / 5 < len(line.split()) <= repository_page.POINTS for line in lines)
-    assert "Duration of the run: last 60 s, at most 90 min" in made
+    assert "Backup duration: latest 60 s, maximum 90 min" in made
     assert sum(point.endswith(",0.0") for point in lines[2].split()) == 1
-    assert "last 24 h 1 min, at most 25 h 30 min" in made
+    assert "latest 24 h 1 min, maximum 25 h 30 min" in made
 
 
 def test_a_first_set_has_no_chart() -> None:

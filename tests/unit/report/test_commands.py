@@ -10,6 +10,8 @@ import subprocess
 import pytest
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared import commands
 
+from unit.report.mentions import Mentions
+
 
 def on_terminal(argv):
     """Run a command as a module without pipelining does. An answer is waiting on its terminal."""
@@ -35,7 +37,9 @@ def test_a_command_cannot_read_an_answer(question):
 def test_a_command_ends_with_its_children():
     # The pipe stays open for as long as the child lives.
     done = subprocess.run(commands.unattended(["sh", "-c", "sleep 9999 & wait"], 1), capture_output=True, check=False)
-    assert "stop of n1 did not end within 600 s" in commands.failure_of("stop", "n1", {"rc": done.returncode}, 600)
+    assert commands.failure_of("stop", "n1", {"rc": done.returncode}, 600) == Mentions(
+        "stop", "n1", "600 s", "wait_timeout"
+    )
 
 
 def test_a_short_wait_does_not_interrupt_a_command():

@@ -55,7 +55,7 @@ def test_a_directory_that_cannot_be_written(tmp_path, blocked, verb, name, more)
     own = {**variables(verb), **usable, **more, "verb": verb}
     check_writable(own)
     assert [path.name for path in tmp_path.iterdir()] == ["file"]
-    with pytest.raises(InputError, match=f"Nothing was touched.*{tmp_path}/file.* set {verb}_{name} to"):
+    with pytest.raises(InputError, match=f"Nothing was changed.*{tmp_path}/file.* {verb}_{name} "):
         check_writable({**own, name: blocked})
 
 

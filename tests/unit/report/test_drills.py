@@ -14,6 +14,7 @@ from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import 
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report import make_report
 
 from tools.tables import printed_rows
+from unit.report.mentions import Mentions
 
 ROOT = "/backups"
 
@@ -28,21 +29,22 @@ def facts(**changes: Any) -> dict[str, Any]:
 @pytest.mark.parametrize(
     ("changes", "effect"),
     [
-        ({}, "3 backups, in a private server"),
-        ({"sample": "10%"}, "a sample of 10% of 3 backups, in a private server"),
-        ({"exclude": ["B"], "streams": ["A", "B"]}, "1 backup, in a private server"),
-        ({"one_set": "S1"}, "6 backups, in a private server"),
+        ({}, Mentions("3 backups", "nats-server")),
+        ({"sample": "10%"}, Mentions("10%", "3 backups", "nats-server")),
+        ({"exclude": ["B"], "streams": ["A", "B"]}, Mentions("1 backup", "nats-server")),
+        ({"one_set": "S1"}, Mentions("6 backups", "nats-server")),
     ],
 )
-def test_the_plan_is_about_the_newest_sets(changes: dict[str, Any], effect: str) -> None:
+def test_the_plan_is_about_the_newest_sets(changes: dict[str, Any], effect: Mentions) -> None:
     (step,) = drill.decide(facts(**changes))["plan"]
     assert (step["object"], step["effect"]) == (ROOT, effect)
+    assert ("sample" in step["effect"]) == ("sample" in changes)
 
 
 @pytest.mark.parametrize(
     ("changes", "text"),
     [
-        ({"streams": ["X"]}, "no backup of X in /backups; there are A, B, C"),
+        ({"streams": ["X"]}, r"/backups.* X\b.*A, B, C"),
         ({"rto": -1}, "drill_rto"),
         ({"rpo": "-5"}, "drill_rpo"),
     ],
@@ -95,9 +97,7 @@ def concluded(**changes: Any) -> dict[str, Any]:
 def test_all_is_well() -> None:
     report = concluded(done=done(stream("A"), stream("B")), page="/p.html")
     assert report["outcome"] == "done"
-    assert report["sentence"] == (
-        "2 backups came back identical: 10 messages, recovery time 1.2 s, recovery point 2 h 2 min."
-    )
+    assert report["sentence"] == (Mentions("2 backups", "10 messages", "1.2 s", "2 h 2 min"))
     assert [one["object"] for one in report["results"]] == ["APP > A", "APP > B"]
     assert report["changed"] is False
     assert report["details"]["drill"]["passed"] is True
@@ -109,11 +109,17 @@ def test_the_worst_comes_first_and_the_run_fails() -> None:
     report = concluded(done=done(*rows))
     assert report["outcome"] == "failed"
     assert report["sentence"] == (
-        "3 of 4 backups did not come back identical. APP > C came back with differences: message 3: not restored"
-        " (and 6 more) APP > D could not be restored: No room. APP > B is damaged: digest_differs (x): it was exchanged"
+        Mentions(
+            "3 of 4 backups",
+            "APP > C",
+            "message 3: not restored (and 6 more). APP > D",
+            "No room. APP > B",
+            "damaged",
+            "digest_differs (x): it was exchanged",
+        )
     )
     assert [one["status"] for one in report["results"]] == ["different", "failed", "invalid", "identical"]
-    assert report["next"] == ["ansible-playbook natsops.jetstream.backup   # a fresh backup of APP > D, APP > B"]
+    assert report["next"] == [Mentions("ansible-playbook natsops.jetstream.backup   #", "APP > D, APP > B")]
     many = concluded(done=done(*(stream(f"S{number}", "invalid") for number in range(400))))
     lines = terminal(many, "/r.md")
     assert len(printed_rows(lines, "Results")) == MOST_ROWS

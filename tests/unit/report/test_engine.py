@@ -10,6 +10,8 @@ from typing import Any
 import pytest
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import engine
 
+from unit.report.mentions import Mentions
+
 OWN: dict[str, Any] = {
     "accounts": [],
     "repository": "/r",
@@ -39,7 +41,7 @@ def run(answer: dict[str, Any], **own: Any) -> dict[str, Any]:
 def test_the_plan_is_reported() -> None:
     report = run(BACKUPS)
     assert (report["outcome"], report["next"]) == ("planned", [])
-    assert report["sentence"] == "2 backups would be drilled. No server was started."
+    assert report["sentence"] == Mentions("Would", "2 backups", "No server")
 
 
 def test_a_module_that_fails_is_a_refusal_with_its_sentence() -> None:

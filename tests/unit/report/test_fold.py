@@ -32,7 +32,7 @@ def test_many_become_the_first_and_a_count() -> None:
     first, rest = fold(details(notes))
     assert first == notes[0]
     assert rest == (
-        "APP: 9,999 more warnings messages_redelivered (given_up), about S > c1, S > c2, S > c3, S > c4, S > c5 and"
+        "APP: 9,999 more messages_redelivered (given_up) warnings for S > c1, S > c2, S > c3, S > c4, S > c5 and"
         " 9994 more. See warning_details."
     )
 
@@ -45,7 +45,7 @@ def test_accounts_and_causes_are_kept_apart() -> None:
 
 def test_warnings_without_a_stream() -> None:
     notes = [Note("unknown_directory", f"/b/{number} is no backup.") for number in range(4)]
-    assert fold(details(notes)) == [notes[0], "3 more warnings unknown_directory. See warning_details."]
+    assert fold(details(notes)) == [notes[0], "3 more unknown_directory warnings. See warning_details."]
 
 
 def test_warnings_without_a_code_are_never_folded() -> None:

@@ -16,6 +16,8 @@ from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.hooks i
     task_files,
 )
 
+from unit.report.mentions import Mentions
+
 GOOD = {"name": "mine", "at": "before_backup", "command": "true"}
 
 
@@ -27,16 +29,16 @@ def test_a_good_hook_gets_its_time_limit() -> None:
 @pytest.mark.parametrize(
     ("wrong", "words"),
     [
-        ([{**GOOD, "at": "before_bakup"}], "value of at must be one of: before_archive"),
-        ([{"name": "mine", "at": "before_backup"}], "give mine either command or tasks"),
-        ([{**GOOD, "tasks": "mine.yml"}], "give mine either command or tasks"),
-        ([{**GOOD, "timeout": 0}], "the timeout of mine is 0"),
-        ([{**GOOD, "when": "x"}], "when"),
-        ("rm -rf", "jetstream_hooks"),
+        ([{**GOOD, "at": "before_bakup"}], Mentions("value of at must be one of: before_archive")),
+        ([{"name": "mine", "at": "before_backup"}], Mentions("mine", "command", "tasks")),
+        ([{**GOOD, "tasks": "mine.yml"}], Mentions("mine", "command", "tasks")),
+        ([{**GOOD, "timeout": 0}], Mentions("mine", "timeout", "0")),
+        ([{**GOOD, "when": "x"}], Mentions("when")),
+        ("rm -rf", Mentions("jetstream_hooks")),
     ],
 )
-def test_a_wrong_hook_is_named(wrong: Any, words: str) -> None:
-    assert words in read_hooks(wrong)[1]
+def test_a_wrong_hook_is_named(wrong: Any, words: Mentions) -> None:
+    assert read_hooks(wrong)[1] == words
 
 
 def test_task_files_run_before_the_commands_of_their_place() -> None:
@@ -46,7 +48,7 @@ def test_task_files_run_before_the_commands_of_their_place() -> None:
     assert (list(files), wrong) == (["before_backup/1", "after_copy/2"], "")
     course = ["before_backup/1", "before_backup", "act", "copy", "after_copy/2"]
     assert steps("backup", hooks, ["prune"], files) == course
-    assert "/t.yml is missing, or is none" in task_files("backup", hooks, lambda _path: [{"hosts": "all"}])[1]
+    assert task_files("backup", hooks, lambda _path: [{"hosts": "all"}])[1] == Mentions("mine", "/t.yml")
 
 
 def test_the_course_has_only_the_places_that_are_used() -> None:

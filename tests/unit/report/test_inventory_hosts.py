@@ -12,6 +12,7 @@ from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import 
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared.hosts import HostError
 
 from unit.report.clusters import picture
+from unit.report.mentions import Mentions
 from unit.report.playing import failure, play, steps, take_steps, variables
 from unit.report.test_repair_steps import LAST, LOST, STOPPED, WHOLE, host_with
 
@@ -47,22 +48,21 @@ def inventory(*machines):
 def test_a_command_replaces_one_operation():
     own = {**inventory(Machine("n3", jetstream_service="nats")), "commands": {"n3": {"wipe": ["true"]}}}
     report = play("replace_disks", host_with(WHOLE), servers=["n3"], **own)
-    assert (
-        report["plan"][0]["effect"]
-        == "stops and disables nats on n3; runs its command wipe; starts and enables nats on n3"
+    assert report["plan"][0]["effect"] == Mentions(
+        "stops", "disables", "nats on n3", "wipe command", "starts", "enables", "nats on n3"
     )
 
 
 def test_the_inventory_alone_does_not_allow_a_wipe():
     report = play("replace_disks", host_with(WHOLE), **LAST, **inventory(Machine("n3", jetstream_store_dir="/d")))
     assert report["outcome"] == "refused"
-    assert "n3 has not confirmed its store directory" in report["sentence"]
+    assert report["sentence"] == Mentions("n3", "store directory")
 
 
 def test_a_service_that_runs_again_is_not_wiped():
     n3 = Machine("n3")
     _taken, failed = take_steps("replace_disks", host_with(*[REPORTING] * 3, STOPPED), **LAST, **inventory(n3))
-    assert "n3 was not wiped: its service is running" in failed
+    assert failed == Mentions("n3", "not wiped", "running")
     assert n3.changes == [{"name": "nats-server", "state": "stopped", "enabled": False}]
 
 
@@ -72,14 +72,14 @@ def test_only_a_dead_server_leaves_without_a_stop():
     report = play("scale_down", host_with(STOPPED), **own)
     assert report["outcome"] == "planned"
     assert "CANNOT BE FENCED" in steps(report, "plan")[0]
-    assert "n3 cannot be fenced. Cannot control the service nats-server" in report["sentence"]
+    assert report["sentence"] == Mentions("n3 cannot be fenced", "service nats-server")
 
 
 def test_a_fence_never_stops_the_survivor():
     machines = [Machine(name, ansible_connection="local") for name in ("n1", "n2", "n3")]
     report = play("quorum_loss", host_with(picture(dead=["n2", "n3"])), **LOST, **inventory(*machines))
     assert report["outcome"] == "refused"
-    assert "gives n2 and n1 the same service, nats-server on the controller" in report["sentence"]
+    assert report["sentence"] == Mentions("n2 and n1", "same service", "nats-server", "controller")
 
 
 @pytest.mark.parametrize("status", ["not stopped", "unreachable"])
@@ -109,8 +109,8 @@ def test_without_working_hosts_quorum_loss_prints_the_steps():
         "quorum_loss", host_with(picture(dead=["n2", "n3"], version="2.12.15")), **LOST, **inventory(*machines)
     )
     assert report["details"]["action"] == "manual"
-    assert "The store of n1 is not copied" in report["warnings"][0]
-    assert "You have to start n2. Cannot control" in " ".join(report["warnings"])
+    assert report["warnings"][0] == Mentions("copy", "store", "n1")
+    assert Mentions("n2 manually", "service nats-server") in report["warnings"]
 
 
 def test_a_call_on_a_host_has_a_time_limit():

@@ -14,6 +14,8 @@ import pytest
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import engine
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared import given_up
 
+from unit.report.mentions import Mentions
+
 PICTURE = "/l/latest-picture.json"
 OWN: dict[str, Any] = {
     **dict.fromkeys(("max_age", "max_unverified", "sample_interval"), 0),
@@ -70,20 +72,20 @@ def assess(cluster: dict[str, Any], errors: Mapping[str, str]) -> tuple[dict[str
 def test_a_picture_without_the_streams_of_a_server_is_not_kept(server: dict[str, bool], kept: bool) -> None:
     files, warnings, _options = assess({**CLUSTER, "servers": [{**SERVER, **server}]}, {})
     assert list(files) == ([PICTURE] if kept else [])
-    assert any("because the streams of n3 are missing in it" in one for one in warnings) is not kept
+    assert (Mentions("not saved", "n3") in warnings) is not kept
 
 
 def test_a_damaged_picture_costs_only_the_picture() -> None:
-    damaged = "The last picture is damaged, so the streams were not compared with it: invalid_picture."
+    damaged = Mentions("damaged", "not compared", "invalid_picture.")
     _files, warnings, options = assess(CLUSTER, {"last_picture": "invalid_picture"})
     assert (warnings, options["accounts"]) == ([damaged], OWN["accounts"])
     _files, warnings, _options = assess(CLUSTER, {"accounts": "invalid_options", "last_picture": "invalid_picture"})
-    assert warnings == ["The accounts did not answer, so their part is missing: invalid_options.", damaged]
+    assert warnings == [Mentions("accounts", "invalid_options."), damaged]
 
 
 def test_sets_that_cannot_be_looked_at_are_a_warning() -> None:
     _files, warnings, _options = assess(CLUSTER, {"dest": "unreadable"})
-    assert warnings == ["The older sets were not looked at: unreadable."]
+    assert warnings == [Mentions("older backup sets", "unreadable.")]
 
 
 def test_the_latest_accepted_loss_of_each_stream_lasts() -> None:

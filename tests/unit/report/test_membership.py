@@ -15,6 +15,7 @@ from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report 
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared import comparison, loss
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared.commands import unattended
 
+from unit.report.mentions import Mentions
 from unit.report.playing import PLAYBOOK, Host, failure, play, steps
 
 
@@ -59,13 +60,13 @@ def lose(**facts: Any) -> Any:
 def test_evacuation_needs_the_right_names() -> None:
     assert evacuation.decide(evacuate())["action"] == "evacuate"
     assert evacuation.decide(evacuate(confirm="n2"))["confirmed"] is True
-    with pytest.raises(InputError, match="must be one of: n1, n2, n3, n4"):
+    with pytest.raises(InputError, match=r"'n7'.*n1, n2, n3, n4"):
         evacuation.decide(evacuate(server="n7"))
-    with pytest.raises(InputError, match="to confirm it must be 'n2'"):
+    with pytest.raises(InputError, match=r"evacuate_confirm.*'yes'.*'n2'"):
         evacuation.decide(evacuate(confirm="yes"))
     with pytest.raises(InputError, match="node_loss"):
         evacuation.decide(evacuate(cluster=cluster(("n2",))))
-    with pytest.raises(InputError, match=r"^Add a server first"):
+    with pytest.raises(InputError, match=r"n2.*Add a server"):
         evacuation.decide(evacuate(preview={"error": "no_spare", "refusals": [{"word": "stream_without_quorum"}]}))
 
 
@@ -88,7 +89,7 @@ def test_without_a_spare_server_replicated_streams_stay(version: str) -> None:
     assert (decision["action"], decision["leads"]) == ("step_down", [{"account": "APP", "stream": "A"}])
     assert decision["moves"] == ["APP > ONE"]
     assert [one["step"] for one in decision["plan"]] == ["move", "step_down"]
-    with pytest.raises(InputError, match="credentials of APP in evacuate_accounts"):
+    with pytest.raises(InputError, match=r"APP.*evacuate_accounts"):
         evacuation.decide(evacuate(cluster=old, preview=refused, alone=alone, accounts=["OTHER"]))
     with pytest.raises(InputError, match="credentials"):
         evacuation.decide(
@@ -109,7 +110,7 @@ def test_a_removal_without_a_spare_server_can_be_refused() -> None:
     short = {"needed": True, "lost": [], "degraded": ["APP > A"]}
     assert node_loss.decide(lose(removal=short, accept_no_spare=True))["action"] == "remove"
     assert node_loss.decide(lose(accept_no_spare=False))["action"] == "remove"
-    with pytest.raises(InputError, match=r"copies of APP > A, and node_loss_accept_no_spare is false"):
+    with pytest.raises(InputError, match=r"APP > A.*node_loss_accept_no_spare"):
         node_loss.decide(lose(removal=short, accept_no_spare=False))
 
 
@@ -129,11 +130,11 @@ def test_a_disk_that_may_return_is_not_given_up(disk: str) -> None:
 @pytest.mark.parametrize(
     ("facts", "words"),
     [
-        ({"removal": {"error": "server_online", "msg": "-"}, "cluster": cluster()}, "it is alive"),
-        ({"removal": {"error": "server_online", "msg": "-"}}, "silent for long enough"),
-        ({"removal": {"error": "no_quorum", "msg": "-"}}, "An election is under way"),
-        ({"removal": {"needed": False}, "server": "n9"}, "must be one of: n1, n2, n3, n4"),
-        ({"confirm": "n3"}, "to confirm it must be 'n2'"),
+        ({"removal": {"error": "server_online", "msg": "-"}, "cluster": cluster()}, "evacuate -e evacuate_server=n2"),
+        ({"removal": {"error": "server_online", "msg": "-"}}, "n2.*long enough"),
+        ({"removal": {"error": "no_quorum", "msg": "-"}}, "election"),
+        ({"removal": {"needed": False}, "server": "n9"}, "'n9'.*n1, n2, n3, n4"),
+        ({"confirm": "n3"}, "node_loss_confirm_dead.*'n3'.*'n2'"),
         (
             {
                 "cluster": {
@@ -157,7 +158,7 @@ def test_a_second_run_goes_on_from_what_is() -> None:
     assert node_loss.decide(lose(removal=gone, earlier=True))["action"] == "none"
     # The dead server n2 has the stream that does not answer. That does not make n9 a server.
     left["results"][0]["streams"] = [{"stream": "ONE", "status": "unreachable"}]
-    with pytest.raises(InputError, match="node_loss_server is 'n9'; it must be one of"):
+    with pytest.raises(InputError, match=r"node_loss_server.*'n9'.*n1, n2, n3, n4"):
         node_loss.decide(lose(server="n9", removal=gone, previews=left))
 
 
@@ -173,14 +174,14 @@ def test_losses_are_counted_from_the_last_picture() -> None:
     report = make_report({**node_loss.conclude(facts), "started_at": "2026-11-22T10:15:00Z"})
     (entry,) = report["lost"]
     assert (entry["stream"], entry["messages"], entry["since"]) == ("ONE", 7, "T")
-    assert "7 messages" in report["sentence"]
+    assert report["sentence"] == Mentions("Lost", "7 known messages", "APP > ONE")
     # Nobody knows of a message that the backup lacks.
     facts["decision"]["held"] = [{**one, "last_seq": None} for one in facts["decision"]["held"]]
     unknown = node_loss.conclude(facts)["sentence"]
     assert "Lost" not in unknown
-    assert "Restored from the backup: APP > ONE. Messages that came later are lost, if there were any." in unknown
+    assert unknown == Mentions("Restored", "APP > ONE", "after the backup", "lost")
     without = loss.losses(facts["removal"]["lost"], [])
-    assert without[0]["reason"] == "no backup: it is empty now"
+    assert without[0]["reason"] == Mentions("no backup", "empty")
 
 
 @pytest.mark.parametrize("status", ["failed", "unreachable"])
@@ -200,7 +201,7 @@ def test_what_is_not_restored_counts_by_its_backup(status: str) -> None:
 
 def test_a_stream_that_would_not_come_back_stops_the_removal() -> None:
     held = {"stream": "ONE", "status": "failed", "reason": "no server fits its placement.", "deleted": False}
-    with pytest.raises(InputError, match="APP > ONE would not come back after the removal: no server fits"):
+    with pytest.raises(InputError, match=r"APP > ONE.*no server fits"):
         node_loss.decide(lose(previews_held={"results": [{"item": "APP", "streams": [held]}]}))
     named = {**held, "status": "would_hold", "reason": "it is deleted", "deleted": True}
     plan = node_loss.decide(lose(previews_held={"results": [{"item": "APP", "streams": [named]}]}))["plan"]
@@ -212,13 +213,13 @@ def test_salvage_saves_before_it_removes() -> None:
     facts = lose(store="/mnt", accounts=["APP"], disk={"streams": saved})
     decision = salvage.decide(facts)
     assert [one["step"] for one in decision["plan"]] == ["save", "remove", "restore"]
-    assert "DO NOT START n2 AGAIN" in decision["warnings"][0]
+    assert "DO NOT RESTART n2" in decision["warnings"][0]
     # The accounts may be listed by their ids, by which a store has them.
     by_id = {**facts, "accounts": ["ACC1"], "disk": {"streams": [{**saved[0], "account": "ACC1"}]}}
     by_id["cluster"] = {**facts["cluster"], "account_ids": {"ACC1": "APP"}}
     called = salvage.decide(by_id)
     assert (called["plan"], called["warnings"]) == (decision["plan"], decision["warnings"])
-    with pytest.raises(InputError, match="salvage_accounts has no entry"):
+    with pytest.raises(InputError, match=r"APP.*salvage_accounts"):
         salvage.decide({**facts, "accounts": ["OTHER"]})
     with pytest.raises(InputError, match="no store"):
         salvage.decide({**facts, "disk": {"error": "store_invalid", "msg": "no store"}})
@@ -238,9 +239,9 @@ def test_a_rescue_takes_the_names_of_all_the_dead() -> None:
     assert (decision["action"], decision["confirmed"]) == ("rescue", True)
     assert [one["step"] for one in decision["plan"]] == ["rescue", "remove", "remove", "restore"]
     for dead in (["n2"], ["n2", "n3", "n9"], ["n1", "n2", "n3"]):
-        with pytest.raises(InputError, match="all members that do not answer: n2, n3"):
+        with pytest.raises(InputError, match=r"quorum_loss_dead.*: n2, n3\."):
             quorum_loss.decide(quorum(dead=dead))
-    with pytest.raises(InputError, match="to confirm it must be n2, n3"):
+    with pytest.raises(InputError, match=r"quorum_loss_confirm_dead.*n2, n3"):
         quorum_loss.decide(quorum(confirm=["n2"]))
     with pytest.raises(InputError, match=r"^STALE SURVIVOR"):
         quorum_loss.decide(quorum(rescue={"error": "stale_survivor", "msg": "behind"}))
@@ -251,7 +252,7 @@ def test_the_dead_may_be_nameless() -> None:
     for member in nameless["meta"]["members"][1:]:
         member["name"] = ""
     assert quorum_loss.decide(quorum(cluster=nameless))["action"] == "rescue"
-    with pytest.raises(InputError, match="all members that do not answer"):
+    with pytest.raises(InputError, match=r"quorum_loss_dead.*n2n2n2n2, n3n3n3n3"):
         quorum_loss.decide(quorum(cluster=nameless, dead=["n1", "n3"]))
     nameless["meta"].update(has_quorum=True, leader="n1", needed=1, rescue=True)
     assert quorum_loss.decide(quorum(cluster=nameless))["dead"] == ["n2", "n3"]
@@ -264,7 +265,7 @@ def test_older_lines_start_the_old_names_or_say_how() -> None:
     assert by_hand["action"] == "manual"
     report = make_report({**quorum_loss.conclude({**facts, "decision": by_hand}), "started_at": "2026-11-22T10:15:00Z"})
     assert report["outcome"] == "refused"
-    assert "Start n2 under its OLD name" in report["sentence"]
+    assert report["sentence"] == Mentions("Start n2", "ORIGINAL name")
     assert quorum_loss.decide({**facts, "starts": {one: {"problem": ""} for one in ("n2", "n3")}})["action"] == "start"
 
 
@@ -304,8 +305,8 @@ def simulated(effect: str = "survives", **more: Any) -> dict[str, Any]:
     return {**cluster(), "simulation": {"meta": meta, "effects": [], **more}}
 
 
-#: The end of a message if there is neither a backup nor a saved cluster state, as in most tests here.
-UNCOMPARED = " Not checked: whether messages are missing (no backup and no saved cluster state)."
+#: Part of a message if there is neither a backup nor a saved cluster state, as in most tests here.
+UNCOMPARED = "Not checked: whether messages are missing"
 MOVES = {"needed": True, "streams": ["APP > A"]}
 NO_SPARE = failure("No room.", error="no_spare", refusals=[{"word": "no_spare"}])
 OLD = cluster(version="2.12.15")
@@ -315,37 +316,44 @@ LOST = {"id": "stream_lost", "objects": ["APP > A"], "detail": "It is empty.", "
 @pytest.mark.parametrize(
     ("picture", "preview", "words"),
     [
-        ({**cluster(), "scope": "account"}, MOVES, "not credentials of the system account"),
-        ({**cluster(), "meta": None}, MOVES, "This is a standalone server"),
-        (cluster(), failure("A has no quorum.", error="stream_without_quorum"), "A has no quorum."),
-        (with_server(OLD, "n2", jetstream=False), MOVES, "JetStream does not run on n2, so nobody knows what it holds"),
-        (holding(OLD, kept("A", dead="n3")), [NO_SPARE, {}], "without n2, APP > A has 1 of the 2 copies that it needs"),
-        (cluster(("n3",), size=3, version="2.12.15"), [NO_SPARE, {}], "without n2 the meta group stops"),
+        ({**cluster(), "scope": "account"}, MOVES, Mentions("system account", "jetstream_system")),
+        ({**cluster(), "meta": None}, MOVES, Mentions("standalone")),
+        (cluster(), failure("A has no quorum.", error="stream_without_quorum"), Mentions("A has no quorum.")),
+        (with_server(OLD, "n2", jetstream=False), MOVES, Mentions("JetStream", "not running", "n2")),
+        (
+            holding(OLD, kept("A", dead="n3")),
+            [NO_SPARE, {}],
+            Mentions("n2", "APP > A", "1 live replica", "quorum", "2"),
+        ),
+        (cluster(("n3",), size=3, version="2.12.15"), [NO_SPARE, {}], Mentions("meta group", "quorum", "without n2")),
     ],
 )
-def test_an_evacuation_that_would_stop_something_is_refused(picture: Any, preview: Any, words: str) -> None:
+def test_an_evacuation_that_would_stop_something_is_refused(picture: Any, preview: Any, words: Mentions) -> None:
     report = play("evacuate", Host(cluster_info=picture, peer_evacuate=preview), server="n2", confirm="n2")
-    assert (report["outcome"], words in report["sentence"]) == ("refused", True)
+    assert (report["outcome"], report["sentence"]) == ("refused", words)
 
 
 @pytest.mark.parametrize(
-    ("after", "sentence"),
+    ("after", "outcome", "sentence"),
     [
-        (simulated(), f"n2 is empty: safe to stop.{UNCOMPARED}"),
-        (failure("No server answered."), "It is not proven that n2 is safe to stop. No server answered."),
-        (simulated("loses_quorum"), "n2 is not safe to stop: 1 of 3 is left."),
-        (simulated(unproven=["n3 listed nothing."]), "It is not proven that n2 is safe to stop. n3 listed nothing."),
+        (simulated(), "done", Mentions("n2", "is safe to stop", UNCOMPARED)),
+        (failure("No server answered."), "failed", Mentions("Cannot verify", "n2", "No server answered.")),
+        (simulated("loses_quorum"), "failed", Mentions("n2", "not safe", "1 of 3 is left.")),
+        (simulated(unproven=["n3 listed nothing."]), "failed", Mentions("Cannot verify", "n2", "n3 listed nothing.")),
         (
             simulated(effects=[{"name": "APP > B", "effect": "loses_data"}]),
-            "n2 is not safe to stop: APP > B loses data.",
+            "failed",
+            Mentions("n2", "not safe", "APP > B", "data"),
         ),
     ],
 )
-def test_a_server_is_safe_to_stop_only_if_its_simulated_loss_is(after: dict[str, Any], sentence: str) -> None:
+def test_a_server_is_safe_to_stop_only_if_its_simulated_loss_is(
+    after: dict[str, Any], outcome: str, sentence: Mentions
+) -> None:
     host = Host(cluster_info=[cluster(), after], peer_evacuate=MOVES)
     report = play("evacuate", host, {"evacuated": {**MOVES, "changed": True, "left": 0}}, server="n2", confirm="n2")
-    assert (report["sentence"], report["outcome"]) == (sentence, "done" if "is empty" in sentence else "failed")
-    assert steps(report) == ["evacuate n2 | done | 1 stream moved, 0 left"]
+    assert (report["sentence"], report["outcome"]) == (sentence, outcome)
+    assert steps(report) == [Mentions("evacuate n2 | done", "1 stream", "0 remaining")]
 
 
 def test_an_evacuation_takes_the_lead_of_the_meta_group_away_first() -> None:
@@ -353,7 +361,7 @@ def test_an_evacuation_takes_the_lead_of_the_meta_group_away_first() -> None:
     assert [one["step"] for one in asked["plan"]] == ["step_down", "move"]
     assert asked["next"] == [f"{PLAYBOOK}evacuate -e evacuate_server=n1 -e evacuate_confirm=n1"]
     checked = play("evacuate", Host(cluster_info=cluster(), peer_evacuate=MOVES), check=True, server="n1", confirm="n1")
-    assert (checked["sentence"], checked["changed"]) == (f"2 steps to do.{UNCOMPARED}", True)
+    assert (checked["sentence"], checked["changed"]) == (Mentions("Would", "2 steps", UNCOMPARED), True)
 
 
 def test_without_a_spare_server_an_evacuation_hands_over_each_lead() -> None:
@@ -363,19 +371,17 @@ def test_without_a_spare_server_an_evacuation_hands_over_each_lead() -> None:
     done = {"stepped": {"changed": True, "leader": "n3"}, "stepped_streams": {"results": [stream]}}
     report = play("evacuate", host, done, server="n1", confirm="n1")
     assert [one["object"] for one in report["plan"]] == ["meta leader", "APP > A", "APP > B"]
-    assert steps(report) == ["step_down meta leader | done | now n3", "step_down APP > B | done"]
-    assert report["sentence"] == f"n1 leads nothing any more and holds nothing alone: safe to stop.{UNCOMPARED}"
+    assert steps(report) == [Mentions("step_down meta leader | done", "n3"), "step_down APP > B | done"]
+    assert report["sentence"] == Mentions("leaders", "n1", "is safe to stop", UNCOMPARED)
 
 
 def test_an_empty_server_is_called_safe_only_after_the_simulation() -> None:
     asked = play("evacuate", Host(cluster_info=OLD, peer_evacuate=[NO_SPARE, {}]), server="n2")
-    assert asked["sentence"].startswith("n2 leads nothing and holds nothing alone. To see whether it is safe to stop")
+    assert asked["sentence"] == Mentions("n2", "no leaders", "To verify", "next")
     host = Host(cluster_info=[cluster(), simulated()], peer_evacuate={"needed": False})
     report = play("evacuate", host, server="n2", confirm="n2")
-    assert (report["sentence"], report["next"]) == (
-        f"n2 is empty, and is safe to stop. Nothing was to do.{UNCOMPARED}",
-        [],
-    )
+    assert (report["outcome"], report["next"]) == ("nothing_to_do", [])
+    assert report["sentence"] == Mentions("n2", "empty", "is safe to stop", UNCOMPARED)
 
 
 FIVE = cluster(size=5)
@@ -386,7 +392,7 @@ def test_several_servers_are_proven_together(names: Any) -> None:
     host = Host(cluster_info=[FIVE, simulated()], peer_evacuate=MOVES)
     report = play("evacuate", host, {"evacuated": {**MOVES, "changed": True}}, server=names, confirm="n5,n4")
     assert (report["sentence"], report["details"]["server"]) == (
-        f"n4 and n5 are empty: safe to stop.{UNCOMPARED}",
+        Mentions("n4 and n5", "are safe to stop", UNCOMPARED),
         "n4,n5",
     )
     assert host.asked("peer_evacuate")[0]["peers"] == host.asked("cluster_info")[1]["simulate_loss"] == ["n4", "n5"]
@@ -395,15 +401,15 @@ def test_several_servers_are_proven_together(names: Any) -> None:
 @pytest.mark.parametrize(
     ("own", "words"),
     [
-        ({"server": "n4,n5", "confirm": "n4"}, "to confirm it must be 'n4,n5'"),
-        ({"server": "n4,n9"}, "evacuate_server is 'n9'; it must be one of"),
-        ({"server": []}, "evacuate_server is ''; it must be one of"),
-        ({"server": "n3,n4,n5"}, "without n3, n4 and n5 the meta group stops"),
+        ({"server": "n4,n5", "confirm": "n4"}, Mentions("evacuate_confirm", "'n4,n5'")),
+        ({"server": "n4,n9"}, Mentions("evacuate_server", "'n9'", "n1, n2")),
+        ({"server": []}, Mentions("evacuate_server", "''", "n1, n2")),
+        ({"server": "n3,n4,n5"}, Mentions("meta group", "quorum", "n3, n4 and n5")),
     ],
 )
-def test_several_names_are_checked(own: dict[str, Any], words: str) -> None:
+def test_several_names_are_checked(own: dict[str, Any], words: Mentions) -> None:
     report = play("evacuate", Host(cluster_info=FIVE, peer_evacuate=MOVES), **own)
-    assert (report["outcome"], words in report["sentence"]) == ("refused", True)
+    assert (report["outcome"], report["sentence"]) == ("refused", words)
 
 
 def test_a_misspelt_name_is_corrected_among_the_others() -> None:
@@ -418,7 +424,7 @@ def test_an_empty_server_that_gets_copies_is_named() -> None:
     for on, named in (("n1 n2 n5", True), ("n1 n2 n3", False)):
         host = Host(cluster_info=[before, holding(simulated(), kept("A", on))], peer_evacuate=MOVES)
         report = play("evacuate", host, {"evacuated": {**MOVES, "changed": True}}, server="n4", confirm="n4")
-        assert ("n5 was empty and has copies now" in report["sentence"]) == named
+        assert (report["sentence"] == Mentions("n5", "no longer empty")) == named
         assert report["next"][1:] == [f"{both} -e evacuate_confirm=n4,n5"] * named
 
 
@@ -427,12 +433,12 @@ def test_each_empty_server_gets_a_command_if_not_all_can_stop() -> None:
     after = holding(simulated(), kept("A", "n1 n2 n5"), kept("B", "n3"))
     host = Host(cluster_info=[before, after], peer_evacuate=MOVES)
     report = play("evacuate", host, {"evacuated": {**MOVES, "changed": True}}, server="n4", confirm="n4")
-    assert report["next"][::2] == ["# To stop n3 and n4 together:", "# To stop n4 and n5 together:"]
+    assert report["next"][::2] == [Mentions("# ", "n3 and n4"), Mentions("# ", "n4 and n5")]
 
 
 def test_an_evacuation_warns_of_sources_at_risk() -> None:
     host = Host(cluster_info=OLD, peer_evacuate=[NO_SPARE, {**MOVES, "sources_at_risk": ["APP > A"]}])
-    assert any("the sources of APP > A" in one for one in play("evacuate", host, server="n2")["warnings"])
+    assert Mentions("sources", "APP > A") in play("evacuate", host, server="n2")["warnings"]
 
 
 def only(stream: str, consumer: str = "", account: str = "APP") -> dict[str, Any]:
@@ -461,36 +467,39 @@ GONE: dict[str, Any] = {"server": "n2", "disk": "lost", "confirm_dead": "n2"}
 @pytest.mark.parametrize(
     ("removal", "picture", "words"),
     [
-        (failure("n2 may be frozen.", error="server_frozen"), cluster(("n2",)), "n2 may be frozen."),
-        (failure("-", error="server_online"), cluster(("n2",)), "n2 has not been silent for long enough"),
+        (failure("n2 may be frozen.", error="server_frozen"), cluster(("n2",)), Mentions("n2 may be frozen.")),
+        (failure("-", error="server_online"), cluster(("n2",)), Mentions("n2", "long enough")),
         (
             failure("-", error="server_online"),
             with_server(cluster(), "n2", jetstream=False),
-            "only its JetStream is off",
+            Mentions("n2", "JetStream", "not running"),
         ),
-        ({"needed": False}, cluster(size=1), "_server is 'n2'; it must be one of: n1"),
+        ({"needed": False}, cluster(size=1), Mentions("'n2'", ": n1")),
     ],
 )
 @pytest.mark.parametrize("verb", ["node_loss", "salvage"])
-def test_only_a_dead_member_is_removed(verb: str, removal: Any, picture: Any, words: str) -> None:
+def test_only_a_dead_member_is_removed(verb: str, removal: Any, picture: Any, words: Mentions) -> None:
     host = Host(cluster_info=picture, peer_remove=removal, salvage={}, account_recover={})
     report = play(verb, host, server="n2", store="/mnt")
-    assert (report["outcome"], words in report["sentence"]) == ("refused", True)
+    assert (report["outcome"], report["sentence"]) == ("refused", words)
 
 
 @pytest.mark.parametrize(
     ("after", "sentence"),
     [
-        (cluster(), "n2 was removed and nothing was lost; every stream is whole."),
-        (holding(cluster(), kept("A", dead="n2")), "n2 was removed and nothing was lost; APP > A (2 of 3) not whole."),
-        (holding(cluster(), findings=[LOST]), "n2 was removed; not every stream is whole. But messages are missing in"),
+        (cluster(), Mentions("Removed n2", "without data loss", "fully replicated")),
+        (
+            holding(cluster(), kept("A", dead="n2")),
+            Mentions("Removed n2", "without data loss", "APP > A (2 of 3 replicas)"),
+        ),
+        (holding(cluster(), findings=[LOST]), Mentions("Removed n2.", "incomplete", "missing", "APP > A")),
     ],
 )
-def test_a_removal_says_what_is_whole_afterwards(after: dict[str, Any], sentence: str) -> None:
+def test_a_removal_says_what_is_whole_afterwards(after: dict[str, Any], sentence: Mentions) -> None:
     fence = {"step": "fence", "object": "n2", "status": "not stopped", "detail": "no route"}
     done = {"removed": REMOVED, "runner": {"steps": [fence]}}
     report = play("node_loss", without_n2(after=after), done, **GONE)
-    assert report["sentence"].startswith(sentence)
+    assert report["sentence"] == sentence
     assert steps(report)[0] == "fence n2 | not stopped | no route"
     assert "n2 was not fenced" in report["sentence"]
 
@@ -502,15 +511,15 @@ def test_a_stream_that_is_stopped_after_a_removal_fails_the_run(dead_before: str
     host = without_n2(cluster_info=[before, after])
     report = play("node_loss", host, {"removed": REMOVED}, **GONE)
     assert report["outcome"] == "failed"
-    assert "APP > A is stopped now" in report["sentence"]
+    assert report["sentence"] == Mentions("APP > A", "unavailable")
     assert f"{PLAYBOOK}node_loss -e node_loss_server=n3 -e node_loss_disk=lost" in report["next"]
 
 
 def test_a_removal_is_planned_until_it_is_confirmed() -> None:
     asked = play("node_loss", without_n2(), **{**GONE, "confirm_dead": ""})
-    assert "Make sure that n2 is off and stays off." in asked["sentence"]
+    assert asked["sentence"] == Mentions("n2", "stopped", "cannot restart")
     assert asked["next"][0].endswith("-e node_loss_disk=lost -e node_loss_confirm_dead=n2")
-    assert play("node_loss", without_n2(), check=True, **GONE)["sentence"] == f"1 step to do.{UNCOMPARED}"
+    assert play("node_loss", without_n2(), check=True, **GONE)["sentence"] == Mentions("Would", "1 step", UNCOMPARED)
 
 
 def test_consumers_that_only_the_dead_server_had_are_losses() -> None:
@@ -519,10 +528,10 @@ def test_consumers_that_only_the_dead_server_had_are_losses() -> None:
     host = without_n2(only("S", "a"), only("S", "b"))
     report = play("node_loss", host, {"removed": REMOVED, "recovered": recovered}, **GONE)
     assert [one["reason"] for one in report["lost"]] == [
-        "position of the backup: it continues at sequence 21, and delivers later messages again",
-        "its position is lost: it starts from the beginning",
+        Mentions("backup", "redelivers", "sequence 21"),
+        Mentions("lost", "beginning"),
     ]
-    assert report["sentence"].endswith(f"These consumers lost their position: APP > S > a, APP > S > b.{UNCOMPARED}")
+    assert report["sentence"] == Mentions("position lost", "APP > S > a, APP > S > b", UNCOMPARED)
 
 
 @pytest.mark.parametrize(("stream", "own_subjects"), [("BUSY", True), ("KV_busy", False)])
@@ -540,8 +549,8 @@ def test_a_backup_that_was_not_restored_comes_with_its_command() -> None:
     done = {"removed": REMOVED, "held": {"results": [recovery("BUSY", "held")]}}
     report = play("node_loss", host, {**done, "recovered": {"results": [recovery("BUSY", "behind")]}}, **GONE)
     assert [(one["stream"], one["messages"], one["reason"]) for one in report["lost"]] == [
-        ("BUSY", 7, "it took new messages before the restore, so the backup did not replace it"),
-        ("OLD", 37, "it is empty now; set 20261120T020000Z has it, see next"),
+        ("BUSY", 7, Mentions("not restored", "new messages")),
+        ("OLD", 37, Mentions("empty", "20261120T020000Z", "next")),
     ]
     replace, beside = report["next"]
     assert "-e restore_set=20261120T020000Z" in replace
@@ -556,34 +565,34 @@ def test_a_backup_that_was_not_restored_comes_with_its_command() -> None:
 @pytest.mark.parametrize(
     ("error", "words"),
     [
-        ("no_spare", "One that you start with a new name would. Start n2 again with its disk, and all is well."),
-        ("stream_without_quorum", "all is well. Waiting costs: 3 of 4 servers answer and 3 are needed: the next loss"),
-        ("incomplete_picture", "The module says why."),
+        ("no_spare", Mentions("new name", "restart n2")),
+        ("stream_without_quorum", Mentions("restart n2", "3 of 4 servers", "quorum", "3")),
+        ("incomplete_picture", Mentions("The module says why.")),
     ],
 )
-def test_a_dead_server_that_cannot_be_evacuated_is_waited_for(error: str, words: str) -> None:
+def test_a_dead_server_that_cannot_be_evacuated_is_waited_for(error: str, words: Mentions) -> None:
     host = without_n2(peer_evacuate=failure("The module says why.", error=error))
     report = play("node_loss", host, **{**GONE, "disk": "intact"})
-    assert (report["outcome"], words in report["sentence"]) == ("refused", True)
+    assert (report["outcome"], report["sentence"]) == ("refused", words)
 
 
 @pytest.mark.parametrize(
     ("after", "sentence"),
     [
-        (cluster(), "n2 is back, and its streams moved to other servers with all data"),
+        (cluster(), Mentions("n2", "online", "moved", "without data loss")),
         (
             cluster(("n2",)),
-            "n2 stays a member, and was not back in time; every stream is whole. Only it holds: APP > ONE.",
+            Mentions("Timed out", "n2", "remains", "fully replicated", "only replica", "APP > ONE"),
         ),
     ],
 )
-def test_a_disk_that_may_return_keeps_its_server_a_member(after: dict[str, Any], sentence: str) -> None:
+def test_a_disk_that_may_return_keeps_its_server_a_member(after: dict[str, Any], sentence: Mentions) -> None:
     intact = {**GONE, "disk": "intact"}
     host = without_n2(only("ONE"), after=after, peer_evacuate=MOVES)
     report = play("node_loss", host, {"evacuated": {"changed": True, "whole": 2}}, **intact)
-    assert (report["sentence"][: len(sentence)], report["lost"]) == (sentence, [])
+    assert (report["sentence"], report["lost"]) == (sentence, [])
     asked = play("node_loss", without_n2(peer_evacuate=MOVES), **{**intact, "confirm_dead": ""})
-    assert "Start n2 again with its disk if you can." in asked["sentence"]
+    assert asked["sentence"] == Mentions("restart n2", "disk")
 
 
 def test_a_run_that_waits_for_a_decision_is_a_plan() -> None:
@@ -592,7 +601,7 @@ def test_a_run_that_waits_for_a_decision_is_a_plan() -> None:
     report = play("node_loss", host, server="n2")
     assert report["outcome"] == "planned"
     assert [one["step"] for one in report["plan"]] == ["start", "salvage", "remove"]
-    assert "APP > ONE: restored from its backup; at least 7 messages are lost" in report["plan"][-1]["effect"]
+    assert report["plan"][-1]["effect"] == Mentions("APP > ONE", "restored", "at least 7 messages")
     pasted = [one for one in report["next"] if not one.startswith("#")]
     assert pasted == [f"{PLAYBOOK}node_loss -e node_loss_server=n2 -e node_loss_disk=lost"]
 
@@ -615,18 +624,20 @@ def test_the_picture_of_assess_is_used_if_it_can_be(named: str, exists: bool, an
 
 def test_a_plan_says_for_which_accounts_it_relies_on_the_picture() -> None:
     facts = lose(cluster={**cluster(("n2",)), "accounts": ["APP", "OTHER"]}, accounts=["APP"], last_picture="/p")
-    assert node_loss.decide(facts)["warnings"][0].startswith("Only the last picture shows what n2 held in OTHER.")
+    assert node_loss.decide(facts)["warnings"][0] == Mentions(
+        "saved cluster state", "OTHER", "n2", "node_loss_accounts"
+    )
     assert node_loss.decide({**facts, "accounts": ["APP", "OTHER"]})["warnings"] == []
 
 
 def test_a_run_with_nothing_to_do_says_where_the_server_stands() -> None:
     member = play("node_loss", without_n2(peer_evacuate={}), **{**GONE, "disk": "intact"})
-    assert member["sentence"].startswith("n2 stays a member, and other servers have everything that it holds.")
+    assert member["sentence"] == Mentions("n2", "remains", "other servers")
     earlier = {"peer_remove": {"needed": False}, "account_recover": {}, "find": {"files": [], "matched": 1}}
     removed = play("node_loss", Host(cluster_info=cluster(size=1), **earlier), **GONE)
-    assert removed["sentence"].startswith("n2 is not a member any more, and nothing is left to restore.")
+    assert (removed["outcome"], removed["sentence"]) == ("nothing_to_do", Mentions("n2", "already removed"))
     lacking = play("node_loss", Host(cluster_info=holding(cluster(size=1), findings=[LOST]), **earlier), **GONE)
-    assert (lacking["outcome"], lacking["sentence"][:39]) == ("failed", "n2: this runbook has nothing left to do")
+    assert (lacking["outcome"], lacking["sentence"]) == ("failed", Mentions("no remaining steps", "n2", "APP > A"))
 
 
 BOTH: dict[str, Any] = {"dead": ["n2", "n3"], "confirm_dead": ["n2", "n3"]}
@@ -640,13 +651,15 @@ def without_quorum(after: Any = None, version: str = "2.15.2", **answers: Any) -
 
 def test_a_rescue_is_planned_until_it_is_confirmed() -> None:
     asked = play("quorum_loss", without_quorum(), dead=BOTH["dead"])
-    assert "Make sure that n2, n3 are off for good" in asked["sentence"]
+    assert asked["sentence"] == Mentions("n2, n3", "permanently down")
     old = play("quorum_loss", without_quorum(version="2.12.15"), dead=BOTH["dead"], commands=STARTS)
-    assert "To start n2, n3 under the old names" in old["sentence"]
-    assert play("quorum_loss", without_quorum(version="2.12.15"), dead=BOTH["dead"])["next"][0].startswith(
-        "# 1. Keep n1"
+    assert old["sentence"] == Mentions("n2, n3", "original names")
+    assert play("quorum_loss", without_quorum(version="2.12.15"), dead=BOTH["dead"])["next"][0] == Mentions(
+        "# 1.", "n1"
     )
-    assert play("quorum_loss", without_quorum(), check=True, **BOTH)["sentence"] == f"4 steps to do.{UNCOMPARED}"
+    assert play("quorum_loss", without_quorum(), check=True, **BOTH)["sentence"] == Mentions(
+        "Would", "4 steps", UNCOMPARED
+    )
     frozen = without_quorum(meta_rescue=failure("n2 is frozen.", error="server_frozen"))
     assert play("quorum_loss", frozen, **BOTH)["sentence"] == "n2 is frozen."
 
@@ -654,12 +667,12 @@ def test_a_rescue_is_planned_until_it_is_confirmed() -> None:
 @pytest.mark.parametrize(
     ("stream", "outcome", "words"),
     [
-        (kept("A", "n1"), "done", "Every stream is whole."),
-        (kept("A", "n1", leader=None), "failed", "But APP > A has no leader and takes no messages."),
-        (kept("A", dead="n2 n3", leader=None), "failed", "APP > A is stopped now: 1 of 3 copies answer, 2 are needed."),
+        (kept("A", "n1"), "done", Mentions("fully replicated")),
+        (kept("A", "n1", leader=None), "failed", Mentions("APP > A", "no leader")),
+        (kept("A", dead="n2 n3", leader=None), "failed", Mentions("APP > A", "unavailable", "1 of 3 replicas", "2")),
     ],
 )
-def test_a_rescue_is_done_when_the_streams_take_messages(stream: dict[str, Any], outcome: str, words: str) -> None:
+def test_a_rescue_is_done_when_the_streams_take_messages(stream: dict[str, Any], outcome: str, words: Mentions) -> None:
     saved = {"__quorum_loss_stream": {"account": "APP", "stream": "A"}, "status": "transferred", "path": "/s/A"}
     removed = {"item": "n2", "changed": True, "members": ["n1"], "lost": [only("ONE")]}
     done = {
@@ -668,12 +681,12 @@ def test_a_rescue_is_done_when_the_streams_take_messages(stream: dict[str, Any],
         "removed": {"results": [removed]},
     }
     report = play("quorum_loss", without_quorum(holding(cluster(size=1), stream)), done, **BOTH)
-    assert (report["outcome"], words in report["sentence"]) == (outcome, True)
-    assert "Lost, without a backup, 37 messages as far as known: APP > ONE." in report["sentence"]
+    assert (report["outcome"], report["sentence"]) == (outcome, words)
+    assert report["sentence"] == Mentions("without a backup", "37 known messages", "APP > ONE")
     assert steps(report) == [
         "save APP > A | transferred | /s/A",
-        "rescue meta group | done | leader n1",
-        "remove n2 | done | members n1",
+        Mentions("rescue meta group | done", "n1"),
+        Mentions("remove n2 | done", "n1"),
     ]
 
 
@@ -682,7 +695,7 @@ def test_servers_with_empty_disks_must_not_outvote_the_survivor() -> None:
     done = {"runner": {"steps": [{"step": "start", "object": "n2", "status": "done"}]}}
     report = play("quorum_loss", host, done, commands=STARTS, **BOTH)
     assert (report["outcome"], steps(report)) == ("failed", ["start n2 | done"])
-    assert "Do not touch the survivors' disks" in report["sentence"]
+    assert report["sentence"] == Mentions("APP > A", "Do not", "survivor's disk")
 
 
 @pytest.mark.parametrize(
@@ -693,15 +706,15 @@ def test_what_the_survivor_had_must_be_there_afterwards(after: list[Any], outcom
     pictures = [before, holding(cluster(size=1), *({**kept("A", "n1"), **one} for one in after))]
     report = play("quorum_loss", without_quorum(cluster_info=pictures), {"rescued": {"changed": True}}, **BOTH)
     assert report["outcome"] == outcome
-    assert ("the survivors had more of APP > A" in report["sentence"]) == (outcome == "failed")
+    assert (report["sentence"] == Mentions("APP > A", "survivor")) == (outcome == "failed")
 
 
 def test_after_a_rescue_only_the_restore_is_left() -> None:
     host = Host(cluster_info=cluster(size=1), account_recover=recovery("ONE", "would_restore"))
     report = play("quorum_loss", host, dead=BOTH["dead"])
-    assert steps(report, "plan") == ["restore APP > ONE | it is empty since its server was lost"]
+    assert steps(report, "plan") == [Mentions("restore APP > ONE |", "empty")]
     done = play("quorum_loss", Host(cluster_info=cluster(size=1), account_recover={}), **BOTH)
-    assert done["sentence"].startswith("There is a leader, and nothing is left to do.")
+    assert (done["outcome"], done["sentence"]) == ("nothing_to_do", Mentions("meta leader", "no repair steps"))
 
 
 ON_DISK = {"streams": [{"account": "APP", "stream": name, "bytes": 9, "consumers": 1} for name in ("ONE", "BUSY")]}
@@ -721,8 +734,16 @@ def test_a_salvage_names_what_came_back_and_what_did_not() -> None:
     report = play("salvage", host, done, commands={"n2": {"fetch": ["rsync"]}}, **DISK)
     assert host.asked("command") == [{"argv": unattended(["rsync"], 6 * 3600)}]
     assert report["sentence"] == (
-        "1 stream of n2 back, with everything that its disk had: APP > ONE. Not on it: APP > MEMORY. Still broken: the"
-        f" saved messages of APP > BUSY are not restored, because it has newer ones.{UNCOMPARED}"
+        Mentions(
+            "1 stream",
+            "n2",
+            "APP > ONE",
+            "Not recovered: APP > MEMORY",
+            "Still broken:",
+            "APP > BUSY",
+            "newer",
+            UNCOMPARED,
+        )
     )
     assert '"path": "/s/n2/APP/BUSY", "stream": "BUSY_SALVAGED"' in report["next"][0]
 
@@ -735,10 +756,12 @@ def test_a_salvage_goes_on_after_the_removal() -> None:
     asked = play("salvage", later("would_restore"), **{**DISK, "confirm_dead": ""})
     assert [one["step"] for one in asked["plan"]] == ["save", "save", "restore", "restore"]
     assert asked["next"][0].endswith("-e salvage_confirm_dead=n2")
-    assert play("salvage", later("would_restore"), check=True, **DISK)["sentence"] == f"4 steps to do.{UNCOMPARED}"
+    assert play("salvage", later("would_restore"), check=True, **DISK)["sentence"] == Mentions(
+        "Would", "4 steps", UNCOMPARED
+    )
     done = play("salvage", later("would_restore"), {"recovered": {"results": [recovery("ONE", "restored")]}}, **DISK)
     assert (done["outcome"], done["lost"]) == ("done", [])
-    assert play("salvage", later("intact"), **DISK)["sentence"].startswith("Everything on the disk of n2 is back")
+    assert play("salvage", later("intact"), **DISK)["sentence"] == Mentions("n2", "already restored")
 
 
 def test_a_lost_stream_does_not_hide_the_consumer_of_its_namesake_in_another_account() -> None:

@@ -23,6 +23,7 @@ from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared 
 from tools import checkout
 from tools.awx import content, surveys
 from tools.imports import MODULE_UTILS, package_of
+from unit.report.mentions import Mentions
 
 WORDS = ("-i", "hosts.ini", "-e", "@my vars.yml")
 
@@ -95,7 +96,7 @@ def test_secrets_are_not_printed() -> None:
     }
     note, command = next_of(Call("salvage", "natsops.jetstream.salvage", (), given), commands.run("salvage", {}))
     assert "s3cret" not in command
-    assert note == "# Put your own values in place of HIDDEN."
+    assert note == Mentions("# ", "HIDDEN")
     assert json.loads(shlex.split(command)[-1])["jetstream_system"]["user"] == "sys"
 
 

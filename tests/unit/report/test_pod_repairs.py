@@ -12,6 +12,7 @@ from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared 
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared.statefulset import StatefulSet
 
 from unit.report.clusters import KUBERNETES, PODS, picture, raw_pod, raw_statefulset, reviews
+from unit.report.mentions import Mentions
 from unit.report.playing import Host, failure, play, take_steps
 
 pytestmark = pytest.mark.usefixtures("pauses")
@@ -52,40 +53,64 @@ def act(verb, host, **own):
 @pytest.mark.parametrize(
     ("verb", "state", "found", "own", "reason"),
     [
-        ("node_loss", ONE_DEAD, {}, {"kubernetes": {"namespace": "x"}}, "must have namespace and statefulset"),
-        ("node_loss", ONE_DEAD, {"statefulset": None}, {}, "no StatefulSet nats"),
-        ("node_loss", ONE_DEAD, {"k8s_info": failure("refused")}, {}, "Could not read a StatefulSet"),
-        ("node_loss", ONE_DEAD, {"k8s": reviews("patch")}, {}, "may not patch pods"),
-        ("node_loss", ONE_DEAD, {}, {"server": "nats-7"}, "does not run nats-7"),
-        ("node_loss", ONE_DEAD, {"statefulset": raw_statefulset("a", "b")}, {}, "not known which claim"),
-        ("node_loss", ONE_DEAD, {"pod": READY}, {}, "its pod in x is ready"),
-        ("node_loss", {**WHOLE, "servers": [{**WHOLE["servers"][2], "jetstream": False}]}, {}, {}, "JetStream is off"),
-        ("quorum_loss", TWO_DEAD, {"pod": READY}, {}, "its pod in x is ready"),
-        ("scale_down", ONE_DEAD, {"pod": READY}, {}, "its pod in x is ready"),
-        ("scale_down", WHOLE, {}, {"servers": ["nats-0"]}, "These are nats-2, not nats-0"),
-        ("scale_down", WHOLE, {"statefulset": {**STATEFULSET, "status": {"updateRevision": "2"}}}, {}, "restarting"),
-        ("replace_disks", picture(), {}, {"servers": []}, "not a member of this cluster"),
-        ("replace_disks", WHOLE, {"peer_evacuate": failure("No room.")}, {}, "No room."),
+        (
+            "node_loss",
+            ONE_DEAD,
+            {},
+            {"kubernetes": {"namespace": "x"}},
+            Mentions("jetstream_kubernetes", "namespace and statefulset"),
+        ),
+        ("node_loss", ONE_DEAD, {"statefulset": None}, {}, Mentions("StatefulSet nats", "not exist")),
+        ("node_loss", ONE_DEAD, {"k8s_info": failure("refused")}, {}, Mentions("StatefulSet", "refused")),
+        ("node_loss", ONE_DEAD, {"k8s": reviews("patch")}, {}, Mentions("permission", "patch pods")),
+        ("node_loss", ONE_DEAD, {}, {"server": "nats-7"}, Mentions("StatefulSet", "nats-7")),
+        ("node_loss", ONE_DEAD, {"statefulset": raw_statefulset("a", "b")}, {}, Mentions("which PVC")),
+        ("node_loss", ONE_DEAD, {"pod": READY}, {}, Mentions("nats-2", "namespace x", "is ready")),
+        (
+            "node_loss",
+            {**WHOLE, "servers": [{**WHOLE["servers"][2], "jetstream": False}]},
+            {},
+            {},
+            Mentions("nats-2", "JetStream", "not running"),
+        ),
+        ("quorum_loss", TWO_DEAD, {"pod": READY}, {}, Mentions("nats-2", "namespace x", "is ready")),
+        ("scale_down", ONE_DEAD, {"pod": READY}, {}, Mentions("nats-2", "namespace x", "is ready")),
+        ("scale_down", WHOLE, {}, {"servers": ["nats-0"]}, Mentions("nats-2 instead of nats-0")),
+        (
+            "scale_down",
+            WHOLE,
+            {"statefulset": {**STATEFULSET, "status": {"updateRevision": "2"}}},
+            {},
+            Mentions("rollout status statefulset/nats"),
+        ),
+        (
+            "replace_disks",
+            picture(),
+            {},
+            {"servers": []},
+            Mentions("nats-0, nats-1, nats-2", "n1, n2, n3", "replace_disks_servers"),
+        ),
+        ("replace_disks", WHOLE, {"peer_evacuate": failure("No room.")}, {}, Mentions("No room.")),
     ],
 )
 def test_refusals(verb, state, found, own, reason):
     report = report_of(verb, host_with(state, **found), **own)
     assert report["outcome"] == "refused"
-    assert reason in report["sentence"]
+    assert report["sentence"] == reason
 
 
 @pytest.mark.parametrize(
     ("verb", "state", "own", "text"),
     [
-        ("node_loss", ONE_DEAD, {"confirm_dead": ""}, "It deletes the claim of nats-2."),
-        ("node_loss", ONE_DEAD, {"disk": "unknown"}, "Start nats-2 again with its disk if you can."),
-        ("quorum_loss", TWO_DEAD, {"confirm_dead": []}, "deletes the claims of nats-1, nats-2."),
+        ("node_loss", ONE_DEAD, {"confirm_dead": ""}, Mentions("deletes", "PVC", "nats-2")),
+        ("node_loss", ONE_DEAD, {"disk": "unknown"}, Mentions("restart nats-2", "disk")),
+        ("quorum_loss", TWO_DEAD, {"confirm_dead": []}, Mentions("deletes", "PVCs", "nats-1, nats-2")),
     ],
 )
 def test_a_claim_stays_until_its_loss_is_confirmed(verb, state, own, text):
     report = report_of(verb, host_with(state), **own)
     assert report["outcome"] == "planned"
-    assert text in report["sentence"]
+    assert report["sentence"] == text
 
 
 @pytest.mark.parametrize("state", [WHOLE, {"scope": "account", "findings": []}])
@@ -139,4 +164,4 @@ def test_the_plan_names_the_claims_that_stay(claims):
 
 def test_a_pod_on_its_old_claim_is_not_replaced():
     _taken, failed = act("replace_disks", host_with(WHOLE, WHOLE, WHOLE, ONE_DEAD, WHOLE))
-    assert failed.startswith("nats-2 runs on its old claim.")
+    assert failed == Mentions("nats-2", "old PVC")

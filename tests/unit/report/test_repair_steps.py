@@ -9,6 +9,7 @@ import pytest
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared.cluster import CatchUp
 
 from unit.report.clusters import COMMANDS, NAMES, picture, stream
+from unit.report.mentions import Mentions
 from unit.report.playing import Host, failure, play, take_steps
 
 pytestmark = pytest.mark.usefixtures("pauses")
@@ -40,16 +41,16 @@ def test_a_server_is_removed_once_it_is_silent(pauses):
 @pytest.mark.parametrize(
     ("state", "reason"),
     [
-        (WHOLE, "it still answers"),
-        (picture(dead=["n2", "n3"]), "n2 does not answer either"),
-        ({**STOPPED, "findings": [{"id": "streams_not_listed", "detail": "n2 is slow."}]}, "(n2 is slow)"),
-        ({**STOPPED, "meta": {**STOPPED["meta"], "leader": None}}, "the meta group has no leader"),
+        (WHOLE, Mentions("n3", "still responds")),
+        (picture(dead=["n2", "n3"]), Mentions("n2", "unresponsive")),
+        ({**STOPPED, "findings": [{"id": "streams_not_listed", "detail": "n2 is slow."}]}, Mentions("(n2 is slow)")),
+        ({**STOPPED, "meta": {**STOPPED["meta"], "leader": None}}, Mentions("meta group", "no leader")),
     ],
 )
 def test_a_server_is_started_again_if_the_cluster_does_not_settle(state, reason, pauses):
     taken, failed = scale_down(state)
     assert (taken, sum(pauses)) == ("evacuate n3, stop n3, start n3", 120)
-    assert reason in failed
+    assert failed == reason
 
 
 def test_a_stream_that_is_created_before_the_stop_is_moved_too():
@@ -57,20 +58,20 @@ def test_a_stream_that_is_created_before_the_stop_is_moved_too():
     assert scale_down(ONLY_REPLICA, WHOLE, STOPPED) == (f"{again}, evacuate n3, stop n3, remove n3", "")
     taken, failed = scale_down(*[ONLY_REPLICA, WHOLE] * 3)
     assert taken == f"{again}, {again}, {again}"
-    assert "only it has APP > NEW. It was started again" in failed
+    assert failed == Mentions("only replica", "APP > NEW", "Restarted n3")
 
 
 def test_without_a_start_command_the_operator_is_asked_to_start_it():
     taken, failed = scale_down(ONLY_REPLICA, commands={"n3": {"stop": ["true"]}})
     assert taken == "evacuate n3, stop n3"
-    assert "only it has APP > NEW. Start it with its disk" in failed
+    assert failed == Mentions("only replica", "APP > NEW", "Start n3", "disk")
 
 
 def test_a_stop_command_may_fail_only_for_a_server_that_is_already_down():
     broken = {"rc": 255, "stderr": "no route to host"}
     taken, failed = act("scale_down", host_with(WHOLE, command=broken), **LAST)
     assert taken == "evacuate n3, stop n3"
-    assert "stop of n3 failed: no route to host" in failed
+    assert failed == Mentions("stop", "n3", "no route to host")
     assert act("scale_down", host_with(STOPPED, command=broken), **LAST) == ("fence n3, remove n3", "")
 
 
@@ -91,7 +92,7 @@ def test_a_critical_finding_afterwards_fails_the_run():
     host = host_with(WHOLE, picture(findings=[finding]))
     report = play("scale_down", host, {"steps": []}, commands=COMMANDS, **LAST)
     assert report["outcome"] == "failed"
-    assert "But APP > A: No leader." in report["sentence"]
+    assert "APP > A: No leader." in report["sentence"]
 
 
 def old_cluster(*dead, empty=(), meta_size=3):
@@ -112,7 +113,7 @@ def test_no_server_starts_before_the_survivor_has_a_snapshot(pauses):
     state["meta"]["unsnapshotted"] = 4
     taken, failed = act("quorum_loss", host_with(state), **LOST)
     assert (taken, sum(pauses)) == ("", 120)
-    assert "n1 did not write the last changes" in failed
+    assert failed == Mentions("n1", "Raft snapshot")
 
 
 def test_streams_elect_their_leaders_before_the_second_server_starts(pauses):
@@ -129,37 +130,37 @@ def test_no_second_server_starts_beside_an_empty_one_with_too_few_routes(command
     dangerous = old_cluster("n3", empty=["n2"], meta_size=2)
     taken, failed = quorum_loss(dangerous, commands=commands)
     assert taken == expected
-    assert "n2 started with an empty disk, and counts 2 members" in failed
+    assert failed == Mentions("n2", "empty disk", "cluster_size", "2", "3")
     assert play("quorum_loss", host_with(dangerous), commands=commands, **LOST)["outcome"] == "refused"
 
 
 def test_servers_that_elect_no_leader_fail_the_run():
     taken, failed = quorum_loss(old_cluster(empty=["n2", "n3"]), wait_leader=30)
     assert taken == "start n2, start n3"
-    assert failed.startswith("After 30 s, the meta group has no leader.")
+    assert failed == Mentions("30 s", "meta group", "no leader")
 
 
 @pytest.mark.parametrize(
     ("after", "reason"),
     [
-        (failure("No server answers."), "not proven that the cluster is back: No server answers."),
-        (old_cluster("n1"), "n1 had the data, and does not vote now"),
-        (picture(findings=[{"id": "survivor_left_out", "detail": "n1 is out.", "remedy": ""}]), "n1 is out."),
+        (failure("No server answers."), Mentions("Cannot verify", "No server answers.")),
+        (old_cluster("n1"), Mentions("data", "n1", "vote")),
+        (picture(findings=[{"id": "survivor_left_out", "detail": "n1 is out.", "remedy": ""}]), Mentions("n1 is out.")),
     ],
 )
 def test_a_quorum_without_the_survivor_is_no_success(after, reason):
     report = play("quorum_loss", host_with(old_cluster("n2", "n3"), after), {"steps": []}, commands=COMMANDS, **LOST)
     assert report["outcome"] == "failed"
-    assert reason in report["sentence"]
+    assert report["sentence"] == reason
 
 
 @pytest.mark.parametrize(
     ("state", "reason"),
     [
-        (STOPPED, "n3 does not answer"),
-        (picture(servers=[{**WHOLE["servers"][2], "listed": False}]), "the streams of n3 are not listed"),
-        (old_cluster(empty=["n3"]), "n3 does not have the log of the meta group"),
-        (picture(stream(leader=None)), "n3 has not caught up with APP > A (no leader)"),
+        (STOPPED, Mentions("n3", "respond")),
+        (picture(servers=[{**WHOLE["servers"][2], "listed": False}]), Mentions("streams", "n3", "listed")),
+        (old_cluster(empty=["n3"]), Mentions("n3", "meta group log")),
+        (picture(stream(leader=None)), Mentions("n3", "APP > A (no leader)")),
     ],
 )
 def test_what_is_not_caught_up(state, reason):

@@ -192,7 +192,7 @@ def test_sentence_of_a_failed_task(result: dict[str, Any], sentence: str) -> Non
         ("APP", "must be a list"),
         ([{"user": "x"}], r"accounts\[0\] has no name"),
         ([{"name": "A"}, {"name": "A"}], "listed twice"),
-        ([{"name": "A", "pasword": "x"}], "no option pasword; it takes servers, context"),
+        ([{"name": "A", "pasword": "x"}], "pasword.*servers, context"),
     ],
 )
 def test_wrong_accounts_are_refused(accounts: Any, words: str) -> None:
@@ -206,9 +206,9 @@ def test_account_gets_its_own_options_over_the_shared_ones() -> None:
     assert connection_of(accounts, "B", {"servers": ["y"]}) == {"servers": ["x"]}
     system = {"servers": ["y"], "ca_cert": "ca.pem", "user": "sys", "password": "p", "context": "sys", "nkey_seed": "s"}
     assert connection_of(accounts, "B", system) == {"servers": ["x"], "ca_cert": "ca.pem"}
-    with pytest.raises(InputError, match="no account C; there are A, B"):
+    with pytest.raises(InputError, match=r"Account C .*A, B"):
         connection_of(accounts, "C", {})
-    with pytest.raises(InputError, match="has no option port"):
+    with pytest.raises(InputError, match=r"system.* port\b"):
         check_connection({"port": 1}, "system")
 
 

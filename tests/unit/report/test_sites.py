@@ -19,6 +19,7 @@ from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import 
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.command_line import Call, complete
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared import sites
 
+from unit.report.mentions import Mentions
 from unit.report.playing import PLAYBOOK, Host, failure, play, steps
 
 NAMES = {"account": "APP", "here": "B", "there": "A"}
@@ -49,10 +50,7 @@ def test_after_a_switch_the_lag_is_that_of_the_other_site() -> None:
         ("S", "A", "behind"),
         ("T", "B", "current"),
     ]
-    assert (
-        site_status.describe_lag(found)
-        == "2 of 2 streams with a proven mirror: 3 messages behind, the oldest since 2.0 s."
-    )
+    assert site_status.describe_lag(found) == "Verified mirroring for 2 streams: 3 messages behind, maximum lag 2.0 s."
     assert site_status.findings(found) == []
 
 
@@ -68,24 +66,24 @@ def test_a_promoted_stream_without_a_mirror_is_a_finding() -> None:
         ({}, None),
         (
             {"messages": 3, "ranges": [[8, 9], [12, 12]]},
-            (3, "only A has them: sequences 8 to 9, sequence 12"),
+            (3, Mentions("only on A", "sequences 8 to 9, sequence 12")),
         ),
         (
             {"exact": False, "since": "2026-11-22T10:00:00Z", "ranges": [[8, 0]]},
-            (None, "this may be missing: what A took after that, from sequence 8 on"),
+            (None, Mentions("may be missing", "on A", "sequence 8")),
         ),
         (
             {"exact": False, "messages": 2, "since": "2026-11-22T10:00:00Z"},
-            (2, "this is the least number: A does not answer"),
+            (2, Mentions("minimum", "A is unreachable")),
         ),
-        ({"exact": False, "since": ""}, (None, "this may be missing: messages of A, which could not be compared")),
+        ({"exact": False, "since": ""}, (None, Mentions("may be missing", "on A", "compared"))),
         (
             {"exact": False, "messages": 2, "since": ""},
-            (2, "this is the least number: the messages could not be compared"),
+            (2, Mentions("minimum", "compared")),
         ),
     ],
 )
-def test_what_is_lost_has_a_number_or_a_bound(lost: dict[str, Any], entry: tuple[Any, str] | None) -> None:
+def test_what_is_lost_has_a_number_or_a_bound(lost: dict[str, Any], entry: tuple[Any, Mentions] | None) -> None:
     # A killed run has promoted it, and the next one reports it as unchanged: the loss is the same.
     for action in ("promoted", "unchanged"):
         found = sites.losses(NAMES, {"streams": [{**promoted(**lost), "action": action}]})
@@ -98,7 +96,7 @@ def test_one_refused_stream_does_not_stop_the_others() -> None:
     facts: dict[str, Any] = {**NAMES, "confirm": "A", "preview": {**preview, "streams": [promoted(), refused]}}
     decision = site_failover.decide(facts)
     assert ([one["object"] for one in decision["plan"]], decision["confirmed"]) == (["APP > S"], True)
-    with pytest.raises(InputError, match="it must be 'A'"):
+    with pytest.raises(InputError, match=r"site_failover_confirm.*'B'.*'A'"):
         site_failover.decide({**facts, "confirm": "B"})
     with pytest.raises(InputError, match="could not be promoted"):
         site_failover.decide({**facts, "preview": {**preview, "streams": [refused]}})
@@ -124,7 +122,7 @@ def test_each_message_that_only_one_site_has_is_listed() -> None:
         ("switch", "APP > S"),
     ]
     assert decision["streams"] == ["S-b"]
-    assert decision["evidence"] == ["Only on A: APP > S 8: s.x, 2026-11-22 10:00:00 UTC, 5 B"]
+    assert decision["evidence"] == [Mentions("on A", "APP > S 8: s.x, 2026-11-22 10:00:00 UTC, 5 B")]
 
 
 def test_metrics_have_no_lag_that_is_not_proven() -> None:
@@ -162,24 +160,27 @@ def result(*streams: dict[str, Any], **more: Any) -> dict[str, Any]:
 @pytest.mark.parametrize(
     ("other", "own", "sentence"),
     [
-        (site("A"), {"origin": {}}, "site_switch_origin is empty"),
-        (failure("No server answered."), {}, "The other site does not answer, and nothing was changed. No server"),
-        (site("B"), {}, "site_switch_site and site_switch_origin lead to the same site, B."),
+        (site("A"), {"origin": {}}, Mentions("site_switch_origin", "empty")),
+        (failure("No server answered."), {}, Mentions("Nothing was changed", "origin site", "No server answered.")),
+        (site("B"), {}, Mentions("site_switch_site", "site_switch_origin", "B")),
     ],
 )
-def test_a_switch_needs_two_sites(other: dict[str, Any], own: dict[str, Any], sentence: str) -> None:
+def test_a_switch_needs_two_sites(other: dict[str, Any], own: dict[str, Any], sentence: Mentions) -> None:
     report = play("site_switch", Host(info=[site("B"), other]), **{**SITES, **own})
-    assert (report["outcome"], report["sentence"][: len(sentence)]) == ("refused", sentence)
+    assert (report["outcome"], report["sentence"]) == ("refused", sentence)
 
 
 def test_a_switch_waits_for_the_name_of_the_other_site() -> None:
     asked = play("site_switch", two(site_switch=result(promoted())), **SITES)
-    assert steps(asked, "plan") == ["promote APP > S | B takes s.>", "demote APP > S | A mirrors it"]
+    assert steps(asked, "plan") == [
+        Mentions("promote APP > S |", "B", "s.>"),
+        Mentions("demote APP > S |", "mirror on A"),
+    ]
     assert (asked["changed"], asked["next"]) == (False, [f"{PLAYBOOK}site_switch -e site_switch_confirm=A"])
     checked = play("site_switch", two(site_switch=result(promoted())), check=True, confirm="A", **SITES)
     assert (checked["outcome"], checked["changed"], checked["next"]) == ("planned", True, [])
     again = play("site_switch", two(site_switch=result({**promoted(), "action": "unchanged"})), confirm="A", **SITES)
-    assert (again["outcome"], again["sentence"][:26]) == ("nothing_to_do", "B has the streams already.")
+    assert (again["outcome"], again["sentence"]) == ("nothing_to_do", Mentions("B", "already"))
 
 
 def test_a_switch_says_what_consumers_get_again() -> None:
@@ -188,13 +189,13 @@ def test_a_switch_says_what_consumers_get_again() -> None:
     second = {**promoted(), "stream": "T", "consumers": consumers[:1]}
     report = play("site_switch", two(site_switch=result(first)), {"done": result(first, second)}, confirm="A", **SITES)
     assert steps(report) == [
-        "promote APP > S | done | takes s.>; 1 consumer; at most 4 messages come again; not created: b",
-        "promote APP > T | done | takes s.>; 1 consumer",
-        "demote APP > S | done | a mirror on A now; the old stream is saved in /kept/S",
+        Mentions("promote APP > S | done", "s.>", "1 consumer", "4 messages", "not created: b"),
+        Mentions("promote APP > T | done", "s.>", "1 consumer"),
+        Mentions("demote APP > S | done", "mirror on A", "/kept/S"),
     ]
-    assert report["sentence"] == (
-        "B has the streams now, and A mirrors them. Promoted 1 stream to B."
-        " Still broken: consumer not created (APP > S > b)."
+    assert report["results"][1]["detail"].endswith("1 consumer")
+    assert report["sentence"] == Mentions(
+        "B", "active", "A", "standby", "1 stream to B", "Still broken: consumer not created (APP > S > b)"
     )
     assert report["warnings"] == [sites.WINDOW.format(there="A")]
 
@@ -212,12 +213,12 @@ def test_a_takeover_that_fails_is_run_again(verb: str) -> None:
 def test_a_failover_asks_that_a_silent_site_stays_off() -> None:
     preview = result(promoted(exact=False, messages=2, since="T"), other_site={"name": "A", "answers": False})
     report = play("site_failover", two(site_failover=preview), **SITES)
-    assert steps(report, "plan") == ["promote APP > S | at least 2 messages missing | B takes s.>"]
-    assert "Make sure that all servers of A are off and stay off." in report["sentence"]
+    assert steps(report, "plan") == [Mentions("promote APP > S |", "at least 2 messages", "B", "s.>")]
+    assert report["sentence"] == Mentions("servers of A", "stopped", "cannot restart")
     assert report["next"] == [f"{PLAYBOOK}site_failover -e site_failover_confirm=A"]
     done = play("site_failover", two(site_failover=preview), {"done": preview}, confirm="A", **SITES)
     assert (done["outcome"], done["lost"][0]["messages"]) == ("done", 2)
-    assert done["next"] == [f"# When A is back: {PLAYBOOK}site_failback"]
+    assert done["next"] == [Mentions("# ", "A", f"{PLAYBOOK}site_failback")]
     assert play("site_failover", two(site_failover=preview), confirm="B", **SITES)["outcome"] == "refused"
 
 
@@ -225,12 +226,13 @@ def test_a_failover_from_a_site_that_answers_offers_the_switch() -> None:
     other = {"name": "A", "answers": True}
     host = two(site_failover=result(promoted(), other_site=other))
     report = play("site_failover", host, check=True, confirm="A", **SITES)
-    assert report["warnings"][0].endswith(f"use this instead, which loses nothing: {PLAYBOOK}site_switch")
+    assert report["warnings"][0].endswith(f"{PLAYBOOK}site_switch")
     # After the failover, a site that returns is only fenced.
     taken = result({**promoted(), "action": "unchanged"}, other_site=other)
     fence = play("site_failover", two(site_failover=taken), **SITES)
     assert [one["step"] for one in fence["plan"]] == ["fence"]
-    assert fence["warnings"] == ["A answers. The run takes the subjects away from its streams first."]
+    assert fence["warnings"] == [Mentions("A", "reachable", "subjects")]
+    assert "site_switch" not in fence["warnings"][0]
     still = {**taken, "changed": False, "other_site": {"name": "A"}}
     assert play("site_failover", two(site_failover=still), **SITES)["outcome"] == "nothing_to_do"
 
@@ -249,28 +251,28 @@ def rejoined(own: int = 0, **more: Any) -> dict[str, Any]:
         (
             failure("-", error="nothing_promoted"),
             "nothing_to_do",
-            "B has taken over no stream of A, so nothing is to do.",
+            Mentions("no mirror of A", "promoted on B"),
         ),
         (failure("S cannot go back."), "refused", "S cannot go back."),
-        (rejoined(action="unchanged"), "nothing_to_do", "A mirrors the streams of B already. Nothing was to do."),
+        (rejoined(action="unchanged"), "nothing_to_do", Mentions("A", "already mirrors", "B")),
         (
             rejoined(action="unchanged", reason="it is promoted"),
             "nothing_to_do",
-            "A has taken streams back. To finish that, run this with site_failback_switch=true.",
+            Mentions("to A", "site_failback_switch=true"),
         ),
     ],
 )
-def test_a_failback_without_a_plan_says_why(preview: dict[str, Any], outcome: str, sentence: str) -> None:
+def test_a_failback_without_a_plan_says_why(preview: dict[str, Any], outcome: str, sentence: str | Mentions) -> None:
     report = play("site_failback", two(site_rejoin=preview), confirm="A", switch=False, **SITES)
     assert (report["outcome"], report["sentence"], report["changed"]) == (outcome, sentence, False)
 
 
 def test_a_failback_plans_to_save_what_only_the_other_site_has() -> None:
     asked = play("site_failback", two(site_rejoin=rejoined(2)), **SITES)
-    assert asked["sentence"].startswith("1 stream would go back to A. 2 messages are only there, and would be saved")
+    assert asked["sentence"] == Mentions("fail back", "1 stream to A", "2 messages", "backed up")
     assert asked["next"] == [f"{PLAYBOOK}site_failback -e site_failback_confirm=A"]
     checked = play("site_failback", two(site_rejoin=rejoined()), check=True, confirm="A", **SITES)
-    assert (checked["sentence"], checked["changed"]) == ("1 stream would go back to A.", True)
+    assert (checked["sentence"], checked["changed"]) == (Mentions("fail back", "1 stream to A"), True)
 
 
 def test_a_failback_reports_both_of_its_halves() -> None:
@@ -280,16 +282,13 @@ def test_a_failback_reports_both_of_its_halves() -> None:
     }
     report = play("site_failback", two(site_rejoin=rejoined(2)), done, confirm="A", **SITES)
     assert steps(report) == [
-        (
-            "rejoin APP > S | done | the same as B up to sequence 7; 2 messages of its own, 2 published again;"
-            " the old stream is saved in /kept/S"
-        ),
-        "save APP > S 8 | done | only on A: s.x, 2026-11-22 10:00:00 UTC, 5 B",
-        "save APP > S 9 | done | only on A: s.x, 2026-11-22 10:00:00 UTC, 5 B",
-        "promote APP > S | done | takes s.>",
-        "demote APP > S | done | a mirror on B now",
+        Mentions("rejoin APP > S | done", "B", "sequence 7", "2 diverged", "2 republished", "/kept/S"),
+        Mentions("save APP > S 8 | done", "A: s.x, 2026-11-22 10:00:00 UTC, 5 B"),
+        Mentions("save APP > S 9 | done", "A: s.x, 2026-11-22 10:00:00 UTC, 5 B"),
+        Mentions("promote APP > S | done", "s.>"),
+        Mentions("demote APP > S | done", "mirror on B"),
     ]
-    assert report["sentence"].endswith("Promoted 1 stream to A. 2 messages that only A had are saved.")
+    assert report["sentence"] == Mentions("1 stream to A", "2 messages", "only on A")
 
 
 def test_a_failback_goes_on_after_its_first_half() -> None:
@@ -297,11 +296,11 @@ def test_a_failback_goes_on_after_its_first_half() -> None:
     done = {"rejoined": mirrored, "switched": failure("A is too far behind.")}
     report = play("site_failback", two(site_rejoin=mirrored), done, confirm="A", **SITES)
     assert (report["outcome"], report["sentence"]) == ("failed", "A is too far behind.")
-    assert steps(report) == ["rejoin APP > S | unchanged | a mirror of B already"]
+    assert steps(report) == [Mentions("rejoin APP > S | unchanged", "B")]
     assert report["next"] == [f"{PLAYBOOK}site_failback -e site_failback_confirm=A"]
     done["switched"] = result(promoted())
     report = play("site_failback", two(site_rejoin=mirrored), done, confirm="A", **SITES)
-    assert report["sentence"] == "A has its streams back, and B mirrors them. Promoted 1 stream to A."
+    assert (report["outcome"], report["sentence"]) == ("done", Mentions("to A", "B", "standby", "1 stream to A"))
 
 
 def mirrored(action: str) -> dict[str, Any]:
@@ -313,14 +312,14 @@ def mirrored(action: str) -> dict[str, Any]:
 @pytest.mark.parametrize(
     ("preview", "done", "outcome", "sentence"),
     [
-        (mirrored("created"), mirrored("created"), "done", "1 stream from A on B mirrored. 1 mirror."),
-        (mirrored("created"), None, "planned", "1 mirror. Nothing was done yet."),
+        (mirrored("created"), mirrored("created"), "done", Mentions("1 stream", "A to B", "1 mirror.")),
+        (mirrored("created"), None, "planned", Mentions("1 mirror.", "Nothing was changed")),
         (mirrored("created"), failure("The link is down."), "failed", "The link is down."),
-        (mirrored("unchanged"), {}, "nothing_to_do", "1 stream from A on B mirrored already."),
+        (mirrored("unchanged"), {}, "nothing_to_do", Mentions("1 stream", "A to B", "already")),
         (failure("S is a work queue."), {}, "refused", "S is a work queue."),
     ],
 )
-def test_the_ends_of_a_setup(preview: dict[str, Any], done: Any, outcome: str, sentence: str) -> None:
+def test_the_ends_of_a_setup(preview: dict[str, Any], done: Any, outcome: str, sentence: str | Mentions) -> None:
     report = play("site_setup", two(site_mirror=preview), {"done": done}, check=done is None, **SITES)
     assert (report["outcome"], report["sentence"]) == (outcome, sentence)
 
@@ -333,12 +332,12 @@ def test_a_sync_warns_of_a_stream_that_no_site_mirrors() -> None:
     )
     report = play("site_sync", two(site_sync=[forth, result()]), {"runs": [forth]}, **SITES)
     assert report["sentence"] == (
-        "2 consumers of 1 stream carried. The mirrors are 3 messages behind. Still broken: standby missing (APP > T)."
+        Mentions("2 consumer positions", "1 stream", "3 messages", "Still broken: standby missing (APP > T)")
     )
-    assert steps(report) == ["carry APP > S | done | 2 consumers, 3 messages behind; consumed messages up to 4 deleted"]
-    assert report["warnings"][0].startswith("B took over T, and no site mirrors them. To make A the standby site")
+    assert steps(report) == [Mentions("carry APP > S | done", "2 consumers", "3 messages", "sequence 4")]
+    assert report["warnings"][0] == Mentions("T", "B", "A", f"{PLAYBOOK}site_failback")
     checked = play("site_sync", two(site_sync=result(forth["streams"][0])), check=True, **SITES)
-    assert checked["sentence"] == "The positions of 1 stream would be carried. Nothing was written."
+    assert checked["sentence"] == Mentions("Would", "1 stream", "Nothing was changed")
     failed = play("site_sync", two(site_sync=[forth, result()]), {"runs": [failure("No leader.")]}, **SITES)
     assert (failed["outcome"], failed["next"]) == ("failed", [f"{PLAYBOOK}site_status"])
 
@@ -350,20 +349,27 @@ def finding(word: str, severity: str, *objects: str) -> dict[str, Any]:
 @pytest.mark.parametrize(
     ("stream", "own", "outcome", "sentence"),
     [
-        (seen("S", "current"), {"max_lag": 5}, "nothing_to_do", "1 of 1 stream with a proven mirror, which lacks"),
-        (seen("S", "behind", lag_messages=3, lag_seconds=6.0), {}, "nothing_to_do", "1 of 1 stream with a proven"),
+        (seen("S", "current"), {"max_lag": 5}, "nothing_to_do", Mentions("for 1 stream", "no lag")),
+        (
+            seen("S", "behind", lag_messages=3, lag_seconds=6.0),
+            {},
+            "nothing_to_do",
+            Mentions("for 1 stream", "3 messages", "6.0 s"),
+        ),
         (
             seen("S", "behind", lag_messages=3, lag_seconds=6.0),
             {"max_lag": 5},
             "failed",
-            "It is not proven that the mirrors lack at most 5.0 s: S.",
+            Mentions("lag of S", "5.0 s"),
         ),
-        (seen("S", "silent", proven=False, lag_seconds=None), {"max_lag": 5}, "failed", "It is not proven"),
+        (seen("S", "silent", proven=False, lag_seconds=None), {"max_lag": 5}, "failed", Mentions("lag of S", "5.0 s")),
     ],
 )
-def test_a_lag_above_the_limit_fails(stream: dict[str, Any], own: dict[str, Any], outcome: str, sentence: str) -> None:
+def test_a_lag_above_the_limit_fails(
+    stream: dict[str, Any], own: dict[str, Any], outcome: str, sentence: Mentions
+) -> None:
     report = play("site_status", two(site_info=lag([stream])["forth"]), **SITES, **own)
-    assert (report["outcome"], report["sentence"][: len(sentence)]) == (outcome, sentence)
+    assert (report["outcome"], report["sentence"]) == (outcome, sentence)
 
 
 def test_after_a_takeover_the_status_asks_the_other_site() -> None:
@@ -374,17 +380,17 @@ def test_after_a_takeover_the_status_asks_the_other_site() -> None:
     report = play("site_status", Host(info=infos, site_info=[forth, back]), fail_on="critical", **SITES)
     assert (report["outcome"], steps(report)) == ("failed", ["mirror_silent APP > S | critical | It is so. Do this."])
     unseen = play("site_status", Host(info=infos, site_info=[forth, failure("Denied.")]), fail_on="none", **SITES)
-    assert unseen["warnings"] == ["The mirrors on the other site could not be examined: Denied."]
+    assert unseen["warnings"] == [Mentions("mirrors", "Denied.")]
     assert play("site_status", Host(info=failure("No server answered.")), **SITES)["outcome"] == "refused"
 
 
 def test_a_failback_without_its_switch_counts_streams_and_offers_the_switch() -> None:
     asked = play("site_failback", two(site_rejoin=rejoined(1)), switch=False, **SITES)
-    assert asked["sentence"].startswith("1 stream would become mirrors on A. 1 message is only there")
+    assert asked["sentence"] == Mentions("mirror", "1 stream on A", "1 message")
     done = play(
         "site_failback", two(site_rejoin=rejoined()), {"rejoined": rejoined()}, switch=False, confirm="A", **SITES
     )
     call = Call("site_failback", "p.yml", variables={"site_failback_switch": "false"})
-    assert complete(done, call)["next"] == [
-        "# To switch back: ansible-playbook p.yml -e site_failback_switch=true -e site_failback_confirm=A"
-    ]
+    (command,) = complete(done, call)["next"]
+    assert command.startswith("# ")
+    assert command.endswith(": ansible-playbook p.yml -e site_failback_switch=true -e site_failback_confirm=A")

@@ -12,6 +12,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices im
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report import make_report
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.state import conclude, decide
 
+from unit.report.mentions import Mentions
 from unit.report.playing import Host, failure, play
 
 
@@ -75,7 +76,7 @@ def test_a_deletion_needs_its_number(confirm: list[str], changed: list[str], mis
 
 
 def test_a_wrong_number_and_an_impossible_change_are_refused() -> None:
-    with pytest.raises(InputError, match=r"'B 2'\. To confirm the plan, it must be 'B 1'"):
+    with pytest.raises(InputError, match=r"'B 2'.*'B 1'"):
         decide({"seen": [account("B", "delete")], "confirm": ["B 2"]})
     impossible = {**account("A", "update"), "planned": {"failed": True, "msg": "storage is 'file' for good."}}
     with pytest.raises(InputError, match="A: storage is 'file' for good"):
@@ -101,29 +102,31 @@ def declared(*names: str, **answers: Any) -> Host:
 @pytest.mark.parametrize(
     ("names", "accounts", "read", "named"),
     [
-        (["APP.YML", "B.yaml"], ["APP", "B"], "/d/APP.YML", ""),
-        (["APP.json", "B.yml"], ["APP", "B"], "/d/APP.json", ""),
-        (["APP", "APP.yml"], ["APP"], "/d/APP.yml", "APP: /d/APP was not read, because /d/APP.yml is there."),
-        (["APP.yml", "NEW.YML", "README.md"], ["APP"], "/d/APP.yml", "has such a name: NEW.YML."),
-        (["ORDERS.yml", "APP.yaml"], ["APP"], "/d", ""),
+        (["APP.YML", "B.yaml"], ["APP", "B"], "/d/APP.YML", None),
+        (["APP.json", "B.yml"], ["APP", "B"], "/d/APP.json", None),
+        (["APP", "APP.yml"], ["APP"], "/d/APP.yml", Mentions("APP", "ignored /d/APP ", "/d/APP.yml")),
+        (["APP.yml", "NEW.YML", "README.md"], ["APP"], "/d/APP.yml", Mentions(": NEW.YML.")),
+        (["ORDERS.yml", "APP.yaml"], ["APP"], "/d", None),
     ],
 )
-def test_a_declaration_is_read_or_named(names: list[str], accounts: list[str], read: str, named: str) -> None:
+def test_a_declaration_is_read_or_named(
+    names: list[str], accounts: list[str], read: str, named: Mentions | None
+) -> None:
     host, every = declared(*names), [{"name": name} for name in accounts]
     told = play("state", host, declared="/d", accounts=every, account="APP", against="backup")
     assert [one["path"] for one in host.asked("account_diff")] == [read]
-    assert [named in one for one in told["warnings"]] == ([True] if named else [])
+    assert told["warnings"] == ([named] if named else [])
 
 
 def test_an_account_does_not_get_the_declaration_of_another() -> None:
     told = play("state", declared("B.yml"), declared="/d", accounts=[{"name": "APP"}, {"name": "B"}], account="APP")
-    assert "There is no declaration of the account APP" in told["sentence"]
+    assert (told["outcome"], told["sentence"]) == ("refused", Mentions("APP", "no declaration"))
 
 
 def test_an_account_without_a_declaration_is_refused() -> None:
     told = play("state", declared(), declared="/d")
     assert told["outcome"] == "refused"
-    assert "neither /d/APP.yml nor the directory /d/APP exists" in told["sentence"]
+    assert told["sentence"] == Mentions("/d/APP.yml", "/d/APP", "state_declared")
 
 
 def test_a_declaration_is_compared_with_a_backup() -> None:

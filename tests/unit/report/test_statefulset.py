@@ -10,6 +10,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices im
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared.statefulset import StatefulSet
 
 from unit.report.clusters import KUBERNETES, raw_pod, raw_statefulset
+from unit.report.mentions import Mentions
 from unit.report.playing import Host
 
 pytestmark = pytest.mark.usefixtures("pauses")
@@ -37,7 +38,7 @@ def changes(host):
 
 def test_a_pod_gets_its_finalizer_before_it_is_deleted(pauses):
     supervisor, host = supervised(RUNNING, TERMINATING, TERMINATED)
-    assert supervisor.stop("nats-2") == "the pod nats-2 is held back"
+    assert supervisor.stop("nats-2") == Mentions("nats-2", "blocked")
     assert (changes(host), len(pauses)) == ([HOLD, DELETE], 2)
 
 
@@ -49,16 +50,16 @@ def test_a_pod_that_is_replaced_before_the_patch_is_patched_again():
 
 def test_a_stuck_pod_counts_as_stopped_only_if_it_is_confirmed_dead(pauses):
     supervisor, host = supervised(raw_pod("nats-2", deleted=True))
-    with pytest.raises(InputError, match="has not ended within 300 s"):
+    with pytest.raises(InputError, match=r"nats-2.* 300 s"):
         supervisor.stop("nats-2")
     assert sum(pauses) == 301
-    assert supervisor.stop("nats-2", dead=True) == "the pod nats-2 is stuck on its node"
+    assert supervisor.stop("nats-2", dead=True) == Mentions("nats-2", "stuck")
     assert changes(host) == []
 
 
 def test_a_pod_beyond_the_replicas_needs_no_finalizer():
     supervisor, host = supervised(RUNNING, replicas=2)
-    assert "does not start nats-2 any more" in supervisor.stop("nats-2")
+    assert supervisor.stop("nats-2") == Mentions("StatefulSet", "no longer", "nats-2")
     assert changes(host) == []
 
 

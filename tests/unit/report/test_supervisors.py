@@ -14,6 +14,7 @@ from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import 
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared import cluster, pods
 
 from unit.report.clusters import COMMANDS, NAMES, picture, raw_statefulset, stream
+from unit.report.mentions import Mentions
 from unit.report.playing import Host, play, steps
 
 
@@ -30,13 +31,13 @@ def planned(verb, cluster, slurp=None, **own):
 
 def test_a_copy_must_reach_the_first_mark_and_not_the_newest():
     lacks = cluster.CatchUp("n2")
-    assert lacks(picture(stream(ends=(30, None, 30)))) == "n2 has not caught up with APP > A (no copy yet)"
-    assert lacks(picture(stream(ends=(40, 29, 40)))) == "n2 has not caught up with APP > A (at 29 of 30)"
+    assert lacks(picture(stream(ends=(30, None, 30)))) == Mentions("n2", "APP > A", "no replica")
+    assert lacks(picture(stream(ends=(40, 29, 40)))) == Mentions("n2", "APP > A", "29 of 30")
     assert lacks(picture(stream(ends=(50, 30, 50)))) == ""
 
 
 def test_an_empty_leader_is_no_measure():
-    assert "at 0 of 30" in cluster.CatchUp("n2")(picture(stream(ends=(0, 0, 30))))
+    assert "sequence 0 of 30" in cluster.CatchUp("n2")(picture(stream(ends=(0, 0, 30))))
 
 
 def test_the_meta_leader_is_last_and_a_finished_server_is_left_alone():
@@ -47,7 +48,7 @@ def test_the_meta_leader_is_last_and_a_finished_server_is_left_alone():
 
 def test_only_a_server_that_the_run_has_stopped_may_be_off():
     cluster = picture(stream(), dead=["n3"])
-    assert "n3 does not answer" in planned("replace_disks", cluster)["sentence"]
+    assert "node_loss -e node_loss_server=n3" in planned("replace_disks", cluster)["sentence"]
     report = planned("replace_disks", cluster, note(replaced={}, stopped="n3"))
     assert (report["outcome"], report["plan"][0]["object"]) == ("planned", "n3")
 
@@ -55,23 +56,33 @@ def test_only_a_server_that_the_run_has_stopped_may_be_off():
 @pytest.mark.parametrize(
     ("verb", "cluster", "own", "said"),
     [
-        ("replace_disks", picture(stream(ends=(1, 1))), {}, "APP > A would stop"),
-        ("replace_disks", picture(names=NAMES[:2]), {}, "without one server the meta group stops"),
-        ("replace_disks", picture(stream(live_replicas=2, whole=False)), {}, "APP > A (2 of 3) is not whole"),
-        ("replace_disks", picture(accounts=["APP", "OTHER"]), {}, "no entry for OTHER"),
-        ("replace_disks", picture(), {"commands": {"n1": {"stop": "a text"}}}, "stop of n1, wipe of n1, start of n1"),
-        ("replace_disks", picture(), {"confirm": ["n1"]}, "to confirm it must be n1, n2, n3"),
-        ("replace_disks", picture(), {"servers": ["n9"]}, "it must be one of: n1, n2, n3"),
-        ("scale_down", picture(), {"servers": ["n2", "n3"]}, "a cluster needs two servers or more"),
-        ("scale_down", picture(), {"servers": []}, "scale_down_servers is empty"),
-        ("scale_down", picture(), {"servers": ["n9"]}, "it must be one of"),
-        ("scale_down", picture(names=[*NAMES, "n4"], dead=["n2"]), {"servers": ["n4"]}, "n2 does not answer"),
+        ("replace_disks", picture(stream(ends=(1, 1))), {}, Mentions("APP > A", "lose quorum")),
+        ("replace_disks", picture(names=NAMES[:2]), {}, Mentions("meta group", "lose quorum", "2 members")),
+        ("replace_disks", picture(stream(live_replicas=2, whole=False)), {}, Mentions("APP > A (2 of 3 replicas)")),
+        ("replace_disks", picture(accounts=["APP", "OTHER"]), {}, Mentions("jetstream_accounts", "OTHER")),
+        (
+            "replace_disks",
+            picture(),
+            {"commands": {"n1": {"stop": "a text"}}},
+            Mentions("jetstream_commands", "stop n1, wipe n1, start n1"),
+        ),
+        ("replace_disks", picture(), {"confirm": ["n1"]}, Mentions("replace_disks_confirm", "n1, n2, n3")),
+        ("replace_disks", picture(), {"servers": ["n9"]}, Mentions("'n9'", "n1, n2, n3")),
+        ("scale_down", picture(), {"servers": ["n2", "n3"]}, Mentions("2 servers", "1 server")),
+        ("scale_down", picture(), {"servers": []}, Mentions("scale_down_servers", "empty")),
+        ("scale_down", picture(), {"servers": ["n9"]}, Mentions("'n9'", "n1, n2, n3")),
+        (
+            "scale_down",
+            picture(names=[*NAMES, "n4"], dead=["n2"]),
+            {"servers": ["n4"]},
+            Mentions("node_loss -e node_loss_server=n2"),
+        ),
     ],
 )
 def test_refusals(verb, cluster, own, said):
     report = planned(verb, cluster, **own)
     assert report["outcome"] == "refused"
-    assert said in report["sentence"]
+    assert report["sentence"] == said
 
 
 @pytest.mark.parametrize("verb", ["replace_disks", "scale_down"])
@@ -79,7 +90,7 @@ def test_the_plan_names_streams_that_can_skip_messages(verb):
     moves = {"streams": ["APP > S"], "sources_at_risk": ["APP > S"]}
     host = Host(cluster_info=picture(), slurp={}, peer_evacuate=moves)
     warnings = play(verb, host, commands=COMMANDS, servers=["n3"])["warnings"]
-    assert any("the sources of APP > S" in one for one in warnings)
+    assert Mentions("sources", "APP > S") in warnings
 
 
 def test_the_note_of_a_newer_version_is_refused_and_a_damaged_one_is_not_believed():
@@ -120,7 +131,7 @@ def test_a_deleted_pod_has_stopped_only_if_its_node_says_so(grace, now, state):
 
 
 def test_no_pod_gets_a_new_name():
-    told = {"next": ["Start a server with a new name: that helps.", "Add a server first, with a new name."]}
+    told = {"next": ["Start a server with a new name: that helps.", "Add a server with a new name."]}
     assert wording.on_kubernetes(told) == {
         "next": ["Scale the StatefulSet up: that helps.", "Scale the StatefulSet up."]
     }

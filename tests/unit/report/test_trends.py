@@ -12,6 +12,8 @@ import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._render.overview import seconds, trends
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import assess
 
+from unit.report.mentions import Mentions
+
 DAY = 86400.0
 BEGIN = datetime.datetime(2026, 1, 1, 2, tzinfo=datetime.timezone.utc)
 
@@ -54,8 +56,8 @@ def test_the_sentence_says_whether_runs_still_start() -> None:
     now = seconds(nights(20)[-1]["finished_at"]) + 9 * DAY
     ((_word, _set, silent),) = trends(nights(20), now, None)
     ((_word, _set, idle),) = trends(nights(20, checked="2026-01-28T02:00:00Z"), now, None)
-    assert "one every 24 h. Check whether the runs still start." in silent
-    assert "Runs find no change in any stream." in idle
+    assert silent == Mentions("24 h", "scheduled backups")
+    assert idle == Mentions("no stream changes")
 
 
 def test_assess_reports_them() -> None:

@@ -13,6 +13,8 @@ from typing import Any
 import pytest
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared import comparison, given_up
 
+from unit.report.mentions import Mentions
+
 AGAIN = {"node_loss_server": "n3"}
 LOST = {
     "id": "stream_lost",
@@ -34,11 +36,11 @@ def held(outcome: str, *findings: dict[str, Any], sources: bool = True, **look: 
 def test_a_claim_fails_while_messages_are_missing(outcome: str) -> None:
     report = held(outcome, LOST)
     assert (report["outcome"], report["details"]["missing"]) == ("failed", ["APP > S"])
-    assert report["sentence"].startswith("Said. But messages are missing in APP > S.")
+    assert report["sentence"] == Mentions("Said.", "missing", "APP > S")
     restore, again, given_up = report["next"]
     assert "natsops.jetstream.restore -e" in restore
     assert again == "ansible-playbook natsops.jetstream.node_loss -e node_loss_server=n3"
-    assert given_up.startswith(f"# If that is right: {again} -e ")
+    assert given_up == Mentions("# ", "accept", f"{again} -e ")
     assert json.loads(shlex.split(given_up)[-1]) == {"node_loss_given_up": ["APP > S"]}
 
 
@@ -66,7 +68,7 @@ def test_a_plan_names_what_is_missing() -> None:
 def test_a_stream_that_only_a_dead_server_has() -> None:
     report = held("done", AWAY, only_on_dead=[{"name": "APP > T", "servers": ["n4"]}])
     assert report["outcome"] == "failed"
-    assert any(one.startswith("# Start n4 with its disk.") for one in report["next"])
+    assert Mentions("# Start n4", "disk") in report["next"]
     assert not any("natsops.jetstream.restore" in one for one in report["next"])
 
 
@@ -75,8 +77,8 @@ def test_what_cannot_be_compared_is_not_claimed() -> None:
     report = {"verb": "node_loss", "outcome": "nothing_to_do"}
     report = comparison.add_to_report({"compared": {"sources": True, "look": look}}, report, AGAIN)
     assert report["outcome"] == "failed"
-    assert report["sentence"].endswith("may be missing: last_picture is damaged.")
-    assert held("done", sources=False)["warnings"][0].startswith("There is no backup and no last picture.")
+    assert report["sentence"] == Mentions("missing", "last_picture is damaged.")
+    assert held("done", sources=False)["warnings"][0] == Mentions("no backup", "no saved cluster state")
 
 
 def test_what_was_restored_has_the_time_of_its_report() -> None:

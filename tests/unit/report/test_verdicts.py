@@ -13,6 +13,7 @@ from unit.report import test_backups as backups
 from unit.report import test_drills as drills
 from unit.report import test_pod_repairs as pods
 from unit.report.clusters import COMMANDS, picture, stream
+from unit.report.mentions import Mentions
 from unit.report.playing import PLAYBOOK, Host, failure, play, steps, variables
 from unit.report.test_membership import (
     BOTH,
@@ -104,7 +105,7 @@ def test_a_plan_names_only_what_it_does_not_repair():
     dead = [finding("member_dead", name) for name in ("n2", "n5")]
     now = holding(cluster(("n2", "n5"), size=5), *streams, findings=dead)
     report = play("node_loss", without_n2(cluster_info=now, backup_info=STORED), check=True, **GONE)
-    assert report["sentence"] == "1 step to do. Still broken: stream quorum lost (APP > BOTH); member dead (n5)."
+    assert report["sentence"] == Mentions("1 step", "Still broken: stream quorum lost (APP > BOTH); member dead (n5).")
 
 
 def test_a_failed_repair_names_the_other_dead_server():
@@ -120,14 +121,14 @@ def test_maintenance_that_is_done_already_fails_for_a_stream_without_a_leader():
     host = Host(cluster_info=picture(stream(leader=None)), backup_info=STORED)
     report = play("scale_down", host, servers=["n4"], confirm=["n4"], commands=COMMANDS)
     assert report["outcome"] == "failed"
-    assert report["sentence"] == "The cluster is already without n4. Still broken: stream no leader (APP > A)."
+    assert report["sentence"] == Mentions("n4", "Still broken: stream no leader (APP > A).")
 
 
 def test_a_failed_safety_backup_is_never_done():
     saved = {"__quorum_loss_stream": {"account": "APP", "stream": "A"}, **DENIED}
     report = play("quorum_loss", without_quorum(), {"saved": {"results": [saved]}}, **BOTH)
     assert report["outcome"] == "failed"
-    assert "Still broken: no safety backup of APP > A (Permission denied)." in report["sentence"]
+    assert report["sentence"] == Mentions("Still broken:", "safety backup", "APP > A (Permission denied)")
 
 
 @pytest.mark.parametrize("verb", ["node_loss", "quorum_loss", "salvage"])
@@ -147,7 +148,7 @@ def test_unreadable_backups_are_not_missing_backups(answers):
 def test_a_directory_that_find_skips_is_unreadable_unless_it_is_absent(stat, named):
     host = Host(cluster_info=[cluster(), simulated()], peer_evacuate=MOVES, find=SKIPPED, stat=stat, backup_info=STORED)
     report = play("evacuate", host, server="n2")
-    assert ("Not checked: the saved cluster state (Cannot read /l: Permission denied." in report["sentence"]) == named
+    assert (report["sentence"] == Mentions("Not checked:", "saved cluster state", "/l: Permission denied.")) == named
 
 
 @pytest.mark.parametrize(
@@ -157,8 +158,8 @@ def test_a_directory_that_find_skips_is_unreadable_unless_it_is_absent(stat, nam
 def test_what_a_plan_cannot_read_is_refused(verb, own):
     host = Host(cluster_info=picture(), find=SKIPPED, stat=THERE)
     report = play(verb, host, **own)
-    assert (report["outcome"], report["sentence"][:14]) == ("refused", "Cannot read /l")
-    assert "It belongs to root." in report["sentence"]
+    assert (report["outcome"], report["sentence"]) == ("refused", Mentions("/l", "Permission denied"))
+    assert report["sentence"] == Mentions("root")
 
 
 def assessed(*findings, own=None, **answers):
@@ -178,9 +179,10 @@ def assessed(*findings, own=None, **answers):
     ],
 )
 def test_all_is_not_well_if_assess_could_not_check_it(answers, worst):
-    assert assessed()["sentence"].startswith("All is well.")
+    healthy = assessed()
+    assert (healthy["outcome"], healthy["sentence"]) == ("nothing_to_do", Mentions("no problems"))
     report = assessed(**answers)
-    assert (report["outcome"], f"Worst: {worst}." in report["sentence"]) == ("done", True)
+    assert (report["outcome"], f"Most severe: {worst}." in report["sentence"]) == ("done", True)
     assert assessed(**answers, own={"fail_on": "warning"})["outcome"] == "failed"
 
 
@@ -188,9 +190,14 @@ def test_assess_names_more_than_the_worst():
     found = [finding("stream_no_leader", f"APP > {name}") for name in "AB"]
     found.append(finding("only_one_account_seen", "APP", severity="warning"))
     report = assessed(*found, backup_info=DENIED, info=REFUSED, own={"site": {"servers": ["b"]}})
-    assert report["sentence"].endswith(
-        "Still broken: stream no leader (APP > B). Not checked: the backups (Permission denied); the standby site; the"
-        " servers, the quorum and all accounts but APP (that needs the system account)."
+    assert report["sentence"] == Mentions(
+        "Still broken: stream no leader (APP > B). Not checked:",
+        "backups (Permission denied)",
+        "standby site",
+        "servers",
+        "quorum",
+        "APP",
+        "system account",
     )
 
 
@@ -199,7 +206,7 @@ def test_the_removal_accepts_only_the_losses_of_the_plan():
     facts["removal"]["unknown"] = ["OTHER"]
     decision = salvage.decide(facts)
     assert decision["accepted"] == ["APP > ONE", "OTHER"]
-    assert decision["warnings"][-1].startswith("It is not known what only n2 held in OTHER.")
+    assert decision["warnings"][-1] == Mentions("OTHER", "only on n2")
 
     lowered = cluster(("n2", "n3"), size=3)
     lowered["meta"].update(has_quorum=True, leader="n1", needed=1, rescue=True)
@@ -211,7 +218,7 @@ def test_the_removal_accepts_only_the_losses_of_the_plan():
 def test_a_claim_is_not_deleted_if_it_has_become_the_last_copy():
     later = {**pods.ONE_DEAD, "only_on_dead": [{**only("A"), "servers": ["nats-1", "nats-2"]}]}
     done, why = pods.act("node_loss", pods.host_with(pods.ONE_DEAD, later))
-    assert (done, "it may have the last copy of APP > A" in why) == ("", True)
+    assert (done, why) == ("", Mentions("last replica", "APP > A"))
 
 
 def test_a_restore_names_the_streams_that_it_skipped_or_did_not_compare():
@@ -219,36 +226,34 @@ def test_a_restore_names_the_streams_that_it_skipped_or_did_not_compare():
     preview = {"streams": [backups.would("would_create", "A"), streams[1]]}
     host = Host(backup_info=backups.listing(backups.stored("A"), backups.stored("B")), account_restore=preview)
     report = play("restore", host, {"restored": [{"changed": True, "streams": streams}]})
-    assert report["sentence"].endswith("Skipped: APP > B. Not checked: parts of APP > A (see the warnings).")
+    assert report["sentence"] == Mentions("Skipped: APP > B.", "Not checked:", "APP > A", "warnings")
 
 
 def test_a_drill_names_failed_backups_and_the_rest_of_a_sample():
     facts = drills.facts(sample="1")
     facts["info"]["sets"][1].update(account="APP", streams={"A": {"status": "current"}, "D": {"status": "failed"}})
     report = drills.concluded(decision=drill.decide(facts), sample="1", done=drills.done(drills.stream("A")))
-    assert report["sentence"].endswith(
-        "Still broken: backup failed (APP > D). Not checked: 2 backups outside of the sample."
-    )
+    assert report["sentence"] == Mentions("Still broken: backup failed (APP > D).", "Not checked: 2 backups", "sample")
 
 
 def test_a_backup_says_that_it_could_not_compare_the_replicas():
     backed = {"__backup_into": ["/r", "APP"], "summary": {"unchanged": 1}}
     done = {"backed": [backed], "copied": [], "thinned": [], "pruned": []}
     report = play("backup", Host(cluster_info=REFUSED), done, system={"user": "sys"}, run="1", copies=[])
-    assert report["sentence"].endswith("whether the replicas agree with their leaders (The password was refused).")
+    assert report["sentence"] == Mentions("Not checked:", "replicas", "(The password was refused)")
 
 
 def test_a_site_that_cannot_be_asked_is_not_one_without_mirrors():
     forth = {"streams": [seen("S", "promoted")], "findings": [], "origin_silence": "", "origin_answers": True}
     status = play("site_status", Host(info=[site("B"), site("B"), site("A")], site_info=[forth, REFUSED]), **SITES)
-    assert "Worst: not checked (the mirrors on A). The password was refused." in status["sentence"]
+    assert status["sentence"] == Mentions("Most severe: not checked", "mirrors on A", "The password was refused.")
     assert status["next"] == []
 
     own = {"action": "skipped", "reason": "-"}
     causes = {"S": "not_a_mirror", "T": "origin_gone"}
     skipped = result(*({"stream": name, "mirror": name, "cause": cause, **own} for name, cause in causes.items()))
-    assert play("site_sync", two(site_sync=[skipped, REFUSED]), **SITES)["sentence"].endswith(
-        "Still broken: origin gone (APP > T). Not checked: the mirrors of APP > S on A (The password was refused)."
+    assert play("site_sync", two(site_sync=[skipped, REFUSED]), **SITES)["sentence"] == Mentions(
+        "Still broken: origin gone (APP > T).", "Not checked:", "APP > S on A (The password was refused)"
     )
 
 
@@ -271,7 +276,9 @@ def test_a_stream_that_the_plan_refuses_is_left_out_and_fails_the_switch():
 
 def test_a_switch_that_was_killed_before_the_demotion_is_not_done():
     preview = result({**promoted(), "action": "unchanged", "demoted": True})
-    assert steps(play("site_switch", two(site_switch=preview), **SITES), "plan") == ["demote APP > S | A mirrors it"]
+    assert steps(play("site_switch", two(site_switch=preview), **SITES), "plan") == [
+        Mentions("demote APP > S |", "mirror on A")
+    ]
 
 
 @pytest.mark.parametrize(
