@@ -15,7 +15,8 @@ import typing as t
 from ansible.utils.display import Display
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.files import replace_files
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import shown
-from ansible_collections.natsops.jetstream.plugins.module_utils._render.report import last, markdown, terminal
+from ansible_collections.natsops.jetstream.plugins.module_utils._render.report import markdown
+from ansible_collections.natsops.jetstream.plugins.module_utils._render.terminal import last, terminal
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.aside import taken_back
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.backup_host import notified
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.evidence import is_fatal

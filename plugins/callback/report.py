@@ -39,8 +39,8 @@ from ansible import context
 from ansible.plugins.callback import CallbackBase
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.files import replace_file
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import each_text, without_secrets
-from ansible_collections.natsops.jetstream.plugins.module_utils._render.report import shortened
 from ansible_collections.natsops.jetstream.plugins.module_utils._render.run_page import run_page
+from ansible_collections.natsops.jetstream.plugins.module_utils._render.terminal import shortened
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report import now, sentence_of, texts
 
 _HIDDEN = "The output is hidden because the task sets no_log."

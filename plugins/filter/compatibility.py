@@ -12,7 +12,8 @@ import typing as t
 from ansible.errors import AnsibleFilterError
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.times import with_both_names, with_long_names
-from ansible_collections.natsops.jetstream.plugins.module_utils._render.report import markdown, terminal
+from ansible_collections.natsops.jetstream.plugins.module_utils._render.report import markdown
+from ansible_collections.natsops.jetstream.plugins.module_utils._render.terminal import terminal
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report import (
     Json,
     Report,

@@ -10,7 +10,7 @@ import dataclasses
 import typing as t
 
 from .._base.text import each_text, shown, without_secrets
-from .report import listed, shortened
+from .terminal import listed, shortened
 
 Json = dict[str, t.Any]
 # A chat refuses what is longer.

@@ -10,14 +10,9 @@ from typing import Any
 import pytest
 from ansible.utils.display import Display
 from ansible_collections.natsops.jetstream.plugins.module_utils._render.message import of_report
-from ansible_collections.natsops.jetstream.plugins.module_utils._render.report import (
-    MAYBE,
-    MOST_ROWS,
-    MOST_STEPS,
-    RESTORED,
-    terminal,
-)
+from ansible_collections.natsops.jetstream.plugins.module_utils._render.report import MAYBE, RESTORED
 from ansible_collections.natsops.jetstream.plugins.module_utils._render.table import WIDTH, Column, table
+from ansible_collections.natsops.jetstream.plugins.module_utils._render.terminal import MOST_ROWS, MOST_STEPS, terminal
 from ansible_collections.natsops.jetstream.plugins.plugin_utils import terminal as screen
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report import make_report
 
