@@ -475,7 +475,7 @@ def _admit(runner: Runner, server: str, *, last: bool) -> None:
     if checked(picture) and routes.too_small(picture):
         for name in routes.too_small(picture):
             if name in runner.decision["dead"] and runner.supervisor.can("stop", name):
-                runner.stop(name)
+                runner.try_stop(name, picture)
         raise InputError(f"No further server was started. {routes.to_add(picture)}")
     # It must have the survivors' messages first, or it outvotes them together with the next one. After a rescue there
     # is a meta leader, but the streams elect theirs only when all copies are there.

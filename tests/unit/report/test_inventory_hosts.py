@@ -14,7 +14,7 @@ from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared.
 from unit.report.clusters import picture
 from unit.report.mentions import Mentions
 from unit.report.playing import failure, play, steps, take_steps, variables
-from unit.report.test_repair_steps import LAST, LOST, STOPPED, WHOLE, host_with
+from unit.report.test_repair_steps import LAST, LOST, STOPPED, WHOLE, host_with, old_cluster
 
 pytestmark = pytest.mark.usefixtures("pauses")
 REPORTING = {**WHOLE, "servers": [{**one, "store_dir": "/d/jetstream"} for one in WHOLE["servers"]]}
@@ -116,3 +116,30 @@ def test_without_working_hosts_quorum_loss_prints_the_steps():
 def test_a_call_on_a_host_has_a_time_limit():
     with pytest.raises(Overdue), time_limit(0.01):
         time.sleep(600)
+
+
+@pytest.mark.parametrize(
+    ("survivor", "address", "problem"),
+    [
+        (Machine, "n2", None),
+        (Machine, "n1", Mentions("n2 and n1", "same service")),
+        (Unusable, "n1", Mentions("of n1 is undefined")),
+    ],
+    ids=["own service", "survivor's service", "unknown"],
+)
+def test_a_server_with_too_few_routes_is_stopped_only_through_its_own_service(survivor, address, problem):
+    """With a start command, the plan does not inspect the host of n2."""
+    n2 = Machine("n2", ansible_host=address)
+    host = host_with(*[old_cluster("n2", "n3")] * 2, old_cluster("n3", empty=["n2"], meta_size=2))
+    commands = {name: {"start": ["true"]} for name in LOST["dead"]}
+    own = variables("quorum_loss", commands=commands, **LOST, **inventory(survivor("n1"), n2))
+    plan = engine.plan("quorum_loss", own, host, check_mode=False)
+    done, failed = engine.act({**own, "verb": "quorum_loss"}, host, plan["decision"], print)
+    assert [one["state"] for one in n2.changes] == ([] if problem else ["stopped"])
+
+    known = {**plan, "done": {"runner": done}, "failure": failed, "check_mode": False}
+    report = engine.finish("quorum_loss", own, host, {**known, "started_at": "2026-11-22T10:00:00Z"})[0]
+    assert (report["outcome"], report["sentence"]) == ("failed", Mentions("cluster.routes", "stop and wipe n2"))
+    assert steps(report) == ["start n2 | done", Mentions("stop n2", "not stopped" if problem else "done")]
+    assert not problem or problem in report["warnings"]
+    assert "Nothing was changed" not in str(report)

@@ -30,6 +30,14 @@ class UnreachableError(HostError):
     """Ansible cannot connect to the host."""
 
 
+class SharedServiceError(InputError):
+    """The inventory leads to the service of another, live server. This refuses a plan."""
+
+    def __init__(self, problem: str) -> None:
+        super().__init__(f"Nothing was changed: {problem}")
+        self.problem = problem
+
+
 class Host(t.Protocol):
     """An inventory host. Both methods raise HostError."""
 
@@ -104,8 +112,8 @@ class HostedServer:
         for name in (one["name"] for one in picture["servers"] if one["alive"] and one["name"] != self._server):
             other = hosted_server(self._own, name)
             if other and other.location == self.location:
-                raise InputError(
-                    f"Nothing was changed: the inventory maps {self._server} and {name} to the same service, "
+                raise SharedServiceError(
+                    f"the inventory maps {self._server} and {name} to the same service, "
                     f"{self._service} on {self.location[0]}. Correct ansible_host, ansible_connection or "
                     "jetstream_service."
                 )

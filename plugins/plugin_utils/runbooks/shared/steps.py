@@ -13,9 +13,9 @@ import typing as t
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
 
 from ..report import ResultEntry, result_entry, sentence_of
-from . import loss
+from . import cluster, loss
 from .facts import BaseDecision, Recoveries
-from .hosts import HostError, UnreachableError
+from .hosts import HostError, SharedServiceError, UnreachableError
 from .modules import ACCOUNT_HOLD, CLUSTER_INFO, Ask, each_account, has_failed
 from .results import Picture, Rescue, Result
 from .supervisors import supervisor_of
@@ -75,6 +75,18 @@ class StepRunner(t.Generic[V_co, D_co]):
             # The plan could not rule out that the service belongs to a live server.
             raise (UnreachableError if preview["unreachable"] else HostError)(preview["problem"])
         return self.supervisor.stop(server, dead=dead)
+
+    def try_stop(self, server: str, picture: Picture) -> None:
+        """Stop a live server although the plan has not checked its service. A failure does not end the run."""
+
+        def check_and_stop() -> str:
+            try:
+                self.supervisor.preview("stop", cluster.server_of(picture, server), picture)
+            except SharedServiceError as exc:
+                raise HostError(f"Cannot stop {server}: {exc.problem}") from None
+            return self.supervisor.stop(server)
+
+        self.step("stop", server, check_and_stop, tolerated=NOT_STOPPED)
 
     def planned(self, step: str) -> list[str]:
         """The objects of the plan's steps of one kind."""
