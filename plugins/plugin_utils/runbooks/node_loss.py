@@ -42,7 +42,7 @@ from .shared.repository import newest_backups, only_older, store_options, stored
 from .shared.results import Evacuation, Holding, Picture, RecoveredConsumer, RecoveredStream, Removal
 from .shared.runbook import Runbook
 from .shared.statefulset import HOLD, WIPE, StatefulSet
-from .shared.steps import NOT_STARTED, StepRunner, hold_streams
+from .shared.steps import StepRunner, hold_streams
 from .shared.supervisors import previews, supervisor_of
 from .shared.variables import ClusterVariables
 
@@ -67,6 +67,8 @@ class Decision(BaseDecision, total=False):
     #: Whether the run waits for the server, and whether it stays a member.
     wait: bool
     stays: bool
+    #: Set if the plan has a step that starts the server.
+    start: Preview
     #: If a person has to choose: the reason, and the commands.
     why: str
     next: list[str]
@@ -510,6 +512,7 @@ def _plan_evacuation(decision: Decision, facts: Facts, server: str) -> None:
     ]
     if decision["wait"]:
         if start := facts.get("starts", {}).get(server):
+            decision["start"] = start
             effect = f"CANNOT BE STARTED: {start['problem']}" if start["problem"] else start["effect"]
             decision["plan"].append(
                 {"step": "start", "object": server, "reason": "the data on its disk is needed", "effect": effect}
@@ -538,8 +541,8 @@ def act(runner: Runner) -> None:
     server = runner.decision["server"]
     if runner.decision["action"] == "replace":
         _replace_pod(runner)
-    elif runner.planned("start"):
-        runner.step("start", server, lambda: runner.supervisor.start(server), tolerated=NOT_STARTED)
+    elif "start" in runner.decision:
+        runner.try_start(server, runner.decision["start"])
     else:
         runner.fence()
 

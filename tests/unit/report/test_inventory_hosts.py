@@ -14,6 +14,7 @@ from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared.
 from unit.report.clusters import picture
 from unit.report.mentions import Mentions
 from unit.report.playing import failure, play, steps, take_steps, variables
+from unit.report.test_membership import GONE, MOVES, only, without_n2
 from unit.report.test_repair_steps import LAST, LOST, STOPPED, WHOLE, host_with, old_cluster
 
 pytestmark = pytest.mark.usefixtures("pauses")
@@ -143,3 +144,18 @@ def test_a_server_with_too_few_routes_is_stopped_only_through_its_own_service(su
     assert steps(report) == ["start n2 | done", Mentions("stop n2", "not stopped" if problem else "done")]
     assert not problem or problem in report["warnings"]
     assert "Nothing was changed" not in str(report)
+
+
+@pytest.mark.parametrize("status", ["done", "not started", "unreachable"])
+def test_a_start_is_tried_only_if_the_plan_allows_it(status):
+    problems = {"not started": NO_SERVICE, "unreachable": failure("No route to host", error="host_unreachable")}
+    n2 = Machine("n2", problems.get(status))
+    host = without_n2(only("ONE"), peer_evacuate=MOVES)
+    own = variables("node_loss", **{**GONE, "disk": "intact"}, **inventory(n2))
+    decision = engine.plan("node_loss", own, host, check_mode=False)["decision"]
+    n2.result = {"changed": True}
+    done, failed = engine.act({**own, "verb": "node_loss"}, host, decision, print)
+    assert [one["state"] for one in n2.changes] == ([] if status in problems else ["started"])
+    (planned,), (result,) = [one for one in decision["plan"] if one["step"] == "start"], done["steps"]
+    assert (result["status"], failed) == (status, "")
+    assert (planned["effect"] == f"CANNOT BE STARTED: {result['detail']}") == (status in problems)

@@ -14,7 +14,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices im
 
 from ..report import ResultEntry, result_entry, sentence_of
 from . import cluster, loss
-from .facts import BaseDecision, Recoveries
+from .facts import BaseDecision, Preview, Recoveries
 from .hosts import HostError, SharedServiceError, UnreachableError
 from .modules import ACCOUNT_HOLD, CLUSTER_INFO, Ask, each_account, has_failed
 from .results import Picture, Rescue, Result
@@ -70,10 +70,7 @@ class StepRunner(t.Generic[V_co, D_co]):
         self.step(name, server, lambda: self._stop(server, dead=dead), tolerated=tolerated)
 
     def _stop(self, server: str, *, dead: bool) -> str:
-        preview = self.decision.get("fences", {}).get(server)
-        if preview and preview["problem"]:
-            # The plan could not rule out that the service belongs to a live server.
-            raise (UnreachableError if preview["unreachable"] else HostError)(preview["problem"])
+        _need_no_problem(self.decision.get("fences", {}).get(server))
         return self.supervisor.stop(server, dead=dead)
 
     def try_stop(self, server: str, picture: Picture) -> None:
@@ -103,6 +100,15 @@ class StepRunner(t.Generic[V_co, D_co]):
     def start(self, server: str, *, dead: bool = False) -> None:
         self.step("start", server, lambda: self.supervisor.start(server, dead=dead))
 
+    def try_start(self, server: str, preview: Preview) -> None:
+        """Start a dead server, unless the plan has ruled that out. A failure does not end the run."""
+
+        def check_and_start() -> str:
+            _need_no_problem(preview)
+            return self.supervisor.start(server)
+
+        self.step("start", server, check_and_start, tolerated=NOT_STARTED)
+
     def release(self, servers: t.Iterable[str]) -> None:
         """Release the pods that a killed run has left held back, and that this run does not need."""
         for server in servers:
@@ -127,6 +133,12 @@ class StepRunner(t.Generic[V_co, D_co]):
         if why:
             raise InputError(f"Timed out after {seconds:g} s: {why}. {remedy}")
         return picture
+
+
+def _need_no_problem(preview: Preview | None) -> None:
+    """Raise the HostError that the plan found. It could not rule out that the service belongs to a live server."""
+    if preview and preview["problem"]:
+        raise (UnreachableError if preview["unreachable"] else HostError)(preview["problem"])
 
 
 def hold_streams(
