@@ -398,8 +398,8 @@ def conclude(facts: Facts) -> Draft:
         report.update(
             {
                 "outcome": "planned",
-                "sentence": f"Planned {what} to evacuate {_and(servers)}. Nothing was changed yet. To confirm, run "
-                "the command under next.",
+                "sentence": f"The plan has {what} to evacuate {_and(servers)}. Nothing was changed yet. To confirm, "
+                "run the command under next.",
                 "next": [confirm],
             }
         )

@@ -651,21 +651,21 @@ def conclude(facts: Facts) -> Draft:
         report.update(
             {
                 "outcome": "planned",
-                "sentence": f"Planned {count(len(report['plan']), 'step')}. Nothing was changed yet. Make sure that "
-                f"{server} is stopped and cannot restart. Then run the command under next.",
+                "sentence": f"The plan has {count(len(report['plan']), 'step')}. Nothing was changed yet. Make sure "
+                f"that {server} is stopped and cannot restart. Then run the command under next.",
                 "next": [commands.run("node_loss", {**again, "node_loss_confirm_dead": server})],
             }
         )
         if decision.get("stays"):
             what = f"It deletes the PVC of {server}" if decision.get("wipe") else "It does not wipe any disk"
             report["sentence"] = (
-                f"Planned {count(len(report['plan']), 'step')}. Nothing was changed yet. To confirm, run the command "
-                f"under next. {what}."
+                f"The plan has {count(len(report['plan']), 'step')}. Nothing was changed yet. To confirm, run the "
+                f"command under next. {what}."
             )
         elif action == "evacuate" or (action == "remove" and disk != "lost"):
             first = "make sure that it cannot restart, and " if action == "remove" else ""
             report["sentence"] = (
-                f"Planned {count(len(report['plan']), 'step')}. Nothing was changed yet. If possible, restart "
+                f"The plan has {count(len(report['plan']), 'step')}. Nothing was changed yet. If possible, restart "
                 f"{server} with its disk. Otherwise, {first}run the command under next."
             )
     elif facts.get("check_mode"):

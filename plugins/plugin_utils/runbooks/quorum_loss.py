@@ -582,23 +582,23 @@ def conclude(facts: Facts) -> Draft:
         report.update(
             {
                 "outcome": "planned",
-                "sentence": f"Planned {count(len(report['plan']), 'step')}. Nothing was changed yet. Make sure that "
-                f"{', '.join(dead)} {'is' if len(dead) == 1 else 'are'} permanently down: a server that "
-                "is only partitioned would lose its data. Then run the command under next.",
+                "sentence": f"The plan has {count(len(report['plan']), 'step')}. Nothing was changed yet. Make sure "
+                f"that {', '.join(dead)} {'is' if len(dead) == 1 else 'are'} permanently down: a server "
+                "that is only partitioned would lose its data. Then run the command under next.",
                 "next": [confirmed],
             }
         )
         if decision.get("wipe") and decision["dead"]:
             report["sentence"] = (
-                f"Planned {count(len(report['plan']), 'step')}. Nothing was changed yet. If a pod can start with its "
-                "existing PVC, let it start to avoid data loss. The command under next deletes the "
+                f"The plan has {count(len(report['plan']), 'step')}. Nothing was changed yet. If a pod can start with "
+                "its existing PVC, let it start to avoid data loss. The command under next deletes the "
                 f"{'PVC' if len(dead) == 1 else 'PVCs'} of {', '.join(dead)}."
             )
         elif action == "start":
             report["sentence"] = (
-                f"Planned {count(len(report['plan']), 'step')}. Nothing was changed yet. To start {', '.join(dead)} "
-                f"under {'its original name' if len(dead) == 1 else 'their original names'}, run the command under "
-                "next."
+                f"The plan has {count(len(report['plan']), 'step')}. Nothing was changed yet. To start "
+                f"{', '.join(dead)} under {'its original name' if len(dead) == 1 else 'their original names'}, run "
+                "the command under next."
             )
     elif facts.get("check_mode"):
         report.update(
@@ -678,8 +678,8 @@ def _describe_leaderless(waiting: t.Sequence[str]) -> str:
     if not waiting:
         return ""
     return (
-        f" However, {listing(waiting)} {'has' if len(waiting) == 1 else 'have'} no leader and cannot accept "
-        "messages. Start a server with a new name. A leader is then elected within seconds."
+        f" {listing(waiting)} {'has' if len(waiting) == 1 else 'have'} no leader and cannot accept messages. Start "
+        "a server with a new name. A leader is then elected within seconds."
     )
 
 
@@ -720,9 +720,9 @@ def _done(facts: Facts, report: Draft) -> str:
     )
     if stopped and facts.get("decision", {}).get("action") == "start":
         text += (
-            f" However, {listing(stopped)} {'has' if len(stopped) == 1 else 'have'} no quorum: a server with an "
-            "empty disk may have been elected. Do not modify any survivor's disk. Stop the replacement servers, "
-            "wipe their disks and restart them all. Then rerun the runbook."
+            f" {listing(stopped)} {'has' if len(stopped) == 1 else 'have'} no quorum: a server with an empty disk "
+            "may have been elected. Do not modify any survivor's disk. Stop the replacement servers, wipe their "
+            "disks and restart them all. Then rerun the runbook."
         )
     elif short:
         names = listing(short)

@@ -266,8 +266,8 @@ def conclude(facts: Facts) -> Draft:
         report.update(
             {
                 "outcome": "planned",
-                "sentence": f"Planned {count(len(report['plan']), 'step')}. Nothing was changed yet. Make sure that "
-                f"{server} is stopped and cannot restart. Then run the command under next.",
+                "sentence": f"The plan has {count(len(report['plan']), 'step')}. Nothing was changed yet. Make sure "
+                f"that {server} is stopped and cannot restart. Then run the command under next.",
                 "next": [commands.run("salvage", {**again, "salvage_confirm_dead": server})],
             }
         )

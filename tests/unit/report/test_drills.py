@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
-from ansible_collections.natsops.jetstream.plugins.module_utils._render.report import MOST_ROWS, terminal
+from ansible_collections.natsops.jetstream.plugins.module_utils._render.terminal import MOST_ROWS, terminal
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import drill
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report import make_report
 

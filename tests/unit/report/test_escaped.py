@@ -9,7 +9,8 @@ import re
 
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._render.escaped import block, code, inline
-from ansible_collections.natsops.jetstream.plugins.module_utils._render.report import markdown, terminal
+from ansible_collections.natsops.jetstream.plugins.module_utils._render.report import markdown
+from ansible_collections.natsops.jetstream.plugins.module_utils._render.terminal import terminal
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report import make_report
 
 NASTY = (

@@ -13,12 +13,8 @@ import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError, one_of
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.connection_options import CONNECTION
 from ansible_collections.natsops.jetstream.plugins.module_utils._render import metrics
-from ansible_collections.natsops.jetstream.plugins.module_utils._render.report import (
-    MOST_ROWS,
-    OUTCOMES,
-    markdown,
-    terminal,
-)
+from ansible_collections.natsops.jetstream.plugins.module_utils._render.report import OUTCOMES, markdown
+from ansible_collections.natsops.jetstream.plugins.module_utils._render.terminal import MOST_ROWS, terminal
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report import (
     ReportError,
     make_report,

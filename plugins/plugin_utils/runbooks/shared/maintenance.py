@@ -198,7 +198,7 @@ def conclude(verb: str, facts: MaintenanceFacts, *, planned: str, done: str, not
     elif not report["plan"]:
         report.update({"outcome": "nothing_to_do", "sentence": nothing})
     elif not decision["confirmed"]:
-        sentence = f"Planned {count} {planned}. Nothing was changed yet. To confirm, run the command under next."
+        sentence = f"The plan has {count} {planned}. Nothing was changed yet. To confirm, run the command under next."
         report.update({"outcome": "planned", "sentence": sentence, "next": [go_on]})
     elif facts.get("check_mode"):
         report.update({"outcome": "planned", "changed": True, "sentence": f"Would run {count} {planned}."})
