@@ -39,11 +39,12 @@ VERSION = 1
 
 
 class ShapeError(ValueError):
-    """A value has the wrong type. `field` is its place, for example `consumers[3].name`."""
+    """A value has the wrong type, or is missing (`expected` is None). `field` is a path like `consumers[3].name`."""
 
-    def __init__(self, field: str, value: Any, expected: str) -> None:
+    def __init__(self, field: str, value: Any, expected: str | None) -> None:
         shown = f"{value!r:.{_SHOWN}}" if not isinstance(value, (dict, list)) else f"a {type(value).__name__}"
-        super().__init__(f"{field or 'the document'} is {shown}, not {expected}")
+        found = "missing" if expected is None else f"{shown}, not {expected}"
+        super().__init__(f"{field or 'the document'} is {found}")
         self.field = field
 
 
@@ -167,7 +168,7 @@ def record(required: Mapping[str, Shape], optional: Mapping[str, Shape] | None =
         for key, each in required.items():
             location = f"{at}.{key}" if at else key
             if key not in value:
-                raise ShapeError(location, None, "there")
+                raise ShapeError(location, None, None)
             each(value[key], location)
         for key, each in allowed.items():
             if value.get(key) is not None or (only and key in value):

@@ -49,16 +49,6 @@ def contents(messages: int, consumers: int) -> str:
     return count(messages, "message") + (f", {count(consumers, 'consumer')}" if consumers else "")
 
 
-def answer(number: int) -> str:
-    """The verb after a count of servers."""
-    return "responds" if number == 1 else "respond"
-
-
-def needed(number: int) -> str:
-    """Votes that a quorum takes, for example `2 are needed`."""
-    return f"{number} {is_or_are(number)} needed"
-
-
 def is_or_are(number: int) -> str:
     """The verb after a count."""
     return "is" if number == 1 else "are"

@@ -133,7 +133,7 @@ def read_answer(data: bytes, what: str, subject: str, shape: s.Shape = s.mapping
     try:
         answer = parse_json(data, MOST_ANSWER)
     except ValueError as exc:
-        raise ProtocolError(what, subject, f"it is not valid JSON: {data[:80]!r} ({exc})") from None
+        raise ProtocolError(what, subject, f"{exc} (received {data[:80]!r})") from None
     try:
         s.mapping(answer, "")
         error = answer.get("error")

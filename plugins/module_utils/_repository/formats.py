@@ -9,6 +9,7 @@ Add a new field here as an optional one, because earlier files do not have it.
 
 from __future__ import annotations
 
+import json
 import typing as t
 
 from .._base import shapes as s
@@ -165,6 +166,8 @@ def document(content: bytes, most: int = MOST_COST) -> Json:
     try:
         body = parse_json(content, most)
     except ValueError as exc:
+        if isinstance(exc.__context__, json.JSONDecodeError):
+            raise
         raise ValueError(f"it is not valid JSON: {exc}") from None
     s.mapping(body, "")
     return t.cast("Json", body)

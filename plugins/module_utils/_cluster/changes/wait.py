@@ -54,7 +54,7 @@ def _why(picture: Picture, stream: Stream, item: Stream | Consumer, peer: str, t
     group = item.group
     others = [one.peer for one in group.replicas if not one.alive and one.peer != peer]
     if peer in group.peers:
-        return f"still lists {picture.server(peer).label} as a peer", False
+        return f"still lists {picture.server(peer).label} as a member", False
     if not group.leader:
         if others and not group.has_quorum:
             return f"no quorum: restart or remove {picture.names(others)}", True

@@ -181,8 +181,8 @@ def _read_all(records: Records) -> list[Entry]:
         why = (
             files.unreadable(exc)
             if isinstance(exc, (PermissionError, files.UnreadableError))
-            else f"cannot be read: {exc}. Repair the file, or remove it after confirming that every stream in the "
-            "backup exists and has its subjects."
+            else f"cannot be read: {str(exc).rstrip('.')}. Repair the file, or remove it after confirming that every "
+            "stream in the backup exists and has its subjects."
         )
         path = getattr(exc, "filename", None) or path
         raise InvalidBackupError(f"{path}, which records the streams on hold, {why}", error="held_unreadable") from exc

@@ -62,8 +62,8 @@ def unserved(origin: Json, subjects: t.Iterable[str], consumers: t.Iterable[Cons
     """
     durable, workqueue = _durable(consumers), origin.get("retention") == "workqueue"
     if not durable:
-        kind = "work queue" if workqueue else "stream with interest retention"
-        return f"it is a {kind} without a durable consumer", "Create its consumers"
+        kind = "a work queue" if workqueue else "an interest stream"
+        return f"it is {kind} without a durable consumer", "Create its consumers"
     left = uncovered(subjects, durable) if needs_all_served(origin) else []
     if not left:
         return "", ""
