@@ -30,7 +30,7 @@ removed from ansible-core version 2.24.
 ok: [localhost]
 
 TASK [Three] ****
-[WARNING]: If n4 is started again, it becomes a member again about 5 minutes after its removal.
+[WARNING]: If n4 is restarted, it rejoins the meta group about 5 minutes after its removal.
 changed: [localhost] => {"msg": "[WARNING]: in a text"}
 """
 

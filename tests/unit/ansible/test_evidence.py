@@ -20,7 +20,7 @@ TRACEBACK = "Traceback (most recent call last):\r\n  File x\r\nKeyError: 'a'\r\n
         (OURS, {"failed": True, "duration": 1}, "without a message"),
         (OURS, {"failed": True, "module_stdout": "", "module_stderr": TRACEBACK}, "KeyError: 'a'"),
         (OURS, {"module_stdout": TRACEBACK, "module_stderr": "Shared connection to h closed."}, "KeyError: 'a'"),
-        (COMMAND, {"failed": True, "rc": 137, "module_stdout": "", "module_stderr": ""}, "printed nothing"),
+        (COMMAND, {"failed": True, "rc": 137, "module_stdout": "", "module_stderr": ""}, "no output"),
         ("ansible.builtin.stat", {"changed": False}, "empty result"),
     ],
 )

@@ -14,6 +14,8 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._ansible import 
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.options import make_options
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.codec import crc32c
 
+from unit.report.mentions import Mentions
+
 
 def test_each_value_of_a_connection_has_its_origin(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     monkeypatch.setenv("NATS_JS_DOMAIN", "hub")
@@ -38,4 +40,4 @@ def test_only_a_long_run_without_the_library_gets_a_hint(monkeypatch: pytest.Mon
     assert module.slow_checksum_warning(60.0) == ""
     monkeypatch.setattr(crc32c, "ENGINE", "python")
     assert module.slow_checksum_warning(1.0) == ""
-    assert f"google-crc32c is missing in {sys.executable}. Install it" in module.slow_checksum_warning(60.0)
+    assert module.slow_checksum_warning(60.0) == Mentions("google-crc32c", sys.executable, "pip install")

@@ -220,7 +220,7 @@ def test_what_a_server_says_cannot_move_the_cursor_and_holds_no_secret(error: Ex
 
 
 def test_what_the_system_refuses_is_a_sentence() -> None:
-    for number, remedy in ((errno.EACCES, "Correct its owner"), (errno.EIO, "check the disk"), (errno.ENOSPC, "Free")):
+    for number, remedy in ((errno.EACCES, "chown"), (errno.EIO, "disk"), (errno.ENOSPC, "Free")):
         found = ran(raising(OSError(number, os.strerror(number), "/backups/ORDERS")))
         assert found["error"] == "file_refused"
         assert "exception" not in found

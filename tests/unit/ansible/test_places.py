@@ -18,14 +18,17 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._repository.erro
 from ansible_collections.natsops.jetstream.plugins.module_utils._store.cloud import CloudStore
 from ansible_collections.natsops.jetstream.plugins.module_utils._store.place import StoreError
 
+from unit.report.mentions import Mentions
+
 from ..repository.makers import write_set
 
 
 @pytest.mark.parametrize("address", ["s3://bucket", "s3://bucket/", "s3://bucket/prefix/..", "file:///x/."])
 def test_an_address_without_an_account(address: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
-    with pytest.raises(StoreError, match="names no account"):
+    with pytest.raises(StoreError, match="account directory") as caught:
         places.account_at(address, {"store": None})
+    assert caught.value.error == "invalid_options"
     assert not list(tmp_path.iterdir())
 
 
@@ -49,15 +52,14 @@ def copy(home: Path, *, check: bool = False, **given: Any) -> Outcome:
     return backup_copy._copy(Context(params, check, None))
 
 
-@pytest.mark.parametrize(
-    ("given", "sentence"), [({}, "needs shard_run"), ({"shard_run": "1", "sets": "all"}, "only the newest set")]
-)
+@pytest.mark.parametrize(("given", "sentence"), [({}, "shard_run"), ({"shard_run": "1", "sets": "all"}, "sets option")])
 def test_several_hosts_need_to_know_their_run(given: dict[str, Any], sentence: str, tmp_path: Path) -> None:
     """Without it, the last part of a dead host would count for ever."""
     (tmp_path / "APP").mkdir()
     shard: dict[str, Any] = {"shard_hosts": ["a", "b"], "shard_host": "a"}
-    with pytest.raises(OptionsError, match=sentence):
+    with pytest.raises(OptionsError, match=sentence) as caught:
         copy(tmp_path, accounts=["APP"], **shard, **given)
+    assert caught.value.error == "invalid_options"
     assert not (tmp_path / "place").exists()
 
 
@@ -69,7 +71,7 @@ def test_an_account_without_a_set_does_not_stop_the_others(tmp_path: Path) -> No
     assert [one["account"] for one in planned.values["copied"]] == ["OTHER"]
     assert [one["account"] for one in done.values["copied"]] == ["OTHER"]
     assert planned.failure is None
-    assert "has no finished set" in str(done.failure)
+    assert str(done.failure) == Mentions(f"{tmp_path}/APP", "no finished")
 
 
 def test_a_fetch_into_a_repository(tmp_path: Path) -> None:
@@ -78,13 +80,15 @@ def test_a_fetch_into_a_repository(tmp_path: Path) -> None:
     copy(tmp_path)
     options = {"source": f"file://{tmp_path}/place/APP", "path": str(tmp_path)}
     params = ArgumentSpecValidator(backup_fetch.BACKUP_FETCH.argument_spec).validate(options).validated_parameters
-    with pytest.raises(PathError, match="is a repository"):
+    with pytest.raises(PathError, match=rf"repository.* {tmp_path}/APP") as caught:
         backup_fetch._fetch(Context(params, False, None))
+    assert caught.value.error == "path_not_backup"
 
 
 @pytest.mark.parametrize("dest", ["", "/APP", "/APP/copies"])
 def test_copies_beside_the_backups(dest: str, tmp_path: Path) -> None:
     write_set(tmp_path / "APP", "20260101T020000Z", {"ORDERS": b"data"})
-    with pytest.raises(StoreError, match="beside the backups"):
+    with pytest.raises(StoreError, match=rf"{tmp_path}{dest} .*inside.* {tmp_path}/APP") as caught:
         copy(tmp_path, dest=f"file://{tmp_path}{dest}")
+    assert caught.value.error == "invalid_options"
     assert len(list((tmp_path / "APP").iterdir())) == 2

@@ -10,6 +10,8 @@ from typing import Any
 import pytest
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.action import refusal
 
+from unit.report.mentions import Mentions
+
 OPTIONS = {"backup_copies": {"type": "raw"}, "backup_store": {"type": "raw"}}
 
 
@@ -17,16 +19,16 @@ OPTIONS = {"backup_copies": {"type": "raw"}, "backup_store": {"type": "raw"}}
     ("given", "sentence"),
     [
         ({"backup_copies": [{"dest": "s3://a/b", "store": {"secret_key": "word"}}]}, ""),
-        ({"backup_copies": "s3://a/b"}, "must be a list"),
-        ({"backup_copies": [{"to": "s3://a/b"}]}, "must have dest"),
+        ({"backup_copies": "s3://a/b"}, "backup_copies list"),
+        ({"backup_copies": [{"to": "s3://a/b"}]}, "backup_copies[0] dest"),
         ({"backup_copies": [{"dest": "ftp://a/b"}]}, "s3://bucket/prefix"),
         ({"backup_copies": [{"dest": "s3:/a/b"}]}, "s3://bucket/prefix"),  # no directory of this name
         ({"backup_copies": [{"dest": "s3://a"}, {"dest": "s3://a"}]}, "twice"),
-        ({"backup_copies": [{"dest": "s3://a/b", "store": {"secretkey": "word"}}]}, "backup_copies[0].store must be"),
-        ({"backup_store": {"secretkey": "word"}}, "backup_store must be"),
+        ({"backup_copies": [{"dest": "s3://a/b", "store": {"secretkey": "word"}}]}, "backup_copies[0].store"),
+        ({"backup_store": {"secretkey": "word"}}, "backup_store"),
     ],
 )
 def test_places_are_checked_first(given: dict[str, Any], sentence: str) -> None:
     told = refusal("backup", given, OPTIONS)
-    assert (sentence in told, bool(sentence)) == (True, bool(told))
+    assert told == (Mentions(*sentence.split()) if sentence else "")
     assert "word" not in told.replace("password", "")

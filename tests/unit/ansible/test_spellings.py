@@ -16,6 +16,8 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.argspec
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.arguments import read_options
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.options import make_options
 
+from unit.report.mentions import Mentions
+
 
 def options_of(module: str, monkeypatch: pytest.MonkeyPatch) -> dict[str, Any]:
     code = importlib.import_module(f"ansible_collections.natsops.jetstream.plugins.modules.jetstream_{module}")
@@ -85,4 +87,4 @@ def test_tls_first_takes_the_values_of_handshake_first(given: Any, meant: Any, t
 @pytest.mark.parametrize("given", ["maybe", "", 300, ["auto"]])
 def test_another_tls_first_is_refused_with_its_place(given: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     (error,) = read_options(options_of("peer_remove", monkeypatch), {"accounts": [{"tls_first": given}]}).errors
-    assert error.startswith("accounts[0].tls_first must be true, false, auto or a duration")
+    assert error == Mentions("accounts[0].tls_first", "true", "false", "auto", "duration")

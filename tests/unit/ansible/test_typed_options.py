@@ -26,6 +26,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from tools.checkout import ROOT
+from unit.report.mentions import Mentions
 
 NAMES = st.sets(st.text("AB1[],;?!-", min_size=1, max_size=4), min_size=1)
 PLAIN_NAMES = st.sets(st.text("AB1_", min_size=1, max_size=3), min_size=1)
@@ -66,15 +67,15 @@ def test_what_is_typed_is_what_is_meant(spec, typed, meant):
 @pytest.mark.parametrize(
     ("spec", "typed", "said"),
     [
-        (CONSUMER, "name: true", "name: YAML .* in quotes"),
-        (ACCOUNT_RESTORE, "exclude: [SE, NO]", "exclude: YAML .* false, no or off. Put the name in quotes"),
-        (ACCOUNT_RESTORE, "streams: [~]", "streams has an empty entry"),
-        (ACCOUNT_RESTORE, "subjects: ' , '", "nothing but separators"),
+        (CONSUMER, "name: true", r"name: YAML .*Quote"),
+        (ACCOUNT_RESTORE, "exclude: [SE, NO]", r"exclude: YAML .*false, no or off.*Quote"),
+        (ACCOUNT_RESTORE, "streams: [~]", r"streams .*empty entry"),
+        (ACCOUNT_RESTORE, "subjects: ' , '", r"subjects .*separators"),
         (ACCOUNT_RESTORE, "before: 2026-12-26 01:55:35", "before: .* no time zone"),
-        (STREAM, "subjects:\n- a\n-\n", "subjects has an empty entry"),
-        (STREAM, "subjects:\n- >\n- a\n", "in quotes"),
-        (STREAM, "subjects: >\nname: A\n", "in quotes"),
-        (STREAM, "subjects: [1.10]", "zeros at its end are lost"),
+        (STREAM, "subjects:\n- a\n-\n", r"subjects .*empty entry"),
+        (STREAM, "subjects:\n- >\n- a\n", 'quote .*">"'),
+        (STREAM, "subjects: >\nname: A\n", 'quote .*">"'),
+        (STREAM, "subjects: [1.10]", r"1\.1, .*trailing zeros"),
         (STREAM, "sources: [{name: on}]", r"sources\[0\].name: YAML"),
         (STREAM, "max_bytes: 500.000", "max_bytes: .* thousands"),
         (STREAM, "max_msgs: 500.000", "max_msgs: .* thousands"),
@@ -88,10 +89,10 @@ def test_what_cannot_be_known_is_refused(spec, typed, said):
 @pytest.mark.parametrize(
     ("spec", "typed", "said"),
     [
-        (STREAM, "metadata: {version: 1.10}", "metadata.version: .* stored as 1.1. Put it in quotes"),
-        (ACCOUNT_RESTORE, "until: 20200101", "until: 20200101 is read as a sequence"),
-        (ACCOUNT_RESTORE, "since: 1798250135", "since: 1798250135 is read as a sequence"),
-        (BACKUP_PRUNE, "keep_within: 6m", "means months"),
+        (STREAM, "metadata: {version: 1.10}", r"metadata.version: .* stored as 1\.1\. Quote"),
+        (ACCOUNT_RESTORE, "until: 20200101", r"until: 20200101 .*sequence"),
+        (ACCOUNT_RESTORE, "since: 1798250135", r"since: 1798250135 .*sequence"),
+        (BACKUP_PRUNE, "keep_within: 6m", r"keep_within: .*'6m'.* as months"),
     ],
 )
 def test_what_a_release_took_is_taken_with_a_warning(spec, typed, said):
@@ -182,7 +183,7 @@ def unknown(verb, variables, typed=()):
     ],
 )
 def test_a_near_miss_stops_a_change_of_data(verb, name, meant):
-    assert f"no variable {name}. Did you mean {meant}?" in unknown(verb, {name: "x"}, [name]).refusal
+    assert unknown(verb, {name: "x"}, [name]).refusal == Mentions(name, meant)
 
 
 @pytest.mark.parametrize(
@@ -197,10 +198,7 @@ def test_a_near_miss_stops_a_change_of_data(verb, name, meant):
 )
 def test_other_unknown_variables_are_named(verb, name, meant):
     found = unknown(verb, {name: "x"}, [name])
-    assert (found.refusal, found.warnings) == (
-        "",
-        [f"The runbook {verb} has no variable {name}. Did you mean {meant}?"],
-    )
+    assert (found.refusal, found.warnings) == ("", [Mentions(verb, name, meant)])
 
 
 def test_the_users_own_variables_are_left_alone():
@@ -220,7 +218,7 @@ def test_the_shared_variables_are_those_that_the_roles_read():
 
 
 def test_a_value_that_ansible_has_cut_is_refused():
-    assert "restore_exclude has a space" in cut_values("restore", ["a=1 restore_exclude=B, PAY"])
-    assert "restore_before has a space" in cut_values("restore", ["restore_before=2026-12-26 01:55 UTC"])
+    assert cut_values("restore", ["a=1 restore_exclude=B, PAY"]) == Mentions("restore_exclude", "space")
+    assert cut_values("restore", ["restore_before=2026-12-26 01:55 UTC"]) == Mentions("restore_before", "space")
     whole = ["restore_exclude='B, PAY' restore_set=x", '{"restore_exclude": "B, PAY"}', "note=my own", "@my file.yml"]
     assert not cut_values("restore", whole)

@@ -10,6 +10,8 @@ from pathlib import Path
 import pytest
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.action import unread_variables
 
+from unit.report.mentions import Mentions
+
 
 @pytest.mark.parametrize(
     ("sources", "playbook", "warns"),
@@ -27,4 +29,4 @@ def test_group_vars_beside_no_inventory(
     task_vars = {"ansible_inventory_sources": sources, "playbook_dir": playbook}
     assert unread_variables(task_vars) == "", "there are no group_vars at all"
     (tmp_path / "group_vars").mkdir()
-    assert ("Add -i" in unread_variables(task_vars)) is warns
+    assert (unread_variables(task_vars) == Mentions("group_vars", "-i")) is warns

@@ -15,6 +15,8 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.check.
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.codec import s2
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.report import PROBLEMS, SnapshotReport
 
+from unit.report.mentions import Mentions
+
 from . import samples, writers
 
 EVERY = {
@@ -132,7 +134,7 @@ def test_the_configuration_of_v1():
 def test_missing_consumers():
     report, backup = EVERY["2.14.9-interest"]
     (problem,) = compare(report, backup)
-    assert "2 consumers" in problem.message
+    assert problem.message == Mentions("consumer", "2 in backup.json", "1 in the snapshot")
     assert "keep" in problem.message
     none = verify.QuickCheck()
     none.feed(s2.encode_stored(writers.v2_raw([(1, "interest.1", b"", b"x")])))

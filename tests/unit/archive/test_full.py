@@ -32,6 +32,8 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.v2 imp
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
+from unit.report.mentions import Mentions
+
 from . import samples, writers
 from .test_reader import record
 
@@ -371,4 +373,4 @@ def test_another_first_message_than_the_state_says_is_a_warning(tmp_path):
     messages = [(2, "s", b"", b"x"), (3, "s", b"", b"x")]
     raw = writers.v2_raw(messages, state=writers.v2_state(messages, first_seq=1, bytes=0))
     (problem,) = checked(s2.encode_stored(raw), tmp_path).problems
-    assert (problem.severity, problem.message) == ("warning", "the first message is 2, 1 was noted")
+    assert (problem.severity, problem.message) == ("warning", Mentions("first sequence", "2", "1"))

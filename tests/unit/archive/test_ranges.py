@@ -44,5 +44,5 @@ def test_damaged_ranges_are_refused(data: bytes) -> None:
 
 
 def test_falling_sequences_are_refused() -> None:
-    with pytest.raises(ValueError, match="4 comes after 5"):
+    with pytest.raises(ValueError, match=r"sequence 4 .*after 5"):
         Ranges.of([5, 4])

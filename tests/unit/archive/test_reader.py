@@ -164,7 +164,7 @@ def test_any_bytes_are_an_index_or_refused(data, subjects):
     whole = writers.v1_index(first=3, last=9)[:-24] + bytes([subjects]) + subject * subjects + bytes(2 + 16)
     index = v1index.decode_blocks(whole)
     assert (index.first_seq, index.last_seq, index.subjects, index.blocks) == (3, 9, subjects, {})
-    with pytest.raises(ValueError, match="does not end where it should"):
+    with pytest.raises(ValueError, match=r"index .*length"):
         v1index.decode_blocks(whole + data + b"\0")
 
 

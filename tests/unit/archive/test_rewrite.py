@@ -107,7 +107,7 @@ def test_more_consumers_than_announced(tmp_path):
     longer = (reader.Consumer("c", {"description": "x" * 9000}, {"delivered": pair, "ack_floor": pair}),)
     with open(tmp_path / "out", "w+b") as file:
         writer = v2writer.V2Writer(file, (), 5)
-        with pytest.raises(ValueError, match="longer"):
+        with pytest.raises(ValueError, match="declared size"):
             writer.finish({"messages": 0}, longer)
 
 

@@ -197,7 +197,7 @@ def test_damage_is_found(tmp_path: Path) -> None:
         with pytest.raises(FormatError) as failed:
             list(read_moments(tmp_path / "0", 0))
         assert failed.value.error == error
-    with pytest.raises(FormatError, match="after sequence 9 follows 8"):
+    with pytest.raises(FormatError, match=r"after sequence 9\b.* 8\b"):
         list(read_moments(tmp_path / "1", 8))
     # An increment is missing: the state counts more messages than there are.
     with pytest.raises(FormatError) as failed:
@@ -245,7 +245,7 @@ def test_moments_are_found_without_their_messages(tmp_path: Path, counts: list[i
 def test_a_moment_with_other_types_is_refused(change: dict[str, Any]) -> None:
     moment = dataclasses.replace(Stream(last=1).moment(0, 0), **change)
     (entry,) = EntryParser().feed(MAGIC + moment.dump())
-    with pytest.raises(FormatError, match="a moment cannot be read") as failed:
+    with pytest.raises(FormatError, match="read a recovery point") as failed:
         Moment.load(entry)
     assert failed.value.error == "tail_invalid"
 
@@ -263,11 +263,11 @@ def ending(last: int, messages: int) -> bytes:
 @pytest.mark.parametrize(
     ("entries", "words"),
     [
-        (entry_of(3) + ending(4, 1), "message 3 comes after 3"),
-        (write_entry(b"state.json", 1, 0, b"", b"{}"), "an entry is neither a message nor a moment"),
-        (entry_of(4), "the file ends without a moment"),
-        (entry_of(4) + ending(5, 2), "an increment has 1 messages, and should have 2"),
-        (entry_of(5) + ending(4, 1), "an increment ends at sequence 4, before its last message"),
+        (entry_of(3) + ending(4, 1), r"sequence 3 .*after 3"),
+        (write_entry(b"state.json", 1, 0, b"", b"{}"), "neither a message"),
+        (entry_of(4), r"not end .*recovery point"),
+        (entry_of(4) + ending(5, 2), r"message count of 1\b.* 2\b"),
+        (entry_of(5) + ending(4, 1), r"sequence 4\b.*last message"),
     ],
     ids=["again", "stranger", "no end", "count", "too short"],
 )
@@ -280,13 +280,13 @@ def test_an_increment_that_contradicts_itself_is_refused(tmp_path: Path, read: A
 
 def test_a_chain_needs_its_moments(tmp_path: Path) -> None:
     base(Stream(), tmp_path / "base")
-    with pytest.raises(FormatError, match="there is no increment"):
+    with pytest.raises(FormatError, match="no incremental backup"):
         open_chain(tmp_path / "base", 0, [])
     with (tmp_path / "0").open("wb") as file:
         TailWriter(file)
         position = file.tell()
         file.writelines(stored_frames(entry_of(1)))
-    with pytest.raises(FormatError, match="the last moment is missing"):
+    with pytest.raises(FormatError, match="last recovery point"):
         open_chain(tmp_path / "base", 0, [tmp_path / "0"], newest=(1, position))
 
 

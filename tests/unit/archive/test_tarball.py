@@ -198,7 +198,7 @@ def test_index_versions():
             "last_ts": "2026-11-18T11:06:40.12345679Z",
         }
     for wrong in (b"", b"\x0b", b"\x0b\x05" + bytes(60), b"\x0c\x01" + bytes(60), b"\x0b\x01\x01"):
-        with pytest.raises(ValueError, match=r"index|cut off"):
+        with pytest.raises(ValueError, match=r"index|truncated"):
             v1walk.decode_index(wrong)
 
 
@@ -240,7 +240,7 @@ def test_consumer_states():
     ],
 )
 def test_invalid_consumer_states(data):
-    with pytest.raises(ValueError, match=r"state|cut|range|lists"):
+    with pytest.raises(ValueError, match=r"state|truncated|range|list"):
         v1walk.decode_consumer_state(data)
 
 
@@ -252,5 +252,5 @@ def test_first_records():
     assert v1walk.decode_first_record(record[:23]) is None
     erased = record[:4] + (1 | 1 << 63).to_bytes(8, "little") + record[12:]
     assert v1walk.decode_first_record(erased) is None
-    with pytest.raises(ValueError, match="begin with a message"):
+    with pytest.raises(ValueError, match="start with a message"):
         v1walk.decode_first_record(b"\x01\0\0\0" + record[4:])

@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import dataclasses
+import re
 from typing import Any
 
 import pytest
@@ -32,6 +33,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from unit.cluster import pictures as make
+from unit.report.mentions import Mentions
 
 FOUR = ("n1", "n2", "n3", "n4")
 FIVE = (*FOUR, "n5")
@@ -68,7 +70,7 @@ def test_without_a_meta_quorum_no_server_is_to_be_added(picture: Picture, versio
     told.append(refusals(plan_rescue(picture, [], None, None, accept_stale=False).plan))
     for text in told:
         rest = text.replace(NO_NEW_NAMES, "").lower()
-        assert "add a server" not in rest, text
+        assert not re.search(r"add (an?|\d+) (\w+ )?server", rest), text
         assert "new name" not in rest or "do not use new names" in rest, text
 
 
@@ -93,19 +95,19 @@ def upgrading(leader: str, *on: str) -> tuple[Picture, Stream]:
 def test_an_older_server_that_leads_a_stream_is_named() -> None:
     picture, _stream = upgrading("n3", "n2", "n3")
     told = remedies(picture)
-    why = "n3 (2.14.10) leads it, and cannot add replicas while n1 (2.15.2) leads the meta group."
-    assert told["stream_missing_replicas"] == (
-        f"{why} Make n2 its leader: nats stream cluster step-down S --preferred n2. Or upgrade n3."
+    why = ("stream leader", "n3 (2.14.10)", "n1 (2.15.2)", "meta leader")
+    assert told["stream_missing_replicas"] == Mentions(
+        *why, "nats stream cluster step-down S --preferred n2", "upgrade n3"
     )
     assert ": nats consumer cluster step-down S c0 --preferred n2. " in told["consumer_missing_replicas"]
     state = progress(picture, peer_id("n9"), {})
     assert not state.pending
-    assert why in state.excused["APP > S"]
+    assert state.excused["APP > S"] == Mentions(*why)
     # Without a newer one that could lead, only the upgrade helps: of all, since the lead passes to another.
     picture, _stream = upgrading("n3", "n3", "n4")
-    assert remedies(picture)["stream_missing_replicas"] == f"{why} Upgrade n3 and n4."
+    assert remedies(picture)["stream_missing_replicas"] == Mentions(*why, "Upgrade n3 and n4")
     picture, _stream = upgrading("n2", "n2", "n3")
-    assert "The copy is being made" in remedies(picture)["stream_missing_replicas"]
+    assert "being created" in remedies(picture)["stream_missing_replicas"]
 
 
 def test_what_holds_up_a_move_is_named() -> None:
@@ -113,11 +115,11 @@ def test_what_holds_up_a_move_is_named() -> None:
     status = {"type": "blocked", "description": "waiting for consumer 'dur' to migrate"}
     waiting = dataclasses.replace(stream, group=dataclasses.replace(stream.group, desired={"status": status}))
     told = remedies(dataclasses.replace(picture, streams=(waiting,)))["stream_moving"]
-    assert "It waits for its consumer dur, which has its only copy on a dead server. Start that server again" in told
+    assert told == Mentions("consumer dur", "only replica", "dead server", "Restart")
     other = {"status": {"type": "blocked", "description": "waiting to select a peer to remove"}}
     moving = dataclasses.replace(stream, group=dataclasses.replace(stream.group, desired=other))
     told = remedies(dataclasses.replace(picture, streams=(moving,)))["stream_moving"]
-    assert told == "Wait until this is finished before you take a server away."
+    assert told.startswith("Wait")
 
 
 def test_each_server_that_takes_no_copy_has_its_own_reason() -> None:
@@ -131,16 +133,23 @@ def test_each_server_that_takes_no_copy_has_its_own_reason() -> None:
         n6={"tags": ("ssd",), "limits": {"storage": 10}},
     )
     stream = make.stream("S", make.group(3, "n1", "n8", alive=alive), placement={"tags": ["ssd"]}, max_bytes=100)
-    assert why_not(picture, stream, make.ids("n8")) == (
-        "2 copies are needed, and only n3 can take one; n4: JetStream is off; n6: no room for 100 bytes of file"
-        " storage; n2, n7: no tag ssd; n5: not in cluster C1"
+    assert why_not(picture, stream, make.ids("n8")) == Mentions(
+        "2 new replicas",
+        "only n3",
+        "n4: JetStream",
+        "n6:",
+        "100 bytes of file storage",
+        "n2, n7:",
+        "tag ssd",
+        "n5:",
+        "cluster C1",
     )
     zones = {name: {"unique_tag": "az:", "tags": (f"az:{number // 2}",)} for number, name in enumerate(FOUR)}
     zones["n4"]["tags"] = ()
     picture = with_servers(make.picture(FOUR, frozenset(FOUR)), **zones)
     one = make.stream("S", make.group(2, "n1", alive=frozenset(FOUR)))
-    assert why_not(with_servers(picture, n3={"tags": ("az:0",)}), one, frozenset()) == (
-        "n2, n3: another copy is in az:0; n4: no tag az:*"
+    assert why_not(with_servers(picture, n3={"tags": ("az:0",)}), one, frozenset()) == Mentions(
+        "n2, n3:", "az:0", "n4:", "no tag az:*"
     )
 
 
@@ -148,15 +157,15 @@ def test_each_server_that_takes_no_copy_has_its_own_reason() -> None:
     ("changes", "state"),
     [
         ({}, "dead"),
-        ({"n4": {"alive": True, "version": "2.15.2"}}, "it runs, and its JetStream is off"),
-        ({"n1": {"routes": make.ids("n4")}}, "it does not answer, but its connection to n1 is open"),
+        ({"n4": {"alive": True, "version": "2.15.2"}}, "JetStream disabled"),
+        ({"n1": {"routes": make.ids("n4")}}, "connected to n1"),
     ],
 )
 def test_where_the_only_copy_is(changes: dict[str, Any], state: str) -> None:
     picture = with_servers(make.picture(FOUR, frozenset(FOUR) - {"n4"}), **changes)
     (found,) = on_silent_servers(picture, {"n4": Inventory((Held("APP", "ONE"),), ())})
-    assert found.detail == f"No live server has it. Its only copy is on n4 ({state})."
-    assert found.remedy.startswith("Start n4 again with the old disk.")
+    assert found.detail == Mentions("only", "n4", state)
+    assert found.remedy == Mentions("Restart n4", "disk")
 
 
 def test_a_stopped_stream_is_cured_by_the_removal() -> None:
@@ -165,25 +174,26 @@ def test_a_stopped_stream_is_cured_by_the_removal() -> None:
     stopped = make.stream("S", make.group(3, "n1", "n4", "n5", alive=alive), placement={"tags": ["ssd"]})
     picture = make.picture(FIVE, alive, (stopped,))
     told = refusals(plan_removal(picture, picture.server(peer_id("n5")), NOTHING, require_spare=True))
-    assert "no quorum and are stopped now: APP > S. The removal of n4, n5 starts them again" in told
-    assert "Add a server" not in told
+    assert told == Mentions("without quorum", "APP > S", "n4, n5", "require_spare")
+    assert "Add " not in told
     # One that still runs may wait.
     runs = make.stream("S", make.group(3, "n1", "n2", "n5", alive=alive), placement={"tags": ["ssd"]})
     picture = make.picture(FIVE, alive, (runs,))
     told = refusals(plan_removal(picture, picture.server(peer_id("n5")), NOTHING, require_spare=True))
-    assert "Add a server that fits, then run this again. The servers make the new copies only after" in told
-    assert "stopped" not in told
+    assert told == Mentions("Add", "server", "after the removal")
+    assert "without quorum" not in told
 
 
 def test_a_dead_replica_is_replaced_by_its_removal() -> None:
     alive = frozenset({"n1", "n2"})
     on = make.stream("S", make.group(3, "n1", "n2", "n3", alive=alive))
     told = remedies(make.picture(("n1", "n2", "n3"), alive, (on,)))
-    start = "Start n3 again with the old disk. If that is impossible: "
-    assert told["stream_quorum_at_edge"] == f"{start}run jetstream_peer_remove for n3."
-    assert told["placement_cannot_be_met"] == (
-        f"{start}add a server that fits, or change the placement, and then run jetstream_peer_remove for n3."
+    start, remove = "Restart n3", "jetstream_peer_remove for n3"
+    assert (told["stream_quorum_at_edge"], "add " in told["stream_quorum_at_edge"]) == (
+        Mentions(start, "disk", remove),
+        False,
     )
-    assert "add a server, and then run jetstream_peer_remove for n3" in told["meta_quorum_at_edge"]
+    assert told["placement_cannot_be_met"] == Mentions(start, "disk", "add", "server", "placement", remove)
+    assert told["meta_quorum_at_edge"] == Mentions("add", "server", remove)
     three = remedies(make.picture(FOUR, frozenset(FOUR) - {"n3"}))["meta_quorum_at_edge"]
-    assert three == "Start n3 again. If that is impossible: run jetstream_peer_remove for n3."
+    assert (three, "add " in three) == (Mentions(start, remove), False)

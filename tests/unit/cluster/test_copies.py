@@ -15,6 +15,8 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.model import Copy
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.answers import peer_id
 
+from unit.report.mentions import Mentions
+
 from .pictures import group, picture, stream
 
 THREE = ("n1", "n2", "n3")
@@ -59,7 +61,7 @@ def test_a_difference_lasts_where_nothing_changes_or_publishers_add_to_each() ->
 def test_nothing_is_scaled_while_a_server_is_missing() -> None:
     found = look((1, 10, 10), (1, 10, 7), alive=("n1", "n2"))
     (finding,) = findings(picture(THREE, frozenset(("n1", "n2"))), found.values())
-    assert "Bring its servers back first" in finding.remedy
+    assert finding.remedy == Mentions("servers", "online")
     assert "--replicas" not in finding.remedy
 
 

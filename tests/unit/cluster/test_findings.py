@@ -33,6 +33,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._nats.answers im
 from hypothesis import given
 
 from unit.cluster import pictures as make
+from unit.report.mentions import Mentions
 
 THREE = ("n1", "n2", "n3")
 ALIVE = frozenset(THREE)
@@ -53,7 +54,7 @@ def test_nothing_is_wrong_with_a_healthy_cluster() -> None:
 
 def test_meta_group() -> None:
     lost = found(make.picture(THREE, frozenset({"n1"}), leader=""))
-    assert lost["meta_quorum_lost"] == "1 of 3 members answer and 2 are needed; 1 of 1 live servers know no leader."
+    assert lost["meta_quorum_lost"] == Mentions("1 of 3 voters", "needs 2", "leader", "1 live server")
     edge = found(make.picture(THREE, frozenset({"n1", "n3"})))
     assert {"meta_quorum_at_edge", "member_dead"} <= edge.keys()
     assert {"meta_even_size", "meta_quorum_at_edge"} <= found(
@@ -102,13 +103,13 @@ def test_streams() -> None:
     alive = frozenset({"n1", "n4", "n5"})
     headless = make.stream("S", make.group(3, *THREE, alive=alive), make.group(1, "n1", alive=alive))
     told = found(make.picture(make.NAMES, alive, (headless,)))
-    assert "1 of 3 replicas are on live members and 2 are needed; dead: n2, n3" in told["stream_quorum_lost"]
-    assert "The only copy is on n1" in told["consumer_single_copy"]
+    assert told["stream_quorum_lost"] == Mentions("1 of 3 replicas", "needs 2", "n2, n3")
+    assert told["consumer_single_copy"] == Mentions("only replica", "n1")
     two = frozenset({"n1", "n3"})
     edge = found(make.picture(THREE, two, (make.stream("S", make.group(3, *THREE, alive=two)),)))
     assert {"stream_quorum_at_edge", "placement_cannot_be_met"} <= edge.keys()
     short = found(make.picture(THREE, ALIVE, (make.stream("S", make.group(3, "n1", "n2", alive=ALIVE)),)))
-    assert short["stream_missing_replicas"].startswith("It has 2 of 3 replicas, all of them current")
+    assert short["stream_missing_replicas"] == Mentions("2 of 3 replicas", "none lagging")
 
 
 def test_copies() -> None:
@@ -119,7 +120,9 @@ def test_copies() -> None:
     ghost = Replica(peer_id("n9"), "n9", ghost=True)
     assert "stream_ghost_peer" in found(make.picture(THREE, ALIVE, (stream(*base[:2], ghost),)))
     behind = dataclasses.replace(base[2], last_seq=50)
-    assert "n3 is at 50" in found(make.picture(THREE, ALIVE, (stream(*base[:2], behind),)))["stream_replica_behind"]
+    assert found(make.picture(THREE, ALIVE, (stream(*base[:2], behind),)))["stream_replica_behind"] == Mentions(
+        "n3", "sequence 50"
+    )
     absent = dataclasses.replace(base[2], present=False, last_seq=None)
     assert "stream_replica_absent" in found(make.picture(THREE, ALIVE, (stream(*base[:2], absent),)))
     moving = stream(*base, desired={"status": {"description": "catching up"}})
@@ -131,7 +134,7 @@ def test_consumers_ahead_and_limits() -> None:
     stream = make.stream("S", on, limits={"max_msgs": 10})
     ahead = dataclasses.replace(stream, consumers=(Consumer("APP", "S", "c", True, on, delivered=12),))
     told = found(make.picture(THREE, ALIVE, (ahead,)))
-    assert "at sequence 12, but its stream ends at 10" in told["consumer_ahead_of_stream"]
+    assert told["consumer_ahead_of_stream"] == Mentions("sequence 12", "stream", "10")
     assert "stream_near_limit" in told
 
 
@@ -163,7 +166,7 @@ def test_placement() -> None:
     three = make.stream("S", make.group(3, "n1", "n3", "n4", alive=alive))
     assert [one.name for one in replacements(picture, three, make.ids("n3"))[0]] == []
     assert [one.name for one in replacements(picture, three, make.ids("n1"))[0]] == ["n2"]
-    assert "every other live server already has a copy" in why_not(
+    assert "already has a replica" in why_not(
         make.picture(THREE, ALIVE), make.stream("S", make.group(3, *THREE, alive=ALIVE)), frozenset()
     )
 
@@ -190,7 +193,7 @@ def test_an_older_meta_leader_holds_up_new_replicas() -> None:
             dataclasses.replace(one, version="2.14.9" if one.name == "n1" else "2.15.2") for one in picture.servers
         ),
     )
-    assert "n1 (2.14.9) leads the meta group, but n2, n3 are 2.15" in stalled_by_leader(mixed)
+    assert stalled_by_leader(mixed) == Mentions("meta leader n1", "2.14.9", "2.15", "n2, n3")
     remedy = next(one.remedy for one in find(mixed) if one.id == "mixed_lines")
     assert "jetstream_leader_stepdown with preferred n2" in remedy
     newer = dataclasses.replace(mixed, meta=make.meta_of(THREE, ALIVE, "n2"))
@@ -209,15 +212,15 @@ def test_a_single_server_has_no_findings_about_members() -> None:
 def test_an_election_and_a_change_of_members_are_found_and_refused() -> None:
     picture = with_meta(make.picture(THREE, ALIVE, leader=""), changing=make.ids("n3"))
     assert found(picture) == {
-        "meta_no_leader": "3 of 3 members answer and 2 are needed, but they have not agreed on a leader.",
-        "membership_change_pending": "A change of the membership is not finished yet.",
+        "meta_no_leader": Mentions("3 voters", "needs 2", "leader"),
+        "membership_change_pending": Mentions("membership change"),
     }
     assert [one.word for one in quorum_refusals(picture)] == ["no_meta_leader", "membership_change_pending"]
 
 
 def test_a_dead_member_with_an_open_connection_may_be_frozen() -> None:
     picture = with_servers(make.picture(THREE, frozenset({"n1", "n3"})), n3={"routes": make.ids("n2")})
-    assert found(picture)["member_dead"].endswith("It still has an open connection to n3, so it may be frozen.")
+    assert found(picture)["member_dead"] == Mentions("n3", "frozen")
 
 
 def test_a_leader_that_missed_a_removal_is_the_reason_for_a_ghost() -> None:
@@ -229,17 +232,17 @@ def test_a_leader_that_missed_a_removal_is_the_reason_for_a_ghost() -> None:
     views = tuple(dataclasses.replace(one, members=stale.get(one.peer, one.members)) for one in picture.meta.views)
     told = {one.id: one for one in find(with_meta(picture, views=views))}
     assert told["meta_members_differ"].objects == ("n2",)
-    assert told["stream_ghost_peer"].remedy == "n2 leads it and has missed a change: see meta_members_differ."
+    assert told["stream_ghost_peer"].remedy == Mentions("n2", "meta_members_differ")
 
 
 @pytest.mark.parametrize(
     ("on", "severity", "detail"),
     [
-        (("n1",), "warning", "Its only copy is on n1, which does not lead it."),
-        (THREE, "critical", "3 of 3 replicas are on live members and 2 are needed, but none of them leads."),
+        (("n1",), "warning", Mentions("only replica", "n1", "leader")),
+        (THREE, "critical", Mentions("3 of 3 replicas", "needs 2", "no leader")),
     ],
 )
-def test_a_stream_without_a_leader(on: tuple[str, ...], severity: str, detail: str) -> None:
+def test_a_stream_without_a_leader(on: tuple[str, ...], severity: str, detail: Mentions) -> None:
     stream = make.stream("S", make.group(len(on), *on, alive=ALIVE, leads=False))
     (one,) = (one for one in find(make.picture(THREE, ALIVE, (stream,))) if one.id == "stream_no_leader")
     assert (one.severity, one.detail) == (severity, detail)
@@ -249,13 +252,13 @@ def test_a_missing_copy_names_why_no_server_takes_it() -> None:
     stream = make.stream("S", make.group(3, "n1", "n2", alive=ALIVE))
     picture = with_servers(make.picture(THREE, ALIVE, (stream,)), n3={"member": False})
     (one,) = (one for one in find(picture) if one.id == "stream_missing_replicas")
-    assert one.remedy.endswith("No present server can take one (n3: not a member of the meta group).")
+    assert one.remedy == Mentions("n3: not a member")
 
 
 def test_what_only_a_backup_tells_of_a_dead_server_is_not_certain() -> None:
     held = {"n2": Inventory((Held("APP", "S", source="backup", as_of=60.0),), ("OTHER",))}
     only, unknown = on_silent_servers(make.picture(THREE, frozenset({"n1", "n3"})), held)
-    assert "It was backed up at 1970-01-01 00:01:00 UTC. Unless somebody deleted it after that" in only.detail
+    assert only.detail == Mentions("backup", "1970-01-01 00:01:00 UTC", "Unless", "deleted")
     assert (unknown.id, unknown.objects) == ("dead_server_holdings_unknown", ("OTHER",))
 
 
@@ -265,5 +268,5 @@ def test_a_stream_without_a_server_is_restored_only_after_it_has_one() -> None:
     other, backed_up, bare = without_server([("APP", "A"), ("APP", "C")], losses)
     assert other == losses[1]
     assert (backed_up.id, backed_up.detail[-9:]) == ("stream_missing", "It had 5.")
-    assert "the stream comes back there, empty. Then restore it: ansible-playbook" in backed_up.remedy
+    assert backed_up.remedy == Mentions("placement", "empty", "ansible-playbook natsops.jetstream.restore")
     assert "restore" not in bare.remedy

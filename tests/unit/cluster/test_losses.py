@@ -17,6 +17,8 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.finding
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.states import State, Traits
 
+from unit.report.mentions import Mentions
+
 SECOND = 1_000_000_000
 WAS = State("APP", "S", messages=50, first_seq=1, last_seq=50, first_ts=100 * SECOND, last_ts=200 * SECOND)
 BACKUP = Earlier(WAS, 1000.0, "/r/APP/20261127T000000Z/S")
@@ -102,11 +104,11 @@ def test_a_missing_stream() -> None:
         BACKUP.path,
     )
     assert "Lost: 60 messages" in found.detail
-    assert "No backup has sequences 51 to 60" in found.detail
+    assert found.detail == Mentions("No backup", "sequences", "51 to 60")
     assert "restore_set" in found.remedy
     assert not find_losses([], [BACKUP], [], known_elsewhere={("APP", "S")})
     (found,) = find_losses([], [], [PICTURE], unlisted="n2")
-    assert "It may be on n2" in found.detail
+    assert found.detail == Mentions("may", "n2")
     assert not found.backup
     assert "assess_given_up" in found.remedy
 
@@ -144,7 +146,7 @@ def test_a_backup_that_was_taken_after_the_loss() -> None:
 
     (found,) = find_losses([other], [late], [PICTURE], older=older)
     assert (found.id, found.backup) == ("stream_recreated", BACKUP.path)
-    assert "This keeps the 70 messages" in found.remedy
+    assert found.remedy == Mentions("keeps", "70 messages")
     # Restored from the older one: what the newest backup holds is no measure any more.
     (found,) = find_losses([now()], [late], [PICTURE], older=older)
     assert (found.id, found.backup) == ("stream_behind", "")
@@ -173,5 +175,5 @@ def test_consumers() -> None:
     (found,) = find_losses([now(consumers={"a": 12, "b": 19})], [before], [])
     assert (found.id, found.severity) == ("consumer_position_lost", "warning")
     assert found.objects == ("APP > S > b", "APP > S > c")
-    assert "b has acknowledged up to 19" in found.detail
+    assert found.detail == Mentions("b", "ack floor 19", "20")
     assert not find_losses([now(consumers={"a": 10, "b": 20, "c": 1})], [before], [])

@@ -16,6 +16,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.answers import peer_id
 
 from unit.cluster import pictures as make
+from unit.report.mentions import Mentions
 
 THREE = ("n1", "n2", "n3")
 ALIVE = frozenset(THREE)
@@ -69,15 +70,15 @@ def test_it_waits_until_what_left_is_whole() -> None:
 @pytest.mark.parametrize(
     ("now", "why"),
     [
-        (on("n3", 40), "not whole on other servers: APP > ONE (n3 ends at sequence 40 of 50)"),
-        (make.picture(THREE, ALIVE), "not whole on other servers: APP > ONE (no live server lists it any more)"),
-        (with_n2(make.picture(THREE, ALIVE), jetstream=False), "JetStream went off on n2"),
+        (on("n3", 40), Mentions("incomplete", "APP > ONE", "n3", "sequence 40 of 50")),
+        (make.picture(THREE, ALIVE), Mentions("incomplete", "APP > ONE", "no longer listed")),
+        (with_n2(make.picture(THREE, ALIVE), jetstream=False), Mentions("JetStream shut down", "n2")),
     ],
 )
-def test_what_is_not_seen_whole_is_no_success(now: Picture, why: str) -> None:
+def test_what_is_not_seen_whole_is_no_success(now: Picture, why: Mentions) -> None:
     with pytest.raises(NotWholeError) as caught:
         empty(now)
-    assert why in str(caught.value)
+    assert str(caught.value) == why
     assert caught.value.values["unproven"].keys() == {"APP > ONE"}
 
 

@@ -29,6 +29,8 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._repository.mani
     digest_of,
 )
 
+from unit.report.mentions import Mentions
+
 
 def context(accounts: list[dict[str, Any]], **own: Any) -> Context:
     params = {"servers": ["nats://127.0.0.1:4333"], "user": "sys", "password": "secret", "request_timeout": 3.0, **own}
@@ -45,7 +47,7 @@ def test_an_account_inherits_the_way_but_not_the_login(monkeypatch: pytest.Monke
 
 
 def test_accounts_are_named_once() -> None:
-    with pytest.raises(OptionsError, match="listed twice"):
+    with pytest.raises(OptionsError, match=r"'APP'.* twice"):
         cluster.account_options(context([{"name": "APP"}, {"name": "APP"}]))
 
 
@@ -59,7 +61,7 @@ def test_suboptions_are_documented_and_take_nothing_from_the_environment() -> No
 
 def test_last_picture_that_cannot_be_read(tmp_path: Path) -> None:
     assert cluster.read_last_picture(context([])) is None
-    with pytest.raises(LastPictureError, match="cannot be read"):
+    with pytest.raises(LastPictureError, match=r"last_picture .*No such file"):
         cluster.read_last_picture(context([], last_picture=str(tmp_path / "none")))
 
 
@@ -112,7 +114,7 @@ def test_backups_that_cannot_be_used(tmp_path: Path) -> None:
     assert known == []
     assert len(warnings) == 2
     assert "manifest" in warnings[0]
-    assert "its account is not known" in warnings[1]
+    assert warnings[1] == Mentions("set/T", "account", "unknown")
     (tmp_path / "empty").mkdir()
     for path, word in (("none", "path_not_found"), ("empty", "path_not_backup")):
         with pytest.raises(PathError) as failure:
@@ -122,8 +124,9 @@ def test_backups_that_cannot_be_used(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize("text", ["0", "-1", "many", ""])
 def test_odd_quorums_are_refused(text: str) -> None:
-    with pytest.raises(NatsError, match="must be auto or a number"):
+    with pytest.raises(NatsError, match=rf"quorum_needed .*auto.*'{text}'") as caught:
         cluster_rescue._quorum(text)
+    assert caught.value.error == "invalid_options"
 
 
 def test_quorums_and_known_states() -> None:
@@ -133,7 +136,7 @@ def test_quorums_and_known_states() -> None:
     assert cluster_rescue._known_states({"APP": {"S": "12"}}) == {"APP": {"S": 12}}
     every: list[Any] = [{"APP": 3}, {"APP": {"S": "x"}}, []]
     for wrong in every:
-        with pytest.raises(OptionsError, match="known_states must map"):
+        with pytest.raises(OptionsError, match="known_states"):
             cluster_rescue._known_states(wrong)
 
 
@@ -156,8 +159,9 @@ def test_what_is_given_up() -> None:
         "A > S @ 7 @ soon",
         "A > S @ 7 @ 2026-11-22T10:15:00Z @ 1",
     ):
-        with pytest.raises(OptionsError, match="does not name a stream"):
+        with pytest.raises(OptionsError, match=r"given_up: .*ACCOUNT > STREAM") as caught:
             read(label)
+        assert caught.value.error == "invalid_options"
 
 
 def test_the_directories_of_older_sets_are_walked_once(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -52,6 +52,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.quorum 
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.answers import peer_id
 
 from unit.cluster import pictures as make
+from unit.report.mentions import Mentions
 
 FOUR = ("n1", "n2", "n3", "n4")
 THREE = ("n1", "n2", "n3")
@@ -73,14 +74,14 @@ def test_a_dead_server_may_be_removed() -> None:
     plan = removal(make.picture(FOUR, DEAD_N2, (make.stream("S", on),)))
     assert plan.refusals == ()
     assert plan.needed
-    assert "4 members (n1, n2, n3, n4), 3 of them answer (n1, n3, n4), 3 are needed" in plan.arithmetic
+    assert plan.arithmetic == Mentions("4 members (n1, n2, n3, n4)", "3 live voters (n1, n3, n4)", "quorum 3")
 
 
 def test_no_spare_warns_or_refuses() -> None:
     alive = frozenset({"n1", "n3"})
     picture = make.picture(THREE, alive, (make.stream("S", make.group(3, *THREE, alive=alive)),))
     assert removal(picture).unhealed == ("APP > S",)
-    assert "fewer replicas" in " ".join(removal(picture).warnings)
+    assert " ".join(removal(picture).warnings) == Mentions("APP > S", "under-replicated")
     assert words(removal(picture, require_spare=True)) == {"no_spare"}
 
 
@@ -88,8 +89,9 @@ def test_a_stale_leader_is_not_believed() -> None:
     picture = make.picture(THREE, frozenset({"n1"}), leader="n1")
     plan = removal(picture, allow_online=True, accept_data_loss=True)
     assert words(plan) == {"no_quorum"}
-    with pytest.raises(RefusedError, match=r"1 live voter and needs 2.* out of date"):
+    with pytest.raises(RefusedError, match=r"1 live voter.* 2\b.*stale leader \(n1\)") as caught:
         plan.check()
+    assert caught.value.error == "no_quorum"
 
 
 @pytest.mark.parametrize(
@@ -201,7 +203,7 @@ def test_an_earlier_picture_tells_what_a_server_held() -> None:
     late = take_inventory(picture, N2, (), last_picture(DEAD_N2, HERE=("n2",)))
     assert late.held == ()
     assert late.unknown == ("APP",)
-    assert "does not show what this server had" in late.notes[0]
+    assert late.notes[0] == Mentions("last_picture", "did not list")
 
 
 def saved(stream: str, taken: float = 950.0, replicas: int = 1, last_seq: int = 5, **consumers: int) -> KnownBackup:
@@ -224,8 +226,8 @@ def test_a_backup_tells_what_there_was_as_of_its_time() -> None:
     assert inventory.unknown == ("APP",)
     plan = removal(picture, inventory=inventory)
     assert words(plan) == {"data_loss", "unknown_holdings"}
-    assert "(or another dead server) has APP > " in plan.refusals[0].why
-    assert "APP > GONE (backup of 1970-01-01 00:15:50 UTC)" in plan.refusals[0].why
+    assert plan.refusals[0].why == Mentions("n2", "another dead server", "APP >")
+    assert "APP > GONE (backup from 1970-01-01 00:15:50 UTC)" in plan.refusals[0].why
 
 
 def test_better_sources_come_before_a_backup() -> None:
@@ -272,13 +274,14 @@ def test_known_states_come_from_pictures_and_backups() -> None:
     plan = plan_rescue(picture, ["n2", "n3"], None, known, False).plan
     assert words(plan) == {"stale_survivor"}
     assert "R3" not in plan.refusals[0].why
-    assert "APP > BOTH (was at 9)" in plan.refusals[0].why
+    assert "APP > BOTH (last known sequence 9)" in plan.refusals[0].why
 
 
 @pytest.mark.parametrize("text", ["", "[]", "{}", '{"servers": [{}], "streams": [], "taken": 1}'])
 def test_a_bad_last_picture_is_refused(text: str) -> None:
-    with pytest.raises(LastPictureError, match="/p is not the result"):
+    with pytest.raises(LastPictureError, match=r"/p .*jetstream_cluster_info") as caught:
         LastPicture.parse(text, "/p")
+    assert caught.value.error == "invalid_picture"
 
 
 def test_names() -> None:
@@ -376,7 +379,7 @@ def test_evacuations() -> None:
     small = frozenset(THREE)
     cut = evacuation(make.picture(THREE, small, (make.stream("S", make.group(3, *THREE, alive=small)),)))
     assert words(cut) == {"no_spare", "no_suitable_peers"}
-    assert "Some streams have 3 replicas, but without n2 only 2 live servers are left" in cut.refusals[0].why
+    assert cut.refusals[0].why == Mentions("3 replicas", "without n2", "2 live servers")
     pinned = make.stream("P", make.group(1, "n2", alive=alive), placement={"tags": ["ssd"]})
     assert words(evacuation(make.picture(FOUR, alive, (pinned,)))) == {"no_suitable_peers"}
     old = make.picture(FOUR, alive, (three,))
@@ -425,13 +428,13 @@ def test_evacuations_of_dead_servers() -> None:
     assert not under_way(make.picture(FOUR, DEAD_N2), N2)
     waiting = held_up(on_its_way, N2)
     assert waiting.keys() == {"APP > B"}
-    assert "the only copy of its consumer c 1" in waiting["APP > B"]
+    assert waiting["APP > B"] == Mentions("n2", "only replica", "consumer c 1")
     state = progress(on_its_way, N2, {}).excuse(waiting)
     assert list(state.pending) == ["APP > T"]
     assert state.excused == waiting
     held = Inventory((Held("APP", "B", "c 1"),), ())
     plan = plan_evacuation(on_its_way, [(on_its_way.server(N2), held)])
-    assert any("APP > B cannot leave n2 yet" in one for one in plan.warnings)
+    assert Mentions("Cannot move", "APP > B", "n2") in plan.warnings
 
 
 def test_rescues() -> None:
@@ -467,7 +470,7 @@ def test_stale_survivors() -> None:
     assert rescue_words(picture, ["n2", "n3"], known={"APP": {"S": 10, "NEW": 1}}) == {"stale_survivor"}
     accepted = plan_rescue(picture, ["n2", "n3"], None, {"APP": {"S": 11}}, accept_stale=True)
     assert accepted.plan.refusals == ()
-    assert "Newer messages are lost" in accepted.plan.warnings[0]
+    assert accepted.plan.warnings[0] == Mentions("APP > S", "sequence 10", "11", "lost")
 
 
 def test_meta_that_differs_counts_the_worst() -> None:
@@ -502,7 +505,7 @@ def test_a_stream_on_another_dead_server_does_not_hold_a_removal_up() -> None:
     stream = make.stream("S", make.group(4, "n1", "n3", "n4", "n5", alive=DEAD_N2))
     plan = removal(make.picture(make.NAMES, DEAD_N2, (stream,)), require_spare=True)
     assert (plan.refusals, plan.unhealed) == ((), ())
-    assert "After the removal: 4 members, 3 live voters, 3 needed." in plan.arithmetic
+    assert plan.arithmetic == Mentions("removal", "4 members", "3 live voters", "quorum 3")
 
 
 def test_a_refusal_is_never_nothing_to_do() -> None:
@@ -521,10 +524,12 @@ def test_a_server_that_may_be_frozen() -> None:
     picture = dataclasses.replace(picture, servers=(first, *picture.servers[1:]))
     assert words(plan_stream_removal(picture, picture.server(N2), stream)) == {"server_frozen"}
     for fenced in (False, True):
-        assert ("No server of cluster far answers" in " ".join(removal(picture, fenced=fenced).warnings)) != fenced
+        assert ("cluster far" in " ".join(removal(picture, fenced=fenced).warnings)) != fenced
 
 
-@pytest.mark.parametrize(("name", "advice"), [("n2", "If its disk may return"), ("n3", "Move them off first")])
+@pytest.mark.parametrize(
+    ("name", "advice"), [("n2", "jetstream_peer_evacuate for the dead"), ("n3", "jetstream_peer_evacuate first")]
+)
 def test_the_way_to_keep_an_only_copy(name: str, advice: str) -> None:
     held = Inventory((Held("APP", "S", source="servers"),), ())
     plan = removal(make.picture(FOUR, DEAD_N2), name, held)
@@ -585,7 +590,7 @@ def test_an_evacuation_says_how_many_servers_are_missing(replicas: int, advice: 
     [
         (DEAD_N2, NOTHING, False, ""),
         (DEAD_N2, Inventory((Held("APP", "ONE"),), ()), True, "(APP > ONE)."),
-        (DEAD_N2, Inventory((), ("APP",)), True, "(it is not known which ones)."),
+        (DEAD_N2, Inventory((), ("APP",)), True, "(names unknown)."),
         # A server that is dead got no stream since the picture. One that answers lists what it has.
         (DEAD_N2, Inventory((), (), as_of=900.0), False, ""),
         (frozenset(FOUR), Inventory((), ("APP",)), False, ""),
@@ -595,9 +600,9 @@ def test_what_may_be_on_a_dead_server_leaves_it_later(
     alive: frozenset[str], inventory: Inventory, needed: bool, later: str
 ) -> None:
     plan = evacuation(make.picture(FOUR, alive), inventory)
-    promised = [one.partition("when it is back ")[2] for one in plan.warnings if "when it is back" in one]
+    promised = [one[one.index("(") :] for one in plan.warnings if "will move" in one]
     assert (plan.needed, "".join(promised)) == (needed, later)
-    assert not any("cannot leave" in one for one in plan.warnings)
+    assert not any("Cannot move" in one for one in plan.warnings)
 
 
 @pytest.mark.parametrize(("as_of", "needed"), [(None, False), (900.0, True)])
@@ -613,7 +618,7 @@ def test_a_move_names_the_streams_for_which_it_needs_credentials() -> None:
     alive = frozenset(FOUR)
     picture = make.picture(FOUR, alive, (make.stream("ONE", make.group(1, "n2", alive=alive)),))
     (refusal,) = plan_evacuation(picture, [(picture.server(N2), NOTHING)], everything=False).refusals
-    assert refusal.why == "Only n2 has APP > ONE. To move them, give the credentials of APP in accounts."
+    assert refusal.why == Mentions("n2", "APP > ONE", "credentials", "APP", "accounts")
 
 
 def test_a_rescue_is_needed_until_the_quorum_is_back() -> None:
@@ -638,28 +643,28 @@ def test_the_age_of_the_data_needs_the_list_of_each_survivor() -> None:
 
 @pytest.mark.parametrize(
     ("version", "when"),
-    [("2.15.2", "about 5 minutes after its removal"), ("2.12.15", "about 3 seconds"), ("2.10.29", "some seconds")],
+    [("2.15.2", "about 5 minutes after its removal"), ("2.12.15", "about 3 seconds"), ("2.10.29", "a few seconds")],
 )
 def test_a_removal_says_when_the_server_would_come_back(version: str, when: str) -> None:
     picture = make.picture(FOUR, DEAD_N2)
     servers = tuple(dataclasses.replace(one, version=version) for one in picture.servers)
-    assert f"becomes a member again {when}" in removal(dataclasses.replace(picture, servers=servers)).warnings[-1]
+    assert removal(dataclasses.replace(picture, servers=servers)).warnings[-1] == Mentions("rejoins", when)
 
 
 def test_nobody_waits_for_a_copy_that_no_server_can_take() -> None:
     short = make.stream("SHORT", make.group(3, "n1", "n3", alive=DEAD_N2))
     on = dataclasses.replace(make.group(2, "n1", "n3", alive=DEAD_N2), desired={"status": {"description": "scaling"}})
     state = progress(make.picture(("n1", "n3"), DEAD_N2, (short, make.stream("BUSY", on))), N2, {})
-    assert state.excused == {"APP > SHORT": "2 of 3 replicas: no server for the others"}
+    assert state.excused == {"APP > SHORT": Mentions("2 of 3 replicas", "eligible servers")}
     assert state.pending == {"APP > BUSY": "scaling"}
 
 
-@pytest.mark.parametrize(("leads", "why"), [(False, "it has no leader"), (True, "n3 does not list it")])
+@pytest.mark.parametrize(("leads", "why"), [(False, "no leader"), (True, "n3")])
 def test_a_copy_that_nobody_has_seen_proves_no_evacuation(leads: bool, why: str) -> None:
     alive = frozenset(FOUR)
     had = remember({}, make.picture(FOUR, alive, (make.stream("S", make.group(1, "n2", alive=alive)),)), {N2})
     moved = make.stream("S", make.group(1, "n3", alive=alive, leads=leads))
-    assert not_proven(had, make.picture(FOUR, alive, (moved,)), {N2}) == {"APP > S": why}
+    assert not_proven(had, make.picture(FOUR, alive, (moved,)), {N2}) == {"APP > S": Mentions(why)}
 
 
 @pytest.mark.parametrize(
@@ -680,17 +685,17 @@ def test_neither_an_election_nor_a_cluster_without_voters_is_rescued() -> None:
 def test_a_rescue_without_a_stream_says_to_restore_it() -> None:
     lost = make.picture(THREE, frozenset({"n1"}), leader="")
     plan = plan_rescue(lost, ["n2", "n3"], None, {"APP": {"S": 5}}, accept_stale=True).plan
-    assert plan.warnings == ("No survivor has a copy of APP > S (was at 5). Restore it after the rescue.",)
+    assert plan.warnings == (Mentions("APP > S", "sequence 5", "Restore"),)
 
 
 def test_a_server_whose_jetstream_is_off_is_alive() -> None:
     picture = make.picture(FOUR, frozenset(FOUR))
     (refusal,) = plan_removal(picture, make.server("n2", jetstream=False), NOTHING).refusals
-    assert refusal.why.startswith("n2 is alive, but its JetStream is off.")
+    assert refusal.why == Mentions("n2", "online", "JetStream", "disabled")
 
 
 def test_a_stream_without_a_quorum_is_not_moved() -> None:
     alive = frozenset({"n1", "n2", "n4"})
     picture = make.picture(FOUR, alive, (make.stream("S", make.group(2, "n2", "n3", alive=alive)),))
     (refusal,) = evacuation(picture).refusals
-    assert refusal.why.startswith("Streams without a quorum cannot be moved: APP > S. Start n3 again")
+    assert refusal.why == Mentions("no quorum", "APP > S", "Restart n3")

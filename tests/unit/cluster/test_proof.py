@@ -14,6 +14,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.answers import peer_id
 
 from unit.cluster import pictures as make
+from unit.report.mentions import Mentions
 
 THREE = ("n1", "n2", "n3")
 ALIVE = frozenset(THREE)
@@ -39,22 +40,22 @@ BEFORE = holding("n1", 50, 1, 50)
         (holding("n2", 50, 1, 50), {}),
         # More came, and limits took the oldest away.
         (holding("n2", 50, 11, 60), {}),
-        (holding("n2", 0, 1, 0), {"APP > S": "n2 ends at sequence 0 of 50"}),
-        (holding("n2", 40, 1, 50), {"APP > S": "n2 has 40 messages of 50"}),
+        (holding("n2", 0, 1, 0), {"APP > S": Mentions("n2", "sequence 0 of 50")}),
+        (holding("n2", 40, 1, 50), {"APP > S": Mentions("n2", "40 of 50 messages")}),
         (holding("n2", 40, 1, 50, ordered=False), {}),
-        (holding("n2", 50, 1, 50, ack=3), {"APP > S > c0": "acknowledged up to 3, and up to 5 before"}),
-        (holding("n1", 50, 1, 50), dict.fromkeys(("APP > S", "APP > S > c0"), "no other live server has a copy")),
-        (make.picture(THREE, ALIVE), dict.fromkeys(("APP > S", "APP > S > c0"), "no live server lists it any more")),
+        (holding("n2", 50, 1, 50, ack=3), {"APP > S > c0": Mentions("ack floor", "5 to 3")}),
+        (holding("n1", 50, 1, 50), dict.fromkeys(("APP > S", "APP > S > c0"), Mentions("no replica"))),
+        (make.picture(THREE, ALIVE), dict.fromkeys(("APP > S", "APP > S > c0"), Mentions("no longer listed"))),
     ],
 )
-def test_counts_and_positions_are_held_against_what_was_there(now: Picture, why: dict[str, str]) -> None:
+def test_counts_and_positions_are_held_against_what_was_there(now: Picture, why: dict[str, Mentions]) -> None:
     assert not_proven(remember({}, BEFORE, {N1}), now, {N1}) == why
 
 
 def test_the_newest_picture_counts_unless_it_went_back() -> None:
     had = remember({}, BEFORE, {N1})
     more = remember(had, holding("n1", 70, 1, 70), {N1})
-    assert not_proven(more, holding("n2", 50, 1, 50), {N1})["APP > S"] == "n2 ends at sequence 50 of 70"
+    assert not_proven(more, holding("n2", 50, 1, 50), {N1})["APP > S"] == Mentions("n2", "sequence 50 of 70")
     # It came up empty on the server itself: that is no new measure.
     again = remember(more, holding("n1", 0, 1, 0, ack=0), {N1})
     assert not_proven(again, holding("n2", 0, 1, 0, ack=0), {N1}).keys() == {"APP > S", "APP > S > c0"}

@@ -18,6 +18,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from unit.cluster import pictures as make
+from unit.report.mentions import Mentions
 
 NOTHING = Inventory((), ())
 
@@ -70,7 +71,7 @@ def test_a_removal_that_is_not_refused_breaks_nothing(picture: Picture, data: st
     assert picture.meta is not None
     members, voters = picture.meta.members, picture.meta.voters
     if plan.refusals:
-        with pytest.raises(Exception, match="nothing was touched"):
+        with pytest.raises(Exception, match=r"(?i)nothing was changed"):
             plan.check()
         return
     assert plan.needed
@@ -114,7 +115,7 @@ def test_a_rescue_in_force_lowers_what_is_needed() -> None:
     alone = make.picture(("n1", "n2", "n3"), frozenset({"n1"}), rescue=1)
     plan = plan_removal(alone, alone.server(peer_id("n2")), NOTHING)
     assert plan.refusals == ()
-    assert "1 is needed (lowered by a rescue)" in plan.arithmetic
+    assert plan.arithmetic == Mentions("quorum 1", "rescue")
 
 
 def test_selectors() -> None:

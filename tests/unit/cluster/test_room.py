@@ -28,6 +28,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.simulat
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.answers import peer_id
 
 from unit.cluster import pictures as make
+from unit.report.mentions import Mentions
 
 FOUR = ("n1", "n2", "n3", "n4")
 ALIVE = frozenset(FOUR)
@@ -57,39 +58,39 @@ def test_a_full_disk_is_named_with_what_to_do_first() -> None:
     assert "no space left on device" in found["writes_refused"].detail
     assert "df -h /data/js/jetstream" in found["writes_refused"].remedy
     limit = next(one for one in find(picture(n1={"health": AT_LIMIT})) if one.id == "writes_refused")
-    assert limit.remedy == "Raise max_file_store in the configuration of n1. Then restart it."
+    assert limit.remedy == Mentions("max_file_store", "n1", "restart")
 
 
 def test_jetstream_that_went_off_points_at_the_disk() -> None:
     found = next(one for one in find(picture(n1=OFF)) if one.id == "jetstream_disabled")
-    assert "Make room on the disk of n1 first" in found.remedy
-    assert "does not start while the disk is full" in found.remedy
+    assert found.remedy == Mentions("disk space", "n1", "df -h")
+    assert found.remedy == Mentions("cannot start", "full")
     # One that is configured without JetStream says that it is well.
     found = next(one for one in find(picture(n1={"jetstream": False})) if one.id == "jetstream_disabled")
-    assert "room" not in found.remedy
+    assert "df -h" not in found.remedy
 
 
 @pytest.mark.parametrize(
     ("fault", "remedy"),
     [
-        (FULL_DISK, "df -h /data/js/jetstream"),
-        ({"limits": {"storage": 100}, "usage": {"storage": 100}}, "Raise it in the configuration of n3, then reload"),
-        ({}, "Wait until it has caught up"),
+        (FULL_DISK, Mentions("df -h /data/js/jetstream")),
+        ({"limits": {"storage": 100}, "usage": {"storage": 100}}, Mentions("max_file_store", "n3", "reload")),
+        ({}, Mentions("Wait", "catch up")),
     ],
 )
-def test_a_copy_that_is_behind_for_want_of_room_is_not_waited_for(fault: dict[str, Any], remedy: str) -> None:
+def test_a_copy_that_is_behind_for_want_of_room_is_not_waited_for(fault: dict[str, Any], remedy: Mentions) -> None:
     on = make.group(3, "n1", "n2", "n3", alive=ALIVE, last=100)
     late = tuple(dataclasses.replace(one, last_seq=50) if one.name == "n3" else one for one in on.replicas)
     seen = picture(make.stream("S", dataclasses.replace(on, replicas=late)), n3=fault)
     behind = next(one for one in find(seen) if one.id == "stream_replica_behind")
-    assert remedy in behind.remedy
-    assert ("Wait until it has" in behind.remedy) == (not fault)
+    assert behind.remedy == remedy
+    assert ("catch up" in behind.remedy) == (not fault)
 
 
 def test_an_evacuation_is_refused_where_a_server_refuses_writes() -> None:
     stream = make.stream("ONE", make.group(1, "n1", alive=ALIVE))
     assert refusals(picture(stream)) == []
-    for name, why in (("n1", "JetStream goes off there"), ("n3", "may move copies there")):
+    for name, why in (("n1", "shut down JetStream"), ("n3", "move replicas")):
         ((word, text),) = refusals(picture(stream, **{name: FULL_DISK}))
         assert word == "insufficient_resources"
         assert why in text
@@ -104,7 +105,7 @@ def test_an_evacuation_needs_room_for_all_that_moves() -> None:
     assert refusals(picture(one, n2=small, n3=full, n4=full)) == []
     ((word, why),) = refusals(picture(one, two, n2=small, n3=full, n4=full))
     assert word == "insufficient_resources"
-    assert "APP > B (needs 60 bytes of storage, n2 has 40)" in why
+    assert why == Mentions("APP > B", "60 bytes of storage", "n2", "40 bytes")
     # What is reserved is not free either, and it is not the placement that is wrong.
     reserved = dataclasses.replace(one, max_bytes=80)
     kept = {"limits": {"storage": 100}, "usage": {"reserved_storage": 50}}
@@ -150,10 +151,10 @@ def test_a_picture_proves_nothing_of_a_server_that_was_silent_in_it(silence: dic
         last = LastPicture.parse(json.dumps({**picture_values(earlier), "taken": 900.0}), "/p")
         return simulate(now, frozenset({n1}), {"n1": take_inventory(now, n1, names, last)}).unproven
 
-    assert "only it has APP > ONE" in unproven(picture(one))[0]
-    assert "it is not known what only it has" in unproven(now)[0]
+    assert unproven(picture(one))[0] == Mentions("only known replica", "APP > ONE")
+    assert unproven(now)[0] == Mentions("n1", "Cannot determine")
     # It held nothing then. What came since is known from the account alone.
-    assert "It may have newer ones" in unproven(picture())[0]
+    assert unproven(picture())[0] == Mentions("1970-01-01 00:15:00 UTC", "newer streams")
     assert unproven(picture(), AccountNames("APP", frozenset())) == ()
 
 
@@ -163,11 +164,11 @@ ASSIGNMENT = FULL.replace("stream write error", "stream assignment error")
 @pytest.mark.parametrize(
     ("fault", "shown", "sentence"),
     [
-        (OFF, False, "went off on n1"),
-        ({"health": ASSIGNMENT}, True, "has begun and cannot end: APP > ONE (still lists n1)"),
+        (OFF, False, Mentions("shut down", "n1")),
+        ({"health": ASSIGNMENT}, True, Mentions("cannot finish", "APP > ONE", "lists n1")),
     ],
 )
-def test_the_wait_ends_where_a_server_stopped_to_write(fault: dict[str, Any], shown: bool, sentence: str) -> None:
+def test_the_wait_ends_where_a_server_stopped_to_write(fault: dict[str, Any], shown: bool, sentence: Mentions) -> None:
     """Both were seen on 2.15.3, for the same evacuation of a server with a full disk."""
     one = make.stream("ONE", make.group(1, "n1", alive=ALIVE))
     before, nothing = picture(one, n1={"store_dir": "/data/js/jetstream"}), Inventory((), ())
@@ -180,6 +181,6 @@ def test_the_wait_ends_where_a_server_stopped_to_write(fault: dict[str, Any], sh
     emptying.look(now)
     assert emptying.hopeless
     why = emptying.why_not(now, finished=True)
-    assert sentence in why
+    assert why == sentence
     assert "APP > ONE" in why
     assert "df -h /data/js/jetstream" in why

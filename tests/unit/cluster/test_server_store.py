@@ -29,16 +29,17 @@ def test_each_spelling_finds_the_store(store, tmp_path, configured):
 @pytest.mark.parametrize(
     ("configured", "reported", "message"),
     [
-        ("{}/other", "{}/nats/jetstream", "the server reports its store at"),
-        ("{}", "{}/nats/jetstream", "the server reports its store at"),
-        ("", "{}/container/jetstream", "There is no directory"),
-        ("{}/nats", "nats/jetstream", "is relative"),
+        ("{}/other", "{}/nats/jetstream", r"jetstream_store_dir .*/other.*/nats/jetstream"),
+        ("{}", "{}/nats/jetstream", r"jetstream_store_dir .*/nats/jetstream"),
+        ("", "{}/container/jetstream", r"/container/jetstream .*not exist"),
+        ("{}/nats", "nats/jetstream", r"nats/jetstream .*relative"),
     ],
 )
 @pytest.mark.usefixtures("store")
 def test_another_directory_is_refused(tmp_path, configured, reported, message):
-    with pytest.raises(server_store.ServerStoreError, match=message):
+    with pytest.raises(server_store.ServerStoreError, match=message) as caught:
         server_store.locate(configured.format(tmp_path), reported.format(tmp_path))
+    assert caught.value.error == "store_invalid"
 
 
 def test_a_second_wipe_changes_nothing(store):

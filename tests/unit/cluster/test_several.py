@@ -21,6 +21,7 @@ from hypothesis import assume, given
 from hypothesis import strategies as st
 
 from unit.cluster import pictures as make
+from unit.report.mentions import Mentions
 
 SEVEN = tuple(f"n{number}" for number in range(1, 8))
 
@@ -86,16 +87,14 @@ def test_the_rest_must_take_the_copies() -> None:
     picture = seen(SEVEN[:4], "n1", "n2", "n4")
     assert words(picture, "n4") == []
     assert words(picture, "n3", "n4") == ["no_spare", "no_suitable_peers"]
-    assert (
-        "Without n3, n4: 2 live servers; the highest num_replicas on them is 3." in plan(picture, "n3", "n4").arithmetic
-    )
+    assert plan(picture, "n3", "n4").arithmetic == Mentions("Without n3, n4", "2 live servers", "num_replicas", "3")
     assert not plan(picture, "n3", "n4", everything=False).needed
 
 
 def test_servers_that_get_no_copies_need_neither_accounts_nor_more_replicas() -> None:
     five = seen(SEVEN, "n1", "n2", "n3", "n4", "n7")
     assert words(five, "n6", "n7", accounts=()) == ["accounts_needed", "no_suitable_peers"]
-    assert "APP > S (6). Give n6, n7 the server tag !jetstream" in plan(five, "n6", "n7").refusals[0].why
+    assert plan(five, "n6", "n7").refusals[0].why == Mentions("APP > S (6 replicas)", "!jetstream", "n6, n7")
     servers = (dataclasses.replace(one, tags=("!jetstream",)) if one.name == "n6" else one for one in five.servers)
     tagged = dataclasses.replace(five, servers=tuple(servers))
     assert words(tagged, "n6", "n7", accounts=()) == []

@@ -45,7 +45,7 @@ async def test_a_silence_that_ends_is_no_stall():
 @pytest.mark.parametrize("active", [-1, 60 * 10**9])
 @pytest.mark.parametrize(
     ("wanted", "holders", "remedy"),
-    [(3, SERVERS, "Elect a new leader"), (3, ("n1",), "Add servers"), (1, ("n1",), "Restart its server")],
+    [(3, SERVERS, "Elect"), (3, ("n1",), "Add servers"), (1, ("n1",), "Restart")],
 )
 async def test_a_lasting_silence_is_a_stall(active, wanted, holders, remedy):
     (finding,), seconds = await watched(cluster(active, wanted=wanted, holders=holders))

@@ -256,7 +256,7 @@ def test_the_domain_that_is_meant() -> None:
     # A server without JetStream has no domain of its own.
     assert connected("", jetstream=False).domain_of(looked) == "far"
     assert connected("").domain_of(looked) == ""
-    with pytest.raises(UnknownDomainError, match="Domains of those that do: 'far'"):
+    with pytest.raises(UnknownDomainError, match=r"'leaf'.*'far'"):
         make_picture(looked, "leaf")
 
 
@@ -264,7 +264,7 @@ async def test_a_change_is_never_asked_of_another_domain() -> None:
     connected("hub", "hub").check_reach()
     connected("hub").check_reach()
     for home in ("hub", ""):
-        with pytest.raises(WrongDomainError, match="Give addresses of servers of that domain"):
+        with pytest.raises(WrongDomainError, match=r"'leaf'.*Connect to"):
             await connected(home, "leaf").call("SERVER.REMOVE", what="removal")
         with pytest.raises(WrongDomainError):
             await connected(home, "leaf").broadcast("META.RESCUE", {}, expected=1)
@@ -314,7 +314,7 @@ async def test_a_removal_is_sent_once_and_read_back(answer: Any, changed: bool) 
 
 async def test_a_removal_that_is_not_seen_is_not_repeated() -> None:
     hands = Hands(LISTED, answers=[RequestTimeoutError("silence")])
-    with pytest.raises(NotConfirmedError, match="may still carry it out") as caught:
+    with pytest.raises(NotConfirmedError, match=r"n2.*may still") as caught:
         await requests.remove_server(hands, LISTED.server(N2))  # type: ignore[arg-type]
     assert len(hands.asked) == 1
     assert caught.value.changed is False
@@ -332,7 +332,7 @@ async def test_the_last_look_before_the_request_counts() -> None:
     target = picture.server(N2)
     await requests.check_again(Hands(LISTED), picture, target, False)  # type: ignore[arg-type]
     for now in (healthy(*FOUR), make.picture(FOUR, frozenset({"n1", "n3"}))):
-        with pytest.raises(RefusedError, match="changed since"):
+        with pytest.raises(RefusedError, match="state changed"):
             await requests.check_again(Hands(now), picture, target, False)  # type: ignore[arg-type]
     # Another run was quicker: the leader will say that it is no member, and that is no failure of this one.
     await requests.check_again(Hands(healthy("n1", "n3", "n4")), picture, target, False)  # type: ignore[arg-type]
@@ -370,12 +370,12 @@ def replica(
     [
         ([replica("n1"), replica("n3"), replica("n4")], "n1", "", ""),
         ([replica("n1"), replica("n2", None, False), replica("n3")], "n1", "still lists", ""),
-        ([replica("n1"), replica("n3"), replica("n4", 4)], "n1", "n4 is at 4 of 10", ""),
-        ([replica("n1"), replica("n3"), replica("n4", None, present=False)], "n1", "being made on n4", ""),
+        ([replica("n1"), replica("n3"), replica("n4", 4)], "n1", "n4 is at sequence 4 of 10", ""),
+        ([replica("n1"), replica("n3"), replica("n4", None, present=False)], "n1", "replicating to n4", ""),
         ([replica("n1"), replica("n3")], "n1", "2 of 3 replicas", ""),
-        ([replica("n1"), replica("n3"), replica("n4")], "", "no leader yet", ""),
-        ([replica("n1"), replica("n3"), replica("n5", None, False)], "n1", "", "n5, which is dead"),
-        ([replica("n1"), replica("n5", None, False)], "", "", "n5 must be removed or come back"),
+        ([replica("n1"), replica("n3"), replica("n4")], "", "no leader", ""),
+        ([replica("n1"), replica("n3"), replica("n5", None, False)], "n1", "", "offline replica: restart or remove n5"),
+        ([replica("n1"), replica("n5", None, False)], "", "", "no quorum: restart or remove n5"),
     ],
 )
 def test_whole_is_counted_copy_by_copy(replicas: list[Replica], leader: str, pending: str, excused: str) -> None:

@@ -80,7 +80,7 @@ def test_the_test_of_a_word_exists_and_names_it(word: str, test: str) -> None:
 
 def test_the_module_documents_every_finding() -> None:
     module = (checkout.ROOT / "plugins" / "modules" / "jetstream_cluster_info.py").read_text(encoding="utf-8")
-    listed = module.partition("A stable word. It is one of these.")[2].partition("type: str")[0]
+    listed = module.partition("\n    id:\n")[2].partition("type: str")[0]
     assert set(re.findall(r"V\((\w+)\)", listed)) == set(FINDINGS)
 
 

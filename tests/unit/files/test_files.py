@@ -134,7 +134,7 @@ def test_a_directory_that_was_exchanged_is_not_written_to(tmp_path: Path) -> Non
     place.rename(tmp_path / "moved")
     (tmp_path / "other").mkdir()
     place.symlink_to(tmp_path / "other")
-    with pytest.raises(FileError, match="another directory replaced it"):
+    with pytest.raises(FileError, match=r"backup: .*replaced"):
         files.replace_file(place / "note", b"x", same=(found.st_dev, found.st_ino))
     assert list((tmp_path / "other").iterdir()) == []
     with pytest.raises(FileError, match="link"):

@@ -18,6 +18,7 @@ from hypothesis import strategies as st
 
 from servers.credentials import TlsFiles, make_tls
 from tools.saving import ENCODINGS, PASTED, SAVED
+from unit.report.mentions import Mentions
 
 LINE = st.text(st.characters(exclude_categories=["Cs"], exclude_characters="\0\r\n\x1a\ufeff"))
 
@@ -38,7 +39,7 @@ def test_any_bytes_are_text_or_get_a_sentence(content: bytes) -> None:
         found, refusal = decoded(content, "f"), ""
     except FileError as exc:
         found, refusal = None, str(exc)
-    assert found == lenient or (refusal.startswith("f: line ") and refusal.endswith("Save it as UTF-8."))
+    assert found == lenient or (refusal.startswith("f: line ") and refusal == Mentions("Save", "UTF-8"))
 
 
 @pytest.mark.parametrize(
@@ -46,13 +47,13 @@ def test_any_bytes_are_text_or_get_a_sentence(content: bytes) -> None:
     [
         (
             "a\r\nb\r\nB\xfcro".encode("cp1252"),
-            "line 3 is not text in UTF-8. The file may be in a code page of Windows",
+            r"line 3 .*UTF-8.*Windows.*code page",
         ),
         (
             b"a\n" + "b\n".encode("utf-16-le"),
-            "line 2 is not text in UTF-8. The file is binary or cut off, or has parts",
+            r"line 2 .*UTF-8.*binary.*truncated.*two encodings",
         ),
-        ("a\nb".encode("utf-16")[:-1], "line 2 is not text in UTF-16. The file is binary or cut off"),
+        ("a\nb".encode("utf-16")[:-1], r"line 2 .*UTF-16.*binary.*truncated"),
     ],
 )
 def test_what_is_no_text_names_its_line_and_cause(content: bytes, words: str) -> None:
@@ -68,16 +69,16 @@ def test_joined_files_and_utf_32() -> None:
 @pytest.mark.parametrize(
     ("text", "words"),
     [
-        (" \n", "it is empty"),
-        ('{\n"a": "s3cret",\n}', "a comma stands before a closing bracket"),
-        ('{\n// s3cret\n"a": 1}', "line 2, column 1: JSON has no comments"),
+        (" \n", "empty"),
+        ('{\n"a": "s3cret",\n}', "trailing comma"),
+        ('{\n// s3cret\n"a": 1}', "line 2, column 1: comments"),
         ("{'a': 's3cret'}", "straight double quotes"),
         ('{"a": \u201cs3cret\u201d}', "straight double quotes"),
-        ('{"a": "C:\\s3cret"}', "a backslash must be written twice"),
-        ('{"a": "C:\\users"}', "a backslash must be written twice"),
-        ('{"a": "s3cret', "it ends too early"),
+        ('{"a": "C:\\s3cret"}', "backslash"),
+        ('{"a": "C:\\users"}', "backslash"),
+        ('{"a": "s3cret', "end of input"),
         ('{\u00a0"a": 1}', "no-break space"),
-        ('{"a": "s3cret" "b": 1}', "a comma, a quote or a bracket is missing"),
+        ('{"a": "s3cret" "b": 1}', "bracket is missing"),
     ],
 )
 def test_what_is_no_json_names_the_cause_and_quotes_nothing(text: str, words: str) -> None:
@@ -92,7 +93,7 @@ def test_any_text_is_json_or_gets_a_sentence(text: str) -> None:
         found, refusal = parse_json(text), ""
     except ValueError as exc:
         found, refusal = None, str(exc)
-    assert refusal.startswith(("it is not JSON", "the name", "it is nested")) or found == json.loads(text)
+    assert any(term in refusal for term in ("not valid JSON", "twice", "nested")) or found == json.loads(text)
 
 
 @pytest.fixture(scope="module")

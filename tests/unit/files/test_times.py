@@ -22,7 +22,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.waiting im
 )
 def test_people_may_write_what_servers_never_do(text: str, meant: str) -> None:
     assert times.parse_datetime(text).isoformat() == meant
-    with pytest.raises(ValueError, match="not a time"):
+    with pytest.raises(ValueError, match="invalid timestamp"):
         times.parse_ns(text)
 
 
@@ -31,7 +31,7 @@ def test_people_may_write_what_servers_never_do(text: str, meant: str) -> None:
 )
 def test_nothing_reads_an_impossible_time(text):
     for parse in (times.parse_ns, times.parse_datetime):
-        with pytest.raises(ValueError, match=r"not a time|out of range"):
+        with pytest.raises(ValueError, match=r"invalid timestamp|out of range"):
             parse(text)
     with pytest.raises(shapes.ShapeError):
         shapes.moment(text, "created")

@@ -93,7 +93,7 @@ def test_a_duration(parts, inside, between):
 def test_a_period_warns_of_a_bare_m(years, months, hours, unit):
     found = values.period(f"{years}y{months}{unit}{hours}h", "keep_within")
     assert (found.months, found.rest) == (12 * years + months, hours * 3600 * 10**9)
-    assert ("means months" in found.warning) == (unit == "m")
+    assert ("as months" in found.warning) == (unit == "m")
 
 
 def test_a_period_in_minutes():
@@ -112,7 +112,7 @@ def test_a_size(number, unit, end, space, lower):
 def test_thousands_in_groups_are_the_number_or_an_error(number, between):
     text = f"{number:,}".replace(",", between)
     if text.count(".") == 1:
-        with pytest.raises(InputError, match="does not group thousands"):
+        with pytest.raises(InputError, match="thousands separator"):
             values.size(text, "x")
     else:
         assert values.size(text, "x") == number
@@ -124,21 +124,21 @@ def test_thousands_in_groups_are_the_number_or_an_error(number, between):
         (values.moment, "2026-12-26 01:55:35", "no time zone"),
         (values.moment, "2026-12-26", "no time of day"),
         (values.moment, "20261226", "no time of day"),
-        (values.moment, "2026-12-26 01:55 CET", "CET is neither UTC nor an offset"),
-        (values.moment, "2026-12-26 1:55 PM UTC", "PM UTC is neither"),
-        (values.moment, "01/02/2026 10:00 UTC", "either order"),
-        (values.moment, "2026-02-30 10:00 UTC", "no such day"),
-        (values.duration, "6M", "minutes or months"),
-        (values.duration, "1h30", "not a duration"),
-        (values.duration, "1,5h", "not a duration"),
-        (values.period, "1h30m", "minutes or months"),
-        (values.period, "5m30s", "minutes or months"),
-        (values.period, "1.5mo", "part of a month"),
-        (values.period, "14", "not a duration"),
-        (values.size, 500.0, "does not group thousands"),
-        (values.size, "500.000 B", "does not group thousands"),
-        (values.size, "1,500GB", "fraction or group thousands"),
-        (values.size, "-2", "not a size"),
+        (values.moment, "2026-12-26 01:55 CET", r": CET .*offset"),
+        (values.moment, "2026-12-26 1:55 PM UTC", r": PM UTC .*offset"),
+        (values.moment, "01/02/2026 10:00 UTC", "day and month"),
+        (values.moment, "2026-02-30 10:00 UTC", "out of range"),
+        (values.duration, "6M", r"minutes .*months"),
+        (values.duration, "1h30", "valid duration"),
+        (values.duration, "1,5h", "valid duration"),
+        (values.period, "1h30m", r"minutes .*months"),
+        (values.period, "5m30s", r"minutes .*months"),
+        (values.period, "1.5mo", "fraction of a month"),
+        (values.period, "14", "valid duration"),
+        (values.size, 500.0, r"dot .*thousands"),
+        (values.size, "500.000 B", r"dot .*thousands"),
+        (values.size, "1,500GB", r"comma .*thousands"),
+        (values.size, "-2", "valid size"),
     ],
 )
 def test_what_is_ambiguous_has_its_cause_named(parser, typed, cause):

@@ -109,7 +109,7 @@ async def test_missing_and_offline_are_told(limit: int) -> None:
 
 async def test_a_server_that_pages_nothing_ends_the_reading() -> None:
     js, connection = client(lambda subject, body: {"total": 3, "streams": [], "limit": 0})
-    with pytest.raises(ProtocolError, match=r"STREAM.LIST .* nothing new, and 3 are promised"):
+    with pytest.raises(ProtocolError, match=r"STREAM.LIST .*no new entries.*total.* 3\b"):
         await js.streams()
     assert len(connection.asked) == 1
 
@@ -132,7 +132,7 @@ def creeping(subject: str, body: dict[str, Any]) -> Any:
 
 @pytest.mark.parametrize(
     ("answer", "sentence", "requests"),
-    [(endless, "never ends", 8), (repeating, "nothing new", 2), (creeping, "more than 1000 pages", 1000)],
+    [(endless, "keeps growing", 8), (repeating, "no new entries", 2), (creeping, "1000 pages", 1000)],
 )
 async def test_a_list_ends_whatever_the_server_says(answer: Answer, sentence: str, requests: int) -> None:
     js, connection = client(answer)
@@ -160,9 +160,7 @@ async def test_a_list_ends_whatever_the_server_says(answer: Answer, sentence: st
 )
 async def test_an_answer_of_another_shape_names_the_field(change: dict[str, Any], field: str) -> None:
     js, _connection = client(lambda subject, body: {**stream("A"), **change})
-    with pytest.raises(
-        ProtocolError, match=rf"\$JS\.API\.STREAM\.INFO\.A is not what the protocol says: {field}"
-    ) as caught:
+    with pytest.raises(ProtocolError, match=rf"\$JS\.API\.STREAM\.INFO\.A .*protocol: {field}") as caught:
         await js.stream_info("A")
     assert caught.value.error == "protocol_error"
 
@@ -218,8 +216,9 @@ async def test_find_stream() -> None:
 
 async def test_answers_that_are_none() -> None:
     js, _connection = client(lambda s, b: b"<html>")
-    with pytest.raises(NatsError, match="not JSON"):
+    with pytest.raises(NatsError, match=r"JSON.*<html>") as caught:
         await js.stream_info("A")
+    assert caught.value.error == "protocol_error"
     js, _connection = client(lambda s, b: NoRespondersError("x"))
     with pytest.raises(JetStreamUnavailableError, match="domain option"):
         await js.stream_info("A")
@@ -306,7 +305,7 @@ class Silent:
             'nats: permissions violation for publish to "$js.api.info"',
             ["to $JS.API.INFO", "docs/permissions.md"],
         ),
-        ('nats: permissions violation for subscription to "_inbox.abc.*"', ["subscribe to _INBOX.>", "inbox_prefix"]),
+        ('nats: permissions violation for subscription to "_inbox.abc.*"', ["subscribe", "_INBOX.>", "inbox_prefix"]),
     ],
 )
 async def test_a_denied_permission_fails_the_request_at_once(said: str, words: list[str]) -> None:

@@ -61,7 +61,7 @@ async def test_a_lost_question_is_asked_again() -> None:
 @pytest.mark.parametrize("again", [None, 0.02])
 async def test_an_answer_that_never_comes(again: float | None) -> None:
     opened, client = await connection(hears=0)
-    with pytest.raises(RequestTimeoutError, match=r"No answer to Q within 0\.1 s"):
+    with pytest.raises(RequestTimeoutError, match=r" Q .* 0\.1 s"):
         await opened.request("Q", timeout=0.1, again=again)
     assert (client.asked > 1) == bool(again)
 
@@ -73,7 +73,7 @@ async def test_a_client_that_closes_without_a_word() -> None:
     asking = asyncio.ensure_future(opened.request("Q", timeout=30))
     await asyncio.sleep(0)
     client.is_closed = True
-    with pytest.raises(ConnectionLostError, match="was lost"):
+    with pytest.raises(ConnectionLostError, match=r"nats://127\.0\.0\.1:4222 .*lost"):
         await asyncio.wait_for(asking, 5)
     assert told == [opened.lost]
 

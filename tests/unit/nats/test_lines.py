@@ -66,18 +66,19 @@ def test_parallel_restores(line: str, clustered: bool, most: int) -> None:
     ("config", "line", "found"),
     [
         ({"name": "A", "subjects": ["a"]}, "2.10.0", []),
-        ({"name": "A", "allow_msg_ttl": True}, "2.10.29", ["allow_msg_ttl (needs 2.11)"]),
+        ({"name": "A", "allow_msg_ttl": True}, "2.10.29", ["allow_msg_ttl (requires nats-server 2.11)"]),
         ({"name": "A", "allow_msg_ttl": False, "allow_atomic": None}, "2.10.29", []),
         ({"name": "A", "allow_msg_ttl": True}, "2.11.0", []),
         ({"name": "A", "persist_mode": "default"}, "2.11.0", []),
-        ({"name": "A", "persist_mode": "async"}, "2.11.0", ["persist_mode (needs 2.12)"]),
+        ({"name": "A", "persist_mode": "async"}, "2.11.0", ["persist_mode (requires nats-server 2.12)"]),
         ({"name": "A", "allow_batched": True, "allow_msg_counter": True}, "2.11.0",
-         ["allow_batched (needs 2.14)", "allow_msg_counter (needs 2.12)"]),
-        ({"name": "A", "quantum": 1}, "2.15.2", ["quantum (unknown to every line up to 2.15)"]),
+         ["allow_batched (requires nats-server 2.14)", "allow_msg_counter (requires nats-server 2.12)"]),
+        ({"name": "A", "quantum": 1}, "2.15.2", ["quantum (unknown to nats-server 2.15 and earlier)"]),
         ({"name": "A", "quantum": 1}, "2.16.0", []),
-        ({"name": "A", "mirror": {"name": "B", "consumer": {"name": "c"}}}, "2.12.0", ["mirror.consumer (needs 2.14)"]),
+        ({"name": "A", "mirror": {"name": "B", "consumer": {"name": "c"}}}, "2.12.0",
+         ["mirror.consumer (requires nats-server 2.14)"]),
         ({"name": "A", "sources": [{"name": "B"}, {"name": "C", "consumer": {"name": "c"}}]}, "2.12.0",
-         ["sources[1].consumer (needs 2.14)"]),
+         ["sources[1].consumer (requires nats-server 2.14)"]),
     ],
 )  # fmt: skip
 def test_fields_of_a_stream(config: dict[str, Any], line: str, found: list[str]) -> None:
@@ -89,10 +90,11 @@ def test_fields_of_a_stream(config: dict[str, Any], line: str, found: list[str])
     [
         ({"durable_name": "d", "ack_policy": "explicit"}, "2.10.0", []),
         ({"durable_name": "d", "pause_until": "2099-01-01T00:00:00Z"}, "2.10.29",
-         ["consumer d: pause_until (needs 2.11)"]),
+         ["consumer d: pause_until (requires nats-server 2.11)"]),
         ({"name": "n", "priority_policy": "none"}, "2.10.29", []),
         ({"name": "n", "priority_policy": "overflow", "priority_groups": ["g"]}, "2.10.29",
-         ["consumer n: priority_groups (needs 2.11)", "consumer n: priority_policy (needs 2.11)"]),
+         ["consumer n: priority_groups (requires nats-server 2.11)",
+          "consumer n: priority_policy (requires nats-server 2.11)"]),
     ],
 )  # fmt: skip
 def test_fields_of_a_consumer(config: dict[str, Any], line: str, found: list[str]) -> None:

@@ -82,12 +82,12 @@ def test_contexts_by_name(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("params", "text"),
     [
-        ({"password": "p"}, "password is given without user"),
-        ({"user": "u", "password": "p", "nkey_seed": __file__}, "More than one way"),
-        ({"credentials": __file__, "nkey_seed": __file__}, "More than one way"),
-        ({"servers": ["nats://u:p@a"], "token": "t"}, "Keep one of the two"),
+        ({"password": "p"}, r"password .*without user"),
+        ({"user": "u", "password": "p", "nkey_seed": __file__}, "user, nkey_seed"),
+        ({"credentials": __file__, "nkey_seed": __file__}, "credentials, nkey_seed"),
+        ({"servers": ["nats://u:p@a"], "token": "t"}, r"servers: .*token"),
         ({"servers": []}, "servers is empty"),
-        ({"ca_cert": "/nowhere/ca.pem"}, "ca_cert: no file /nowhere/ca.pem"),
+        ({"ca_cert": "/nowhere/ca.pem"}, r"ca_cert: .*/nowhere/ca\.pem"),
         ({"inbox_prefix": "a.>"}, "inbox_prefix"),
         ({"inbox_prefix": ""}, "inbox_prefix"),
         ({"domain": "a.b"}, "domain"),
@@ -135,11 +135,11 @@ def test_a_seed_may_stand_among_comments(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("fields", "words"),
     [
-        ({"socks_proxy": "p:1"}, "sets 'socks_proxy', which is not supported: connect without a SOCKS proxy"),
-        ({"url": ["a"]}, "'url' is not of the right type"),
-        ({"token": "env://MISSING"}, "'token' is in the environment variable MISSING, which is not set"),
-        ({"token": "file:///nowhere/token.txt"}, "is in the file /nowhere/token.txt, which cannot be read"),
-        ({"creds": "op://vault/item"}, "'creds' is a reference of the kind op://, which is not supported here"),
+        ({"socks_proxy": "p:1"}, r"'socks_proxy'.*SOCKS proxy"),
+        ({"url": ["a"]}, r"'url'.*string"),
+        ({"token": "env://MISSING"}, r"'token'.*environment variable MISSING"),
+        ({"token": "file:///nowhere/token.txt"}, r"'token'.*/nowhere/token\.txt.*No such file"),
+        ({"creds": "op://vault/item"}, r"'creds'.*unsupported op://"),
     ],
 )
 def test_a_context_that_cannot_be_used_names_its_field(tmp_path: Path, fields: dict[str, Any], words: str) -> None:
@@ -150,7 +150,7 @@ def test_a_context_that_cannot_be_used_names_its_field(tmp_path: Path, fields: d
 
 def test_a_context_is_a_json_object(tmp_path: Path) -> None:
     (tmp_path / "list.json").write_text("[]")
-    with pytest.raises(OptionsError, match="is not a JSON object"):
+    with pytest.raises(OptionsError, match=r"list\.json .*JSON object"):
         load_context(str(tmp_path / "list.json"), {})
 
 

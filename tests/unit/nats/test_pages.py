@@ -225,7 +225,7 @@ async def test_a_stream_whose_servers_are_all_offline_is_missing_and_not_empty()
 
 async def test_a_consumer_without_a_name_that_is_not_missing() -> None:
     js, _connection = client(lambda subject, body: {**CONSUMERS, "missing": ["d2"]})
-    with pytest.raises(ProtocolError, match="an entry has no name, and is not missing"):
+    with pytest.raises(ProtocolError, match=r"CONSUMER\.LIST\.A .*no name"):
         await js.consumers("A")
 
 

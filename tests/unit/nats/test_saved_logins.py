@@ -53,7 +53,7 @@ def test_a_secret_in_a_file_of_its_own(tmp_path: Path) -> None:
     saved(tmp_path / "my token", SAVED["powershell"]("gr\xfcn\n"))
     assert load_context(context, {}) == {"token": "gr\xfcn"}
     saved(tmp_path / "my token", "gr\xfcn\n".encode("cp1252"))
-    with pytest.raises(OptionsError, match=r"ANSI\. Save it as UTF-8"):
+    with pytest.raises(OptionsError, match=r"ANSI.*UTF-8"):
         load_context(context, {})
 
 
@@ -106,11 +106,11 @@ def test_tls_files_that_cannot_be_used_name_the_cause(tls: TlsFiles, tmp_path: P
     lines = tls.ca.read_bytes().splitlines(keepends=True)
     for option, content, words in (
         ("ca_cert", ssl.PEM_cert_to_DER_cert(tls.ca.read_text()), "ca_cert file .* binary.*openssl x509 -inform der"),
-        ("ca_cert", b"".join(lines[:-1]), "ca_cert file .* has no certificate between"),
-        ("ca_cert", b"".join(lines[:2] + lines[3:]), "is damaged. Copy it again"),
-        ("client_key", tls.client_cert.read_bytes(), "client_key file .* has no private key"),
-        ("client_key", tls.server_key.read_bytes(), "client_key is not the key of the first certificate"),
-        *(("client_key", one, "protected with a passphrase") for one in locked),
+        ("ca_cert", b"".join(lines[:-1]), r"ca_cert file .*BEGIN CERTIFICATE"),
+        ("ca_cert", b"".join(lines[:2] + lines[3:]), r"damaged.*Copy"),
+        ("client_key", tls.client_cert.read_bytes(), r"client_key file .*BEGIN PRIVATE KEY"),
+        ("client_key", tls.server_key.read_bytes(), r"client_key .*not match.*client_cert"),
+        *(("client_key", one, "passphrase") for one in locked),
     ):
         given = {"client_cert": str(tls.client_cert), "client_key": str(tls.client_key)}
         with pytest.raises(TlsError, match=words):

@@ -61,7 +61,7 @@ def test_take_apart(server: str, clean: str, login: Login | None) -> None:
     ],
 )  # fmt: skip
 def test_what_is_no_address(server: str) -> None:
-    with pytest.raises(OptionsError, match="is not the address of a server") as caught:
+    with pytest.raises(OptionsError, match=r"servers: .*nats://host:port") as caught:
         take_apart(server)
     assert ":p" not in caught.value.message.replace("://host:port", "")
 
@@ -77,7 +77,7 @@ def test_any_user_and_password_comes_back(user: str, password: str) -> None:
 def test_one_login_for_all() -> None:
     assert take_login(["nats://u:p@a", "nats://b"]) == (("nats://a", "nats://b"), Login("u", "p"))
     assert take_login(["nats://u:p@a", "nats://u:p@b"])[1] == Login("u", "p")
-    with pytest.raises(OptionsError, match="different users"):
+    with pytest.raises(OptionsError, match="different credentials"):
         take_login(["nats://u:p@a", "nats://u:q@b"])
 
 

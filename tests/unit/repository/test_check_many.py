@@ -24,6 +24,8 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._repository.chec
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.new_set import link_stream
 
+from unit.report.mentions import Mentions
+
 from .makers import manifest
 
 FIXTURES = Path(__file__).parents[1] / "archive" / "fixtures"
@@ -117,7 +119,7 @@ def test_all_sets_that_share_a_backup_know_its_drill(places, tmp_path):
     backup = inspect(older, "none")
     save_drill(backup, DrillRecord(checked.identity(backup), "2026-11-23T02:00:00Z", "different"))
     known = [last_drill(inspect(place, "none")) for place in (older, newer, other)]
-    assert [one.damage[:10] if one else "" for one in known] == ["a drill on", "a drill on", ""]
+    assert [one.damage if one else "" for one in known] == [Mentions("drill"), Mentions("drill"), ""]
 
 
 @pytest.mark.parametrize("level", ["none", "full"])

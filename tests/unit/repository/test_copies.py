@@ -151,8 +151,9 @@ def test_sets_of_two_accounts_do_not_mix(account: Path, store: Store, tmp_path: 
     copy(account, store)
     other = write_set(tmp_path / "OTHER", SECOND, {"ORDERS": b"data"}).with_suffix(".json")
     other.write_text(other.read_text(encoding="utf-8").replace('"APP"', '"OTHER"'), encoding="utf-8")
-    with pytest.raises(PathError, match="of the account OTHER, and these are of APP"):
+    with pytest.raises(PathError, match=r"account OTHER.* APP") as caught:
         fetch(store, tmp_path / "OTHER")
+    assert caught.value.error == "path_other_account"
 
 
 @pytest.mark.parametrize("name", ["manifest.json", "backup.json", "stream.arc.s2"])
@@ -192,10 +193,10 @@ def test_an_index_that_means_harm(account: Path, store: Store) -> None:
     about = layout.read_set(store, "APP", FIRST)
     index = sets.Source(store, "APP", about, []).index()
     content = index_bytes(dataclasses.replace(index, streams={"ORDERS": ()}))
-    with pytest.raises(StoreError, match="ORDERS has no manifest"):
+    with pytest.raises(StoreError, match=r"ORDERS .*no manifest"):
         parse_index(content, "here")
     endless = dataclasses.replace(about.index, size=1 << 40)
-    with pytest.raises(StoreError, match="more than such a file"):
+    with pytest.raises(StoreError, match=r"1099511627776 bytes.*limit"):
         sets.Source(store, "APP", dataclasses.replace(about, index=endless), []).index()
 
 
@@ -269,8 +270,9 @@ def test_two_repositories_in_one_prefix(name: str, check: bool, account: Path, s
     copy(account, store)
     before = files_at(store)
     write_twin(tmp_path / "other/APP", name)
-    with pytest.raises(BackupError, match=f"has the set {FIRST}, which is not from .*take_over: 20"):
+    with pytest.raises(BackupError, match=rf"set {FIRST}.*take_over: 20") as caught:
         copy(tmp_path / "other/APP", store, check=check)
+    assert caught.value.error == "store_other_repository"
     assert files_at(store) == before
 
 
@@ -288,9 +290,9 @@ def test_two_repositories_begin_at_once(
 
     monkeypatch.setattr(store, "create", too_late)
     for _run in range(2):
-        with pytest.raises(BackupError, match="which is not from"):
+        with pytest.raises(BackupError, match="take_over"):
             copy(account, store)
-    with pytest.raises(BackupError, match="another set with the name"):
+    with pytest.raises(BackupError, match=rf"different backup set.* {FIRST}"):
         copy(account, store, take_over=SECOND)
 
 
@@ -300,11 +302,11 @@ def test_a_new_host_takes_over(account: Path, store: Store, tmp_path: Path) -> N
     write_set(account, FIRST, {"ORDERS": b"data"})
     copy(account, store)
     write_set(new, SECOND, {"ORDERS": b"more"})
-    with pytest.raises(BackupError, match="which is not from"):
+    with pytest.raises(BackupError, match="take_over"):
         copy(new, store, take_over="2026-01-01T01:00:00Z")
     copy(new, store, take_over=FIRST)
     write_set(account, "20260103T020000Z", {"ORDERS": b"it is back"})
-    with pytest.raises(BackupError, match="which is not from"):
+    with pytest.raises(BackupError, match="take_over"):
         copy(account, store, take_over=FIRST)
     assert layout.set_names(store, "APP") == [FIRST, SECOND]
 
@@ -331,8 +333,9 @@ def test_a_place_that_holds_something_else(account: Path, store: Store) -> None:
     write_set(account, SECOND, {"ORDERS": b"data"})
     write_set(place / "APP", FIRST, {"ORDERS": b"precious"})
     before = files_at(store)
-    with pytest.raises(BackupError, match=f"has APP/{FIRST}.*not part of a copy"):
+    with pytest.raises(BackupError, match=f"APP/{FIRST}") as caught:
         copy(account, store)
+    assert caught.value.error == "store_other_content"
     assert files_at(store) == before
     (place / "APP").rename(place / "BESIDE")
     store.put("APP/.DS_Store", [b"of a file manager"], 17)
@@ -381,8 +384,9 @@ def test_a_fetch_that_goes_on_needs_only_the_rest_of_the_room(
     (stage / ".B/stream.arc.s2").write_bytes(b"b" * 80_000)
     disk = SimpleNamespace(total=0, free=10_000)
     monkeypatch.setattr(shutil, "disk_usage", lambda _path: disk)
-    with pytest.raises(PathError, match="too little room"):
+    with pytest.raises(PathError, match="free space") as caught:
         fetch(store, back)
+    assert caught.value.error == "no_space"
     disk.free = 30_000
     assert fetch(store, back).fetched == sum(one.stat().st_size for one in (account / FIRST / "B").iterdir())
     assert (back / FIRST / "B/stream.arc.s2").read_bytes() == b"b" * 100_000

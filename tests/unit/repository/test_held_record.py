@@ -21,6 +21,8 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._repository.prun
     plan_prune,
 )
 
+from unit.report.mentions import Mentions
+
 SET = "20261122T101500Z"
 
 
@@ -67,14 +69,15 @@ def test_a_note_that_cannot_be_believed_stops_the_run(tmp_path: Path, change: tu
     record.write(entry())
     file = Path(record.file("ONE"))
     file.write_text(file.read_text().replace(*change))
-    with pytest.raises(InvalidBackupError, match="records which streams are held"):
+    with pytest.raises(InvalidBackupError, match=r"ONE\.json.*on hold") as caught:
         Record(record.repository, "APP", "C1").entries()
+    assert caught.value.error == "held_unreadable"
 
 
 def test_a_backup_that_is_gone_is_named(tmp_path: Path) -> None:
     _place, manifest, wrong = Record(DirectoryRepository(str(tmp_path)), "APP", "C1").backup(entry())
     assert manifest is None
-    assert f"{tmp_path}/{SET}/ONE is missing" in wrong
+    assert wrong == Mentions(f"{tmp_path}/{SET}/ONE", "missing")
 
 
 def test_a_set_that_a_held_stream_needs_stays(tmp_path: Path) -> None:

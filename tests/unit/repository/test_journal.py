@@ -368,7 +368,7 @@ def test_decompression_is_bounded():
     zeros = gzip.compress(bytes(8 << 20))
     assert list(map(len, coding.decompressed([zeros], "it"))) == [1 << 20] * 8
     for chunks, most in (([zeros], 1 << 20), ([zeros[:-1]], 1 << 30), ([zeros, b"x"], 1 << 30)):
-        with pytest.raises(StoreError, match="it is damaged"):
+        with pytest.raises(StoreError, match="damaged"):
             list(coding.decompressed(chunks, "it", most))
 
 

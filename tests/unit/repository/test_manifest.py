@@ -117,13 +117,13 @@ def sealed(change: Any) -> bytes:
     ],
 )
 def test_a_fitting_digest_is_not_enough(change: Any) -> None:
-    with pytest.raises(InvalidBackupError, match=r"manifest: \S+ (is|names) .+") as caught:
+    with pytest.raises(InvalidBackupError, match=r"manifest: (\S+ is|the chain field) .+") as caught:
         Manifest.load(sealed(change), "x")
     assert caught.value.error == "manifest_invalid"
 
 
 def test_a_newer_format_is_named() -> None:
-    with pytest.raises(InvalidBackupError, match=r"version 2 of its format, and .* reads only 1") as caught:
+    with pytest.raises(InvalidBackupError, match=r"version 2\b.* 1\b") as caught:
         Manifest.load(sealed(lambda body: body.update(manifest=2)), "x")
     assert caught.value.error == "manifest_unknown"
 

@@ -18,6 +18,8 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._repository.prun
     plan_prune,
 )
 
+from unit.report.mentions import Mentions
+
 NOW = datetime.datetime(2026, 2, 1, tzinfo=datetime.timezone.utc)
 
 
@@ -80,5 +82,5 @@ def test_each_set_has_its_reason(tmp_path: Path) -> None:
     found = sets.sets_of(str(tmp_path))
     decisions = plan_prune(facts_of(found, damage=False), Keep(last=1), NOW).decisions
     assert [one.kept for one in decisions] == [False, True, False, True, True]
-    assert decisions[2].reason == "no rule covers it"
+    assert decisions[2].reason == Mentions("no retention rule")
     assert list(needed_by_streams(found[1:])) == ["20260104T000000Z"]

@@ -65,7 +65,7 @@ async def test_an_intact_file_is_read_with_its_edits(tmp_path: Path, name: str, 
 @pytest.mark.parametrize("name", EDITS)
 def test_the_end_of_a_damaged_file_is_withheld(tmp_path: Path, name: str, size: int, offset: int) -> None:
     backup, read = stored(tmp_path, flipped(offset)), bytearray()
-    with open_data(backup) as descriptor, pytest.raises(InvalidBackupError, match="its SHA-256 differs"):
+    with open_data(backup) as descriptor, pytest.raises(InvalidBackupError, match="digest_differs"):
         drain(EditedData(backup, descriptor, EDITS[name]), size, read)
     assert len(read) <= SIZE - MIB
     assert b"the end" not in read
@@ -75,12 +75,12 @@ def test_a_file_that_is_cut_off_meanwhile_does_not_just_end(tmp_path: Path) -> N
     backup = stored(tmp_path, CONTENT)
     with open_data(backup) as descriptor:
         os.truncate(backup.data, MIB)
-        with pytest.raises(InvalidBackupError, match="its SHA-256 differs"):
+        with pytest.raises(InvalidBackupError, match="digest_differs"):
             drain(EditedData(backup, descriptor), MIB, bytearray())
 
 
 async def test_a_mismatch_is_raised_each_time(tmp_path: Path) -> None:
     backup = stored(tmp_path, flipped(MIB))
     for _call in range(2):
-        with pytest.raises(InvalidBackupError, match="its SHA-256 differs"):
+        with pytest.raises(InvalidBackupError, match="digest_differs"):
             await require_digest(backup)

@@ -140,8 +140,9 @@ def test_a_run_that_stood_still_gives_up(store: Store) -> None:
         (path,) = (place / "APP/at-work").iterdir()
         assert marks.USES in marks.Mark(store, "APP", marks.REMOVES).renew()
         mark._renewed = datetime.datetime.fromtimestamp(path.stat().st_mtime - DAY, datetime.timezone.utc)
-        with pytest.raises(StoreError, match="stood still"):
+        with pytest.raises(StoreError, match="stalled") as caught:
             mark.renew()
+        assert caught.value.error == "lock_lost"
 
 
 def test_a_list_that_lags_behind(store: Store, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -158,6 +159,6 @@ def test_a_list_that_lags_behind(store: Store, monkeypatch: pytest.MonkeyPatch) 
         os.utime(old, (old.stat().st_mtime - DAY,) * 2)
     monkeypatch.setattr(CloudStore, "list", lagging)
     before = sorted(Path(store.place.prefix).rglob("*.json"))
-    with pytest.raises(StoreError, match="lags behind"):
+    with pytest.raises(StoreError, match="listing is stale"):
         StoreRepository(store, "APP").retention.prune(Keep(last=1), check=False)
     assert sorted(Path(store.place.prefix).rglob("*.json")) == before

@@ -20,6 +20,8 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._repository.loca
     SafetyDirectory,
 )
 
+from unit.report.mentions import Mentions
+
 
 def replaced(place: SafetyDirectory, phase: str, cluster: str) -> str:
     path = place.new()
@@ -56,7 +58,7 @@ def test_a_disk_without_room_is_refused(tmp_path: Path) -> None:
     place = SafetyDirectory(str(tmp_path), "APP", "ORDERS")
     place.prepare()
     safety.check_room(place, 1)
-    with pytest.raises(PathError, match="Free space, or set safety_path") as refused:
+    with pytest.raises(PathError, match=r"Free .*safety_path") as refused:
         safety.check_room(place, 1 << 60)
     assert refused.value.error == "no_space"
 
@@ -73,5 +75,5 @@ def test_the_way_back_connects_as_the_run_did_and_has_no_secret() -> None:
         "inbox_prefix": "_MINE",
         "on_conflict": "replace",
     }
-    assert rest == "and the password or token)"
+    assert rest == Mentions("password", "token")
     assert safety.restore_command("/p", Options(), replace=False).endswith("""'{"path": "/p", "servers": []}'""")

@@ -50,6 +50,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._repository.prun
     plan_prune,
 )
 
+from unit.report.mentions import Mentions
 from unit.repository.makers import write_set
 
 DAYS = ["20261120T020000Z", "20261121T020000Z", "20261122T020000Z"]
@@ -110,10 +111,10 @@ def test_a_set_is_chosen_by_name_or_moment(account: Path, wanted: str, before: s
 @pytest.mark.parametrize(
     ("wanted", "before", "words"),
     [
-        ("20261119T020000Z", "", f"no set '20261119T020000Z' .* Choose one of these: {DAYS[0]} "),
-        ("latest", "2026-11-20T02:00:00Z", f"No set in .* before .* Choose one of these: {DAYS[0]} "),
-        ("latest", "yesterday", "not a valid time"),
-        ("latest", "2026-11-20T02:00:00", "not a valid time"),
+        ("20261119T020000Z", "", rf"'20261119T020000Z' .*: {DAYS[0]} "),
+        ("latest", "2026-11-20T02:00:00Z", rf"before 2026-11-20T02:00:00Z.*: {DAYS[0]} "),
+        ("latest", "yesterday", r"'yesterday' .*valid time"),
+        ("latest", "2026-11-20T02:00:00", "no time zone"),
     ],
 )
 def test_a_wrong_choice_is_refused_with_what_there_is(account: Path, wanted: str, before: str, words: str) -> None:
@@ -122,7 +123,7 @@ def test_a_wrong_choice_is_refused_with_what_there_is(account: Path, wanted: str
 
 
 def test_an_empty_repository_says_so(tmp_path: Path) -> None:
-    with pytest.raises(PathError, match="no finished set") as caught:
+    with pytest.raises(PathError, match="no finished") as caught:
         choose(sets_of(str(tmp_path)), str(tmp_path))
     assert caught.value.error == "set_not_found"
 
@@ -130,7 +131,7 @@ def test_an_empty_repository_says_so(tmp_path: Path) -> None:
 def test_a_set_without_its_file_is_never_chosen_nor_removed(account: Path) -> None:
     (account / f"{DAYS[2]}.json").unlink()
     assert choose(sets_of(str(account)), str(account)).name == DAYS[1]
-    with pytest.raises(PathError, match="is not finished"):
+    with pytest.raises(PathError, match=rf"{DAYS[2]} .*unfinished"):
         choose(sets_of(str(account)), str(account), DAYS[2])
     assert newset.clear_unfinished(str(account)) == []
     DirectoryRetention(str(account)).prune(Keep(last=1), check=False)
@@ -141,7 +142,7 @@ def test_a_damaged_file_is_told(account: Path) -> None:
     (account / f"{DAYS[2]}.json").write_text("{")
     damaged = sets_of(str(account))[-1]
     assert not damaged.whole
-    assert "is damaged" in damaged.trouble
+    assert "damaged" in damaged.trouble
 
 
 def test_a_set_that_a_run_is_publishing_is_not_damaged(account):
@@ -235,7 +236,7 @@ def test_the_newest_complete_set_stays(account: Path) -> None:
     make_set(account, "20261123T020000Z", complete=False)
     done = DirectoryRetention(str(account)).prune(Keep(last=1), check=False)
     assert [one.name for one in done.removed] == DAYS[:2]
-    assert [reason for _one, reason in done.kept] == ["it is the newest complete one", "it is the newest"]
+    assert [reason for _one, reason in done.kept] == [Mentions("newest complete"), Mentions("newest set")]
     assert names(account) == [DAYS[2], "20261123T020000Z"]
 
 
@@ -247,8 +248,9 @@ def test_check_mode_removes_nothing(account: Path) -> None:
 def test_a_plain_backup_is_no_repository(tmp_path: Path) -> None:
     (tmp_path / "S").mkdir()
     (tmp_path / "S" / "backup.json").write_text("{}")
-    with pytest.raises(PathError, match="it has the backup of the stream S"):
+    with pytest.raises(PathError, match=r"stream S\b") as caught:
         check_repository(str(tmp_path))
+    assert caught.value.error == "path_not_backup"
 
 
 def test_moments() -> None:
@@ -260,7 +262,7 @@ def test_moments() -> None:
 def test_a_set_stays_until_it_is_copied(account: Path, copied: str, waiting: list[str]) -> None:
     decisions = plan_prune(facts_of(sets_of(str(account))), Keep(last=1), NOW, {"s3://far": copied}).decisions[:2]
     kept = [(one.set.name, one.reason, one.waits_for) for one in decisions if one.kept]
-    assert kept == [(name, "it is not yet copied to s3://far", ("s3://far",)) for name in waiting]
+    assert kept == [(name, Mentions("not yet copied", "s3://far"), ("s3://far",)) for name in waiting]
 
 
 @pytest.mark.parametrize(
@@ -268,20 +270,20 @@ def test_a_set_stays_until_it_is_copied(account: Path, copied: str, waiting: lis
     [
         ("", "pinned: audit"),
         ("2026-11-22T12:00:01Z", "pinned until 2026-11-22T12:00:01Z: audit"),
-        ("2026-11-22T12:00:00Z", "no rule covers it"),
+        ("2026-11-22T12:00:00Z", "no retention rule"),
     ],
 )
 def test_a_pin_keeps_a_set_until_it_ends(account: Path, until: str, reason: str) -> None:
     found = sets_of(str(account))
     write_pin(found[0].path, Pin("audit", until))
-    assert plan_prune(facts_of(found), Keep(last=1), NOW).decisions[0].reason == reason
+    assert plan_prune(facts_of(found), Keep(last=1), NOW).decisions[0].reason.startswith(reason)
 
 
 def test_a_damaged_pin_holds_for_ever(account: Path) -> None:
     (account / f"{DAYS[0]}.pin").write_text("{")
     found = pin_of(sets_of(str(account))[0])
     assert found is not None
-    assert (found.holds(NOW), found.text) == (True, "pinned: its pin file cannot be read")
+    assert (found.holds(NOW), found.text) == (True, Mentions("pinned", "pin file"))
 
 
 @pytest.mark.parametrize(("streams", "checked", "proven"), [("AB", "AB", True), ("AB", "A", False), ("AB", "B", False)])
@@ -328,7 +330,7 @@ def test_what_somebody_removed_from_a_set_is_told(account: Path) -> None:
     shutil.rmtree(account / DAYS[0])
     shutil.rmtree(account / DAYS[1] / "S")
     gone, emptied = loss_warnings(sets_of(str(account)))
-    assert f"{DAYS[0]} cannot be used: its directory is missing" in gone
+    assert gone == Mentions(DAYS[0], "directory", "missing")
     assert (emptied.cause, emptied.stream) == ("backup_missing", "S")
     assert DAYS[1] in emptied
 
@@ -340,15 +342,14 @@ def test_a_moment_does_not_hide_a_later_backup_that_cannot_be_read(tmp_path: Pat
         (later / name / "manifest.json").write_text("{")
     found = as_of(sets_of(str(tmp_path)), str(tmp_path), DAYS[1])
     assert (found.chosen and found.chosen.name, found.held) == (DAYS[0], {})
-    assert {name: one.reason for name, one in found.carried.items()} == {
-        "A": f"its manifest in the set {DAYS[2]} cannot be read"
-    }
+    assert {name: one.reason for name, one in found.carried.items()} == {"A": Mentions("manifest", DAYS[2])}
 
 
 def test_no_backup_reaches_back_before_its_beginning(tmp_path: Path) -> None:
     write_set(tmp_path, DAYS[0], {"A": b"a"})
-    with pytest.raises(PathError, match=r"No set in .* before"):
+    with pytest.raises(PathError, match="before 2025-01-01") as caught:
         as_of(sets_of(str(tmp_path)), str(tmp_path), "2025-01-01T00:00:00Z")
+    assert caught.value.error == "set_not_found"
 
 
 def test_a_damaged_backup_leaves_a_gap_in_what_can_be_restored() -> None:

@@ -30,6 +30,8 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._store.opening i
 from ansible_collections.natsops.jetstream.plugins.module_utils._store.place import Login
 from ansible_collections.natsops.jetstream.plugins.module_utils._store.store import Store
 
+from unit.report.mentions import Mentions
+
 from .makers import write_set
 
 HOSTS = ("a", "b")
@@ -92,10 +94,10 @@ def test_what_a_host_needs_stays_at_the_place(store: Store, tmp_path: Path) -> N
     done = StoreRepository(store, "APP").retention.prune(Keep(last=1), check=False)
     kept = {one.name: reason for one, reason in done.kept}
     assert kept == {
-        "20260101T020007Z": "a stream may have to be restored from it",
-        "20260102T020007Z": "a stream may have to be restored from it",
+        "20260101T020007Z": Mentions("restore"),
+        "20260102T020007Z": Mentions("restore"),
         "20260104T020007Z": "pinned",
-        "20260106T020007Z": "it is the newest",
+        "20260106T020007Z": Mentions("newest set"),
     }
     # For the metrics, and for a run that cannot reach the place.
     assert last_copy.copies_of(str(tmp_path / "a/APP")) == {str(store.place): "20260105T020007Z"}
@@ -108,7 +110,7 @@ def test_who_may_share_a_place(store: Store, tmp_path: Path) -> None:
     # The hosts of another cluster, with other names or with the same ones.
     for host, hosts in (("x", ("x", "y")), ("a", HOSTS)):
         write_set(tmp_path / "other" / host / "APP", "20260102T020000Z", {"S1": b"other"})
-        with pytest.raises(BackupError, match="which is not from"):
+        with pytest.raises(BackupError, match="take_over"):
             copy(tmp_path / "other", store, host, "second", hosts)
     # One more host, and one that has lost its disk.
     write_set(tmp_path / "c/APP", "20260102T020000Z", {"S1": b"data"})

@@ -13,6 +13,8 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._nats.model impo
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks import suspect
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.report import SnapshotReport
 
+from unit.report.mentions import Mentions
+
 BEFORE = StreamState({"messages": 300, "first_seq": 1, "last_seq": 300, "first_ts": "2026-11-27T10:00:00Z"})
 NOW = 1795777200.0  # 2026-11-27T11:00:00Z
 COUNTED = SnapshotReport("V2", 1, "", 1, complete=True, messages=298)
@@ -44,7 +46,7 @@ def test_what_proves_that_none_went(config: dict[str, Any], after: dict[str, Any
 def test_kinds() -> None:
     found = suspect.find_suspicion({}, BEFORE, COUNTED, kept=True, missing=("7", "9"))
     assert found == suspect.Suspicion("missing", 2, 300, ("7", "9"))
-    assert "2 of 300 messages are not in the backup (sequence 7, 9)" in found.sentence("ONE")
+    assert found.sentence("ONE") == Mentions("missing", "2 of 300 messages", "sequences 7, 9")
     assert suspect.find_suspicion({}, BEFORE, COUNTED, kept=False) is None
     whole = dataclasses.replace(COUNTED, messages=300)
     assert suspect.find_suspicion({}, BEFORE, whole, kept=True) is None
@@ -68,15 +70,15 @@ def test_what_is_absent() -> None:
 def test_wrong_checksums_make_a_backup_suspect() -> None:
     found = suspect.find_suspicion({}, BEFORE, dataclasses.replace(COUNTED, damaged=(7, 8)), kept=False)
     assert found is not None
-    assert found.text == "2 of 300 messages are damaged on the server's disk: their checksums are wrong (sequence 7-8)"
+    assert found.text == Mentions("checksum", "2 of 300 messages", "disk", "sequences 7-8")
 
 
 @pytest.mark.parametrize(
-    ("kind", "ending"),
+    ("kind", "told"),
     [
-        ("lost", "lost some messages of this stream. Keep the earlier backups, and compare with them."),
-        ("sequences", "are lost when the server restarts, or in a restore. Publish to a new stream."),
+        ("lost", Mentions("lost", "earlier backups", "compare")),
+        ("sequences", Mentions("restart", "restore", "new stream")),
     ],
 )
-def test_no_new_backup_mends_what_the_server_has_lost(kind: str, ending: str) -> None:
-    assert (suspect.Suspicion(kind).retry, suspect.Suspicion(kind).sentence("S")[-len(ending) :]) == (False, ending)
+def test_no_new_backup_mends_what_the_server_has_lost(kind: str, told: Mentions) -> None:
+    assert (suspect.Suspicion(kind).retry, suspect.Suspicion(kind).sentence("S")) == (False, told)

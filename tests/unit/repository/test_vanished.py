@@ -24,6 +24,8 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._repository.loca
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.selection import Selector
 
+from unit.report.mentions import Mentions
+
 ONE, TWO = "20261120T020000Z", "20261121T020000Z"
 AT = "2026-11-20T02:10:00.000000Z"
 
@@ -80,9 +82,9 @@ def test_each_protected_set_is_released_separately() -> None:
 def test_warnings_name_the_sets_with_the_lost_messages() -> None:
     noted = {"GONE": Vanished(ONE, AT), "BACK": Vanished(ONE, AT, exists=True, others=(TWO,))}
     back, gone = loss_notes(noted)
-    assert gone.startswith(f"stream GONE no longer exists. The last backup is in {ONE}.")
-    assert back.startswith(f"stream BACK went back. The lost messages are in {ONE}, {TWO}.")
+    assert gone == Mentions("stream GONE", "no longer exists", ONE)
+    assert back == Mentions("stream BACK", "rolled back", ONE, TWO)
     assert loss_notes({}) == lacking(a_set(TWO, {}, noted), Selector(noted, ["OTHER"])) == []
     assert lacking(a_set(TWO, {}, noted), Selector(noted, ["*"], ["GONE"])) == [
-        f"the set {TWO} lacks messages of BACK, which were lost before it. They are in {ONE}."
+        Mentions(TWO, "missing messages", "BACK", ONE)
     ]

@@ -11,6 +11,7 @@ import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.errors import PathError
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local import safety, wrong_path
 
+from unit.report.mentions import Mentions
 from unit.repository.makers import write_set
 
 SET = "20261120T020000Z"
@@ -26,43 +27,43 @@ def top(tmp_path: Path) -> Path:
 
 
 @pytest.mark.parametrize(
-    ("path", "word", "sentence"),
+    ("path", "word", "named"),
     [
         (
             "repo",
             "path_not_backup",
-            "is a repository of several accounts, not the backup of an account. Give repo/APP, with set",
+            ("multi-account repository", "account backup", "repo/APP,", "set"),
         ),
         (
             f"repo/APP/{SET}/ORDERS",
             "path_not_backup",
-            f"is the backup of one stream, not the backup of an account. Give repo/APP/{SET}.",
+            ("stream backup", "account backup", f"repo/APP/{SET}."),
         ),
-        ("repo/APP/latest", "path_not_found", "does not lead to a set. Give repo/APP, with set"),
-        ("repo/AP", "path_not_found", "is not a directory. Give repo/APP, with set"),
-        ("repo/empty", "path_not_backup", "does not hold a backup. Give repo/APP, with set"),
-        ("no/where/at/all", "path_not_found", "is not a directory. Give the backup of an account."),
+        ("repo/APP/latest", "path_not_found", ("backup set", "repo/APP,", "set")),
+        ("repo/AP", "path_not_found", ("not a directory", "repo/APP,", "set")),
+        ("repo/empty", "path_not_backup", ("not contain", "repo/APP,", "set")),
+        ("no/where/at/all", "path_not_found", ("not a directory", "account backup")),
     ],
 )
-def test_the_directory_of_the_account_is_named(top: Path, path: str, word: str, sentence: str) -> None:
+def test_the_directory_of_the_account_is_named(top: Path, path: str, word: str, named: tuple[str, ...]) -> None:
     error = wrong_path.no_account(str(top / path))
     assert error.error == word
-    assert str(error).replace(f"{top}/", "").startswith(f"path {path} {sentence}")
+    assert str(error).replace(f"{top}/", "") == Mentions(f"path {path} ", *named)
 
 
 def test_a_restore_takes_an_account_and_nothing_above_it(top: Path) -> None:
     wrong_path.check_account(str(top / "repo/APP"), sets=True)
-    with pytest.raises(PathError, match="is above a repository, not the backup of an account"):
+    with pytest.raises(PathError, match=r"parent directory.*account backup"):
         wrong_path.check_account(str(top), sets=False)
-    with pytest.raises(PathError, match="not the directory of an account's sets"):
+    with pytest.raises(PathError, match="directory of backup sets"):
         wrong_path.check_account(str(top / "repo/APP" / SET), sets=True)
 
 
 @pytest.mark.parametrize(
     ("path", "sets", "words"),
     [
-        (f"repo/APP/{SET}", True, "is a finished set, and sets never change"),
-        ("repo/APP", False, "is the directory of an account's sets. Set sets"),
+        (f"repo/APP/{SET}", True, r"finished .*immutable"),
+        ("repo/APP", False, r"backup sets.*sets: true"),
     ],
 )
 def test_no_backup_goes_into_a_set_or_between_sets(top: Path, path: str, sets: bool, words: str) -> None:
@@ -75,7 +76,7 @@ def test_no_backup_goes_into_a_set_or_between_sets(top: Path, path: str, sets: b
 @pytest.mark.parametrize(("path", "inside"), [("repo/APP/safety", "repo/APP"), ("repo/safety", "repo")])
 def test_safety_backups_stay_out_of_a_repository(top: Path, path: str, inside: str) -> None:
     backup = str(top / "repo/APP" / SET / "ORDERS")
-    with pytest.raises(PathError, match=f"is inside the repository {top / inside},"):
+    with pytest.raises(PathError, match=rf"safety_path .*repository {top / inside},"):
         safety.check_root(str(top / path), backup)
     safety.check_root(str(top / "safety"), backup)
 
@@ -84,5 +85,5 @@ def test_safety_backups_can_be_beside_a_directory_that_a_person_named(top: Path)
     backup = write_set(top / "nats-backup", SET, {"ORDERS": b"x"}) / "ORDERS"
     safety.check_root(str(top / "nats-safety"), str(backup))
     for inside in (top / "nats-backup", backup.parent, backup):
-        with pytest.raises(PathError, match="is inside the repository"):
+        with pytest.raises(PathError, match=r"safety_path .*inside"):
             safety.check_root(str(inside / "safety"), str(backup))

@@ -16,11 +16,11 @@ ACK = "$JS.SNAPSHOT.ACK.S.id.9"
 @pytest.mark.parametrize(
     ("first", "size", "second", "words"),
     [
-        (f"{ACK}.1", 1, f"{ACK}.3", "chunk 2 of the snapshot was lost"),
-        (f"{ACK}.1", 1, "$JS.API.STREAM.DELETE.S", "an acknowledgement on the wrong subject"),
-        (f"{ACK}.1", 1, "$JS.SNAPSHOT.ACK.S.other.9.2", "an acknowledgement on the wrong subject"),
-        (f"{ACK}.1", 10, f"{ACK}.2", "more than 10 bytes arrived"),
-        ("", 1, f"{ACK}.2", "data came after the last chunk"),
+        (f"{ACK}.1", 1, f"{ACK}.3", r"chunk 2 .*lost"),
+        (f"{ACK}.1", 1, "$JS.API.STREAM.DELETE.S", r"subject '\$JS\.API\.STREAM\.DELETE\.S'"),
+        (f"{ACK}.1", 1, "$JS.SNAPSHOT.ACK.S.other.9.2", r"subject '\$JS\.SNAPSHOT\.ACK\.S\.other\.9\.2'"),
+        (f"{ACK}.1", 10, f"{ACK}.2", "more than 10 bytes"),
+        ("", 1, f"{ACK}.2", "after the last chunk"),
     ],
 )
 def test_a_wrong_chunk_ends_the_snapshot(first: str, size: int, second: str, words: str) -> None:
@@ -35,5 +35,5 @@ def test_a_chunk_is_answered_once() -> None:
     waiting = Unanswered("S", "data")
     waiting.add(1)
     waiting.take("1")
-    with pytest.raises(NatsError, match="which does not wait for an answer"):
+    with pytest.raises(NatsError, match=r"chunk '1'.*not pending"):
         waiting.take("1")

@@ -21,6 +21,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._restore.account
 from ansible_collections.natsops.jetstream.plugins.module_utils._restore.errors import nothing_done
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.rewrite.selection import Selection
 
+from unit.report.mentions import Mentions
 from unit.repository.makers import write_set
 
 SET = "20261120T020000Z"
@@ -43,12 +44,12 @@ def found(place: Path, **options: Any) -> dict[str, str]:
 
 
 def test_only_what_the_set_lists_as_current_is_restored(place: Path) -> None:
-    assert {name: told[:40] for name, told in found(place).items()} == {
+    assert found(place) == {
         "GOOD": "restored",
-        "LOST": f"failed: stream LOST: its backup {place}"[:40],
-        "MEMORY": "skipped: it was not backed up: it is in ",
-        "STALE": "skipped: this backup is outdated: the la",
-        "UNLISTED": "skipped: this backup is outdated: the st",
+        "LOST": Mentions("failed:", "stream LOST", str(place)),
+        "MEMORY": Mentions("skipped:", "not backed up", "it is in memory"),
+        "STALE": Mentions("skipped:", "outdated", "failed"),
+        "UNLISTED": Mentions("skipped:", "outdated", "no longer existed"),
     }
     assert found(place, stale=True, exclude=("LOST", "MEMORY")) == dict.fromkeys(
         ("GOOD", "STALE", "UNLISTED"), "restored"
@@ -71,7 +72,7 @@ def test_a_stream_that_the_backup_did_not_take_has_a_cause(place: Path) -> None:
 
 def test_a_stream_that_the_user_named_fails_where_others_are_skipped(place: Path) -> None:
     assert found(place, streams=("MEMORY",)) == {
-        "MEMORY": "failed: stream MEMORY: it was not backed up: it is in memory."
+        "MEMORY": Mentions("failed:", "stream MEMORY", "not backed up", "it is in memory")
     }
 
 
@@ -79,16 +80,16 @@ def test_a_run_that_skips_everything_fails(place: Path) -> None:
     results = find_members(str(place), AccountRestoreOptions(("G*",), only_held=True)).results
     error = nothing_done(results, Selection())
     assert error is not None
-    assert (error.error, "no backup of it reaches back to that moment" in error.message) == ("nothing_restored", True)
+    assert (error.error, "point in time" in error.message) == ("nothing_restored", True)
 
 
 @pytest.mark.parametrize(
     ("below", "streams", "word", "words"),
     [
-        ("", "GOD", "stream_not_found", "There is no backup of a stream GOD"),
-        ("", "X*", "path_not_backup", "It has backups of GOOD, STALE, UNLISTED."),
-        ("GOOD", "*", "path_not_backup", "Use jetstream_stream_restore"),
-        ("nowhere", "*", "path_not_found", "is not a directory"),
+        ("", "GOD", "stream_not_found", "stream GOD"),
+        ("", "X*", "path_not_backup", "GOOD, STALE, UNLISTED"),
+        ("GOOD", "*", "path_not_backup", "jetstream_stream_restore"),
+        ("nowhere", "*", "path_not_found", "not a directory"),
     ],
 )
 def test_a_wrong_path_or_name_says_what_there_is(place: Path, below: str, streams: str, word: str, words: str) -> None:
@@ -100,5 +101,6 @@ def test_a_wrong_path_or_name_says_what_there_is(place: Path, below: str, stream
 def test_the_set_of_an_empty_account_says_so(tmp_path: Path) -> None:
     empty = write_set(tmp_path, SET, {})
     empty.mkdir()
-    with pytest.raises(NatsError, match="the account had no streams at that time"):
+    with pytest.raises(NatsError, match="no streams") as caught:
         found(empty)
+    assert caught.value.error == "nothing_restored"

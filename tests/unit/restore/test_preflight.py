@@ -25,6 +25,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._restore.preflig
 )
 
 from unit.archive import samples
+from unit.report.mentions import Mentions
 from unit.repository.makers import backup, manifest, record, stream
 
 THREE = {"cluster": "C", "connect_urls": ["a", "b", "c"]}
@@ -103,7 +104,7 @@ def test_limits_of_the_account() -> None:
 
     assert notes(allowance(), 101) == notes(allowance(max_storage=100), 100) == []
     (note,) = notes(allowance(max_storage=100), 101)
-    assert "needs 101 bytes of storage, but the account's limit leaves only 100" in note
+    assert note == Mentions("101 bytes of storage", "account", "100 bytes")
     refusals = [allowance(max_streams=1).refusal(Need("V1", 1), offline=silent) for silent in (0, 1)]
     assert [one and one.error for one in refusals] == [None, "maximum_streams_limit"]
 
@@ -122,8 +123,9 @@ def test_headers_count_for_the_largest_message(level: str) -> None:
     # The largest messages have 44 bytes of headers and 40 bytes of data.
     found = inspect(str(samples.FIXTURES / "2.15.2" / "gaps"), level)
     assert word(checks.check_message_size, found, server(payload=84)) == ""
-    with pytest.raises(RestoreError, match="has 84 bytes"):
+    with pytest.raises(RestoreError, match=" 84 bytes") as caught:
         asyncio.run(checks.check_message_size(found, server(payload=83)))
+    assert caught.value.error == "message_too_large"
 
 
 def test_no_archive_is_read_again_after_a_full_check() -> None:
@@ -162,25 +164,35 @@ def test_interest_needs_consumers() -> None:
 @pytest.mark.parametrize(
     ("config", "account", "need", "reason"),
     [
-        ({}, {"tiers": {"R3": {"limits": {"max_streams": 1}}}}, Need("V2", 1), "has limits for R3, and none for 1"),
-        ({}, {"limits": {"max_bytes_required": True}}, Need("V2", 1), "wants max_bytes for every stream"),
-        ({"max_bytes": 6}, {"limits": {"storage_max_stream_bytes": 5}}, Need("V2", 1), "allows 5 bytes a stream"),
-        ({"max_consumers": 3}, {"limits": {"max_consumers": 2}}, Need("V2", 1), "its max_consumers is 3"),
-        ({"max_bytes": 60}, {"limits": {"max_storage": 100}}, Need("V1", 1, 50), "it needs 110 bytes of storage"),
+        ({}, {"tiers": {"R3": {"limits": {"max_streams": 1}}}}, Need("V2", 1), Mentions("tier", "1 replica", "R3")),
+        ({}, {"limits": {"max_bytes_required": True}}, Need("V2", 1), Mentions("requires max_bytes")),
+        (
+            {"max_bytes": 6},
+            {"limits": {"storage_max_stream_bytes": 5}},
+            Need("V2", 1),
+            Mentions("max_bytes", "6", "5 bytes"),
+        ),
+        (
+            {"max_consumers": 3},
+            {"limits": {"max_consumers": 2}},
+            Need("V2", 1),
+            Mentions("max_consumers", "3", "2 consumers"),
+        ),
+        ({"max_bytes": 60}, {"limits": {"max_storage": 100}}, Need("V1", 1, 50), Mentions("110 bytes of storage")),
         (
             {},
             {"tiers": {"R1": {"limits": {"max_storage": 100}, "storage": 90}}},
             Need("V2", 20),
-            "10 bytes of storage are left",
+            Mentions("R1", "10 bytes free"),
         ),
     ],
 )
 def test_each_limit_of_an_account_is_named(
-    config: dict[str, Any], account: dict[str, Any], need: Need, reason: str
+    config: dict[str, Any], account: dict[str, Any], need: Need, reason: Mentions
 ) -> None:
     refusal = Allowance({"name": "A", **config}, account, [], server().line, {}).refusal(need)
     assert refusal is not None
-    assert reason in refusal.reason
+    assert refusal.reason == reason
 
 
 def test_the_stream_that_is_replaced_gives_its_room_back() -> None:
@@ -191,16 +203,17 @@ def test_the_stream_that_is_replaced_gives_its_room_back() -> None:
 @pytest.mark.parametrize(
     ("consumer", "limits", "words"),
     [
-        ({"max_ack_pending": 11}, {}, "its max_ack_pending is 11, but the server allows 10"),
-        ({"max_ack_pending": 10}, {"max_ack_pending": 9}, "its max_ack_pending is 10, but config allows 9"),
-        ({"max_batch": 6}, {}, "its max_batch is 6, but the server allows 5"),
-        ({"inactive_threshold": 3}, {"inactive_threshold": 2}, "its inactive_threshold is 3, but config allows 2"),
+        ({"max_ack_pending": 11}, {}, r"max_ack_pending .*11\b.*server.* 10\b"),
+        ({"max_ack_pending": 10}, {"max_ack_pending": 9}, r"max_ack_pending .*10\b.*configuration.* 9\b"),
+        ({"max_batch": 6}, {}, r"max_batch .*6\b.*server.* 5\b"),
+        ({"inactive_threshold": 3}, {"inactive_threshold": 2}, r"inactive_threshold .*3\b.*configuration.* 2\b"),
     ],
 )
 def test_a_consumer_that_the_server_would_refuse(consumer: dict[str, Any], limits: dict[str, Any], words: str) -> None:
     check = ConsumerCheck({"name": "A", "consumer_limits": limits}, allowance(), ServerLimits(10, 5), counted=True)
-    with pytest.raises(RestoreError, match=f"would refuse its consumer c: {words}"):
+    with pytest.raises(RestoreError, match=rf"consumer c\b.*{words}") as caught:
         check.check([("push", {"deliver_subject": "d", "max_batch": 6}), ("c", consumer)])
+    assert caught.value.error == "consumer_refused"
 
 
 @pytest.mark.parametrize("counted", [True, False])

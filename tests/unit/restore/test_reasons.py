@@ -17,6 +17,8 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.codec.
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.reader import Consumer
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.v2.reader import Message
 
+from unit.report.mentions import Mentions
+
 from ..archive import writers
 from ..repository.makers import STATE, backup, consumer, stream
 
@@ -128,16 +130,16 @@ async def test_a_backup_counts_as_what_its_archive_has(tmp_path, sequences):
     found = await compared(tmp_path, sequences, 10, {"messages": 0, "first_seq": 11, "bytes": 0})
     assert found.missing.count == len(sequences)
     (note,) = found.notes
-    assert f"the backup has only {len(sequences)} of 10 messages" in note
+    assert note == Mentions("backup", f"messages ({len(sequences)})", "server", "(10)")
 
 
 @pytest.mark.parametrize(
     ("live", "differences"),
     [
-        ({}, ["messages: the stream has 1 that the backup does not have"]),
+        ({}, [Mentions("messages:", "1 message", "not in the backup")]),
         (
             {"last_seq": 14, "messages": 13, "deleted": [12]},
-            ["messages: the stream has 1 that the backup does not have"],
+            [Mentions("messages:", "1 message", "not in the backup")],
         ),
         ({"last_seq": 14, "messages": 13, "deleted": [4]}, []),
     ],

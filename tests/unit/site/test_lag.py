@@ -20,6 +20,8 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._sites.mirrors.l
 from ansible_collections.natsops.jetstream.plugins.module_utils._sites.records import Origin, Promotion, StreamRecord
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.ranges import Ranges
 
+from unit.report.mentions import Mentions
+
 AT, LATER = "2026-11-27T10:00:00Z", "2026-11-27T10:00:09.5Z"
 MIRROR = {"name": "S", "external": {"api": "$JS.A.API"}}
 
@@ -62,19 +64,19 @@ def test_sequences_while_both_streams_change() -> None:
     ("change", "state", "proven", "text"),
     [
         ({}, "current", True, ""),
-        ({"answers": False, "there": None}, "silent", False, "nobody can know"),
-        ({"answers": False, "there": None, "heard": 3600.0}, "silent", False, "heard it 3600 s ago"),
+        ({"answers": False, "there": None}, "silent", False, "lag is unknown"),
+        ({"answers": False, "there": None, "heard": 3600.0}, "silent", False, "3600 s ago"),
         ({"heard": 3600.0}, "stalled", True, "3600 s ago"),
-        ({"heard": None}, "stalled", True, "never heard"),
+        ({"heard": None}, "stalled", True, "never"),
         ({"heard": 5.0, "way": "nothing answers at X"}, "stalled", True, "nothing answers at X"),
         ({"heard": 1.0, "way": "it may not be asked"}, "current", True, ""),
-        ({"differs": 7}, "diverged", False, "message 7"),
-        ({"difference": dataclasses.replace(NOTHING, ahead=2)}, "diverged", False, "never had the last 2"),
-        ({"difference": dataclasses.replace(NOTHING, gaps=Ranges([(3, 4)]))}, "diverged", False, "lacks 2 messages"),
+        ({"differs": 7}, "diverged", False, "sequence 7"),
+        ({"difference": dataclasses.replace(NOTHING, ahead=2)}, "diverged", False, "2 sequences ahead"),
+        ({"difference": dataclasses.replace(NOTHING, gaps=Ranges([(3, 4)]))}, "diverged", False, "skipped 2 messages"),
         ({"difference": dataclasses.replace(NOTHING, extra=Ranges([(1, 4)]))}, "purged", True, "deleted 4 messages"),
-        ({"there": None}, "missing", False, "has no stream S"),
-        ({"here": None}, "missing", False, "the mirror does not exist"),
-        ({"here": stream(20)}, "split", True, "both sites take messages of s.>"),
+        ({"there": None}, "missing", False, "stream S no longer exists"),
+        ({"here": None}, "missing", False, "mirror no longer exists"),
+        ({"here": stream(20)}, "split", True, "s.>"),
         ({"here": stream(20), "there": mirror(20)}, "diverged", False, "not promoted"),
     ],
 )
@@ -97,7 +99,7 @@ def test_a_mirror_that_is_behind_says_by_how_much() -> None:
 def test_a_silent_origin_leaves_a_bound() -> None:
     origin = Origin("S", "A", AT, {}, 1, 25, AT)
     look = dataclasses.replace(GOOD, answers=False, there=None, record=StreamRecord("S", origin, AT))
-    assert "ended at 25. The mirror ends at 20, and lacks at least 5 messages" in judge(look, 10.0).reason
+    assert judge(look, 10.0).reason == Mentions("origin", "25", "mirror", "sequence 20", "at least 5 messages")
 
 
 def test_messages_that_expire_are_not_called_purged() -> None:

@@ -105,7 +105,7 @@ def test_an_account_can_demand_a_size_limit() -> None:
     ("limits", "consumers", "line", "why"),
     [
         ({"consumer_limits": {"max_ack_pending": 5}}, 0, "2.15.3", "max_ack_pending"),
-        ({"consumer_limits": {"inactive_threshold": 9 * 10**9}}, 0, "2.15.3", "below 10 seconds"),
+        ({"consumer_limits": {"inactive_threshold": 9 * 10**9}}, 0, "2.15.3", "10 seconds"),
         ({"consumer_limits": {"inactive_threshold": 10**10}}, 0, "2.15.3", ""),
         ({"max_consumers": 2}, 2, "2.14.10", "--max-consumers=3"),
         ({"max_consumers": 2}, 2, "2.15.3", ""),
@@ -157,11 +157,11 @@ def test_finished_jobs_count_for_no_limit_of_a_mirror(retention: str, limit: int
     [
         ({"mirror": MIRROR}, ""),
         ({"mirror": {**MIRROR, "opt_start_seq": 1}}, ""),
-        ({"subjects": ["s"]}, "is not a mirror"),
-        ({"mirror": {"name": "S"}}, "copies from S at this site"),
-        ({"mirror": Link(domain="C").mirror("S")}, "copies from S at $JS.C.API"),
-        ({"mirror": {**MIRROR, "filter_subject": "s.a"}}, "only a part"),
-        ({"mirror": {**MIRROR, "opt_start_seq": 5}}, "only a part"),
+        ({"subjects": ["s"]}, "not a mirror"),
+        ({"mirror": {"name": "S"}}, "S at this site"),
+        ({"mirror": Link(domain="C").mirror("S")}, "S at $JS.C.API"),
+        ({"mirror": {**MIRROR, "filter_subject": "s.a"}}, "only some"),
+        ({"mirror": {**MIRROR, "opt_start_seq": 5}}, "only some"),
     ],
 )
 def test_what_is_in_the_way(existing: dict[str, Any], why: str) -> None:

@@ -64,8 +64,8 @@ def test_what_a_newer_version_adds_is_ignored() -> None:
 @pytest.mark.parametrize(
     ("change", "why"),
     [
-        ({"stream": "OTHER"}, "about the stream 'OTHER'"),
-        ({"consumers": [{"name": "a.*", "config": {}, "delivered": 1, "ack_floor": 1}]}, "'a.*' cannot be the name"),
+        ({"stream": "OTHER"}, "stream 'OTHER'"),
+        ({"consumers": [{"name": "a.*", "config": {}, "delivered": 1, "ack_floor": 1}]}, "'a.*'"),
         ({"seen": "yesterday"}, "seen is 'yesterday'"),
         ({"origin": {}}, "origin.name"),
         ({"consumers": [{"name": "c", "config": {"ack_wait": "long"}, "delivered": 1, "ack_floor": 1}]}, "ack_wait"),
@@ -81,5 +81,6 @@ def test_a_damaged_record_is_refused(change: dict[str, Any], why: str) -> None:
 
 @pytest.mark.parametrize(("key", "value"), [("other.X", b"{}"), ("stream.X", b"no JSON"), ("stream.b32.1", b"{}")])
 def test_an_entry_of_something_else_is_refused(key: str, value: bytes) -> None:
-    with pytest.raises(SiteRecordError, match="set the option bucket"):
+    with pytest.raises(SiteRecordError, match="set bucket") as caught:
         parse(key, value)
+    assert caught.value.error == "site_record_invalid"

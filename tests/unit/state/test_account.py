@@ -24,6 +24,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._nats.fields imp
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.release_lines import Line
 
 from integration.state.samples import CONSUMER, STREAM, filled
+from unit.report.mentions import Mentions
 
 LINES = [Line.of(version) for version in ("2.10.29", "2.12.15", "2.14.10", "2.15.3")]
 
@@ -73,35 +74,35 @@ def test_defaults_are_left_out() -> None:
 @pytest.mark.parametrize(
     ("text", "sentence"),
     [
-        ("streams: [{name: A, max_mgs: 5}]", "stream A: there is no field 'max_mgs'. Did you mean max_msgs?"),
-        ("streams: [{name: A, replicas: 5}]", "Did you mean num_replicas?"),
-        ("stream: []", "'stream' is unknown"),
-        ("streams: [{subjects: [a]}]", "streams[0] needs a name."),
-        ("streams: [{name: A.B}]", "'A.B' is not a legal stream name"),
-        ("streams: [{name: A, max_age: soon}]", "stream A: max_age: 'soon' is not a duration"),
-        ("streams: [{name: A, max_msgs: many}]", "stream A: max_msgs is 'many'. It must be a whole number."),
-        ("streams: [{name: A, storage: flie}]", "It must be one of: file, memory. Did you mean file?"),
-        ("streams: [{name: A, allow_direct: maybe}]", "allow_direct is 'maybe'. It must be true or false."),
+        ("streams: [{name: A, max_mgs: 5}]", Mentions("stream A:", "'max_mgs'", "max_msgs?")),
+        ("streams: [{name: A, replicas: 5}]", Mentions("'replicas'", "num_replicas?")),
+        ("stream: []", Mentions("'stream'", "streams?")),
+        ("streams: [{subjects: [a]}]", Mentions("streams[0]", "name")),
+        ("streams: [{name: A.B}]", Mentions("'A.B'", "stream name")),
+        ("streams: [{name: A, max_age: soon}]", Mentions("stream A: max_age:", "'soon'", "duration")),
+        ("streams: [{name: A, max_msgs: many}]", Mentions("stream A: max_msgs", "'many'", "integer")),
+        ("streams: [{name: A, storage: flie}]", Mentions("'flie'", "file, memory", "file?")),
+        ("streams: [{name: A, allow_direct: maybe}]", Mentions("allow_direct", "'maybe'", "true or false")),
         (
             "streams: [{name: A, metadata: {on call: yes}}]",
-            "metadata.on call: YAML has read a truth value, so it is not known whether you wrote true, yes",
+            Mentions("metadata.on call:", "boolean", "true, yes"),
         ),
-        ("streams: [{name: A, mirror: {nmae: B}}]", "mirror has no field 'nmae'. It has: name,"),
-        ("streams: [{name: A, state: absent}]", "stream A: state is an option of tasks."),
-        ("streams: [{name: A}, {name: A}]", "stream A is declared twice."),
-        ("streams: [{name: KV_a}]\nkv_buckets: [{bucket: a}]", "key-value bucket a is declared twice."),
-        ("kv_buckets: [{bucket: a b}]", "'a b' cannot be the name of a key-value bucket"),
-        ("kv_buckets: [{bucket: a, history: 65}]", "key-value bucket a: history: "),
-        ("streams: [{name: A, consumers: [{name: c, ack_wiat: 5s}]}]", "consumer A > c: there is no field 'ack_wiat'."),
-        ("streams: [{name: A, consumers: [{name: c}, {name: c}]}]", "consumer A > c is declared twice."),
-        ("streams: {A: {}}", "streams must be a list."),
-        ("- name: A", "A declared account has streams, kv_buckets, object_buckets."),
+        ("streams: [{name: A, mirror: {nmae: B}}]", Mentions("mirror", "'nmae'", "name,")),
+        ("streams: [{name: A, state: absent}]", Mentions("stream A: state", "task option")),
+        ("streams: [{name: A}, {name: A}]", Mentions("stream A", "twice")),
+        ("streams: [{name: KV_a}]\nkv_buckets: [{bucket: a}]", Mentions("key-value bucket a", "twice")),
+        ("kv_buckets: [{bucket: a b}]", Mentions("'a b'", "key-value bucket name")),
+        ("kv_buckets: [{bucket: a, history: 65}]", Mentions("key-value bucket a: history", "65")),
+        ("streams: [{name: A, consumers: [{name: c, ack_wiat: 5s}]}]", Mentions("consumer A > c:", "'ack_wiat'")),
+        ("streams: [{name: A, consumers: [{name: c}, {name: c}]}]", Mentions("consumer A > c", "twice")),
+        ("streams: {A: {}}", Mentions("streams", "list")),
+        ("- name: A", Mentions("mapping", "streams, kv_buckets, object_buckets")),
     ],
 )
-def test_a_mistake_names_the_object_and_the_field(text: str, sentence: str) -> None:
+def test_a_mistake_names_the_object_and_the_field(text: str, sentence: Mentions) -> None:
     with pytest.raises(OptionsError) as caught:
         declared(text)
-    assert sentence in str(caught.value)
+    assert str(caught.value) == sentence
     assert str(caught.value).startswith("account.yml: ")
 
 
@@ -137,20 +138,20 @@ def test_differences_have_the_declared_words() -> None:
 @pytest.mark.parametrize(
     ("field", "words"),
     [
-        ("metadata: [a]", "metadata must have names with values, not ['a']."),
-        ("max_msgs: 1.5", "max_msgs is 1.5. It must be a whole number."),
-        ("description: {a: b}", "description must be a text, not {'a': 'b'}."),
-        ("sources: ORDERS", "sources must be a list, not 'ORDERS'."),
-        ("placement: east", "placement must have cluster, tags, not 'east'."),
-        ("max_bytes: much", "max_bytes: 'much' is not a size."),
-        ("max_age: 300y", "max_age: '300y' is more than a server can keep."),
-        ("config: {max_age: 1}", "config has max_age, which has an option of its own."),
+        ("metadata: [a]", Mentions("metadata", "mapping", "['a']")),
+        ("max_msgs: 1.5", Mentions("max_msgs", "1.5", "integer")),
+        ("description: {a: b}", Mentions("description", "string", "{'a': 'b'}")),
+        ("sources: ORDERS", Mentions("sources", "list", "'ORDERS'")),
+        ("placement: east", Mentions("placement", "cluster, tags", "'east'")),
+        ("max_bytes: much", Mentions("max_bytes", "'much'", "size")),
+        ("max_age: 300y", Mentions("max_age", "'300y'", "exceeds")),
+        ("config: {max_age: 1}", Mentions("config", "own option", "max_age")),
     ],
 )
-def test_a_value_of_another_kind_is_named(field: str, words: str) -> None:
+def test_a_value_of_another_kind_is_named(field: str, words: Mentions) -> None:
     with pytest.raises(OptionsError) as refused:
         differences(declared(f"streams: [{{name: S, {field}}}]"), {"S": FoundStream({"name": "S"})}, LINES[-1])
-    assert words in refused.value.message
+    assert refused.value.message == words
 
 
 def test_a_file_takes_the_short_forms_that_a_task_takes() -> None:

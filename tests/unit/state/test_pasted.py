@@ -52,16 +52,16 @@ def test_seconds_that_were_added_to_a_pasted_configuration() -> None:
     ],
 )
 def test_a_guess_that_could_delete_something_is_refused(account: dict[str, Any]) -> None:
-    with pytest.raises(OptionsError, match=r"which are 31 years\. Write it with its unit: 1s or 1000000000s"):
+    with pytest.raises(OptionsError, match=r"31 years.* 1s or 1000000000s"):
         parse_account([("", account)])
 
 
 @pytest.mark.parametrize(
     ("documents", "words"),
     [
-        ([INFO], "0: This is a consumer of the stream S, which is not declared"),
-        ([CONFIG], "0: This consumer does not name its stream"),
-        ([{"streams": [{"name": "S"}]}, INFO, INFO], "2: consumer S > c is declared twice"),
+        ([INFO], r"0: .*stream S\b.*not declared"),
+        ([CONFIG], r"0: .*stream_name"),
+        ([{"streams": [{"name": "S"}]}, INFO, INFO], r"2: consumer S > c .*twice"),
     ],
 )
 def test_a_file_of_a_consumer_that_cannot_be_used(documents: list[Any], words: str) -> None:

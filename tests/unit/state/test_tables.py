@@ -13,7 +13,7 @@ from tools import state_fields
 def test_the_tables_are_those_of_the_code() -> None:
     text = state_fields.PAGE.read_text(encoding="utf-8")
     assert state_fields.drawn(text) == text, "run `make generate`"
-    rules = dict(re.findall(r"^\| (.+) \| (`.+) \|$", text.partition("## Fields of a consumer")[0], re.MULTILINE))
+    rules = dict(re.findall(r"^\| (.+) \| (`.+) \|$", text.partition("<!-- fields: consumer -->")[0], re.MULTILINE))
     assert "`allow_msg_ttl` (2.11)" in rules["only from `false` to `true`"]
     assert "`storage`," in rules["no"]
     assert rules["yes, since 2.12"] == "`max_consumers`"

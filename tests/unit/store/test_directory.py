@@ -18,6 +18,8 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._store import di
 from ansible_collections.natsops.jetstream.plugins.module_utils._store.cloud import CloudStore
 from ansible_collections.natsops.jetstream.plugins.module_utils._store.place import Login, StoreError, parse_place
 
+from unit.report.mentions import Mentions
+
 KILLED = """
 import os, sys, obstore
 from obstore.store import LocalStore
@@ -47,7 +49,7 @@ def test_a_large_object_comes_back_in_parts_and_a_short_one_is_damaged(tmp_path:
     store, data = CloudStore(parse_place(f"file://{tmp_path}"), Login()), os.urandom(9 << 20)
     store.put("large", [data], len(data))
     assert b"".join(store.chunks("large", len(data))) == data
-    with pytest.raises(StoreError, match=f"large ends at byte {len(data)} of {len(data) + 1}: it is damaged"):
+    with pytest.raises(StoreError, match=rf"large .*damaged.*byte {len(data)} of {len(data) + 1}"):
         list(store.chunks("large", len(data) + 1))
 
 
@@ -77,8 +79,8 @@ def test_a_file_is_on_the_disk_before_it_has_its_name(tmp_path: Path, monkeypatc
 @pytest.mark.parametrize(
     ("mounted", "words"),
     [
-        ("", "/mnt/my nas is in .*, but it is not mounted"),
-        ("nas:/copies /mnt/my\\040nas nfs4 rw 0 0\ntmpfs /mnt/my\\040nas/nats tmpfs rw 0 0", "is in memory"),
+        ("", r"/mnt/my nas .*not mounted"),
+        ("nas:/copies /mnt/my\\040nas nfs4 rw 0 0\ntmpfs /mnt/my\\040nas/nats tmpfs rw 0 0", "in memory"),
         ("tmpfs /mnt/my\\040nas tmpfs rw 0 0\nnas:/copies /mnt/my\\040nas nfs4 rw 0 0", None),
     ],
 )
@@ -108,4 +110,4 @@ def test_a_directory_with_a_percent_sign_in_its_name_still_opens(tmp_path: Path)
     assert parse_place(address).doubts == ()
     (tmp_path / "my nas" / "nats").mkdir(parents=True)
     assert CloudStore(parse_place(address), Login()).read("key") == b"data"
-    assert f"If you mean {tmp_path}/my nas, write it without %." in parse_place(address).doubts[0]
+    assert parse_place(address).doubts[0] == Mentions(f"{tmp_path}/my nas,", "percent-encoding")

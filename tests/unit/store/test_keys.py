@@ -67,18 +67,18 @@ def test_a_program_that_fails(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -
     (tmp_path / "age").write_text("#!/bin/sh\necho 'age: error: out of memory' >&2\nexit 1\n", encoding="utf-8")
     (tmp_path / "age").chmod(0o700)
     monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
-    with pytest.raises(StoreError, match="cannot be encrypted: out of memory"):
+    with pytest.raises(StoreError, match=r"encrypt.*: out of memory"):
         list(age.encrypted(CHUNKS, ["age1pq1..."]))
 
 
 def test_a_command_that_does_not_end(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(age, "_SECONDS", 0.2)
-    with pytest.raises(StoreError, match="did not end"):
+    with pytest.raises(StoreError, match="identity_command timed out"):
         age.key_from("sh -c 'sleep 600 & sleep 600'")
 
 
 def test_a_secret_key_is_no_recipient() -> None:
-    with pytest.raises(StoreError, match="Give the public key") as refused:
+    with pytest.raises(StoreError, match=r"private key.*public key") as refused:
         age.recipients_of([str(pyrage.x25519.Identity.generate())])
     assert "AGE-" not in str(refused.value)
 
@@ -90,7 +90,7 @@ def no_program(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 
 @pytest.mark.usefixtures("no_program")
 @pytest.mark.parametrize(
-    ("text", "words"), [("age1pq1abc", "is a key of a newer kind, or mistyped"), ("hello", "is not a public key")]
+    ("text", "words"), [("age1pq1abc", "mistyped.*newer key type"), ("hello", r"'hello'.*not a public key")]
 )
 def test_an_unknown_recipient_says_what_it_needs(text: str, words: str, monkeypatch: pytest.MonkeyPatch) -> None:
     with pytest.raises(StoreError, match=words):
@@ -104,9 +104,9 @@ def test_an_unknown_recipient_says_what_it_needs(text: str, words: str, monkeypa
 @pytest.mark.parametrize(
     ("text", "words"),
     [
-        ("age-encryption.org/v1\n-> scrypt", "is protected with a passphrase. Decrypt it first"),
-        ("# public key: age1abc", "has no secret key of age or SSH"),
-        ("AGE-SECRET-KEY-1CUT", "is damaged, or of a newer kind"),
+        ("age-encryption.org/v1\n-> scrypt", r"passphrase.*age --decrypt"),
+        ("# public key: age1abc", "no age or SSH private key"),
+        ("AGE-SECRET-KEY-1CUT", r"damaged.*newer key type"),
     ],
 )
 def test_a_key_that_cannot_be_used_is_not_shown(tmp_path: Path, text: str, words: str) -> None:
@@ -169,7 +169,7 @@ def test_each_recipient_in_one_text_counts(kinds: tuple[str, str], between: str)
 
 @pytest.mark.parametrize("text", ["", " \n", "# public key: age1abc"])
 def test_an_empty_recipient_does_not_switch_encryption_off(text: str) -> None:
-    with pytest.raises(StoreError, match="empty, or only a comment"):
+    with pytest.raises(StoreError, match=r"recipients .*empty.*comment"):
         age.one_key_each([text])
 
 
@@ -177,6 +177,6 @@ def test_an_empty_recipient_does_not_switch_encryption_off(text: str) -> None:
 def test_a_key_in_a_comment_is_not_taken_for_a_recipient(kind: str) -> None:
     """Or it is the next line, which YAML has folded. Nobody can tell."""
     new, old = pair(kind)[1], pair(kind)[1]
-    with pytest.raises(StoreError, match="a key behind a #"):
+    with pytest.raises(StoreError, match=r"recipients .*# comment"):
         age.one_key_each([f"{new} # was {old}"])
     assert age.one_key_each([f"{new}\n# was {old}"]) == [new]

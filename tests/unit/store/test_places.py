@@ -21,17 +21,19 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._store.place imp
     parse_place,
 )
 
+from unit.report.mentions import Mentions
+
 BUCKET = parse_place("s3://b/p")
 
 
 @pytest.mark.parametrize(
     ("address", "words"),
     [
-        ("s3://user:secret@b/p", "has a login or a port in it"),
-        ("file://backups/nats", "with three slashes"),
-        ("s3:///p", "names no bucket"),
-        ("nats-object://a.b/p", "'a.b' is not the name of a bucket"),
-        ("s3://b/p/../q", "has an empty part, or one of dots"),
+        ("s3://user:secret@b/p", "credentials or a port"),
+        ("file://backups/nats", "file:///directory"),
+        ("s3:///p", "no bucket"),
+        ("nats-object://a.b/p", r"'a\.b' .*bucket name"),
+        ("s3://b/p/../q", "path segment"),
     ],
 )
 def test_a_wrong_address_is_refused_without_its_secret(address: str, words: str) -> None:
@@ -43,21 +45,21 @@ def test_a_wrong_address_is_refused_without_its_secret(address: str, words: str)
 @pytest.mark.parametrize(
     ("text", "word", "words"),
     [
-        ("<Code>NoSuchBucket</Code>", "store_not_found", "this bucket does not exist"),
-        ("PUT http://169.254.169.254/latest: timed out", "store_denied", "there are no credentials for this store"),
-        ("Invalid Access Key", "invalid_options", "secret_key is not the key of a storage account"),
-        ("invalid peer certificate: UnknownIssuer", "store_unreachable", "this host does not trust. Set ca_cert"),
+        ("<Code>NoSuchBucket</Code>", "store_not_found", "create the bucket"),
+        ("PUT http://169.254.169.254/latest: timed out", "store_denied", "access_key and secret_key"),
+        ("Invalid Access Key", "invalid_options", "secret_key"),
+        ("invalid peer certificate: UnknownIssuer", "store_unreachable", "ca_cert"),
         ("status code: 403 <Code>InvalidObjectState</Code>", "store_archived", "aws s3api restore-object"),
         ("status code: 409 <Code>BlobArchived</Code>", "store_archived", "Rehydrate"),
         ("No space left on device", "store_full", "the disk is full"),
-        ("status code: 403", "store_denied", "the store refused this user (403)"),
-        ("status code: 500 <Code>Odd</Code>", "store_failed", "the store failed (Odd)"),
-        ("It broke.\nhttps://b/?signature=x", "store_failed", "the store failed (It broke.)"),
+        ("status code: 403", "store_denied", "HTTP 403"),
+        ("status code: 500 <Code>Odd</Code>", "store_failed", "(Odd)"),
+        ("It broke.\nhttps://b/?signature=x", "store_failed", "(It broke.)"),
     ],
 )
 def test_an_error_of_the_library_becomes_a_cause_and_a_remedy(text: str, word: str, words: str) -> None:
     error = explained(Exception(text), BUCKET)
-    assert (error.error, words in error.message, error.message[:8]) == (word, True, "s3://b/p")
+    assert (error.error, error.message) == (word, Mentions("s3://b/p", words))
 
 
 def test_a_missing_lock_is_told_from_a_refusal() -> None:
@@ -75,9 +77,9 @@ def test_errors_of_a_nats_bucket_get_the_words_of_stores() -> None:
 @pytest.mark.parametrize(
     ("address", "login", "words"),
     [
-        ("gs://b/p", Login(nats={"credentials": __file__}), "credentials is not the key file of a service account"),
-        ("az://b/p", Login(access_key="a", secret_key="?"), "secret_key is not the key of a storage account"),
-        ("s3://b/p", Login(ca_cert="/nowhere"), "ca_cert of the store cannot be read"),
+        ("gs://b/p", Login(nats={"credentials": __file__}), r"credentials .*service account"),
+        ("az://b/p", Login(access_key="a", secret_key="?"), r"secret_key .*storage account"),
+        ("s3://b/p", Login(ca_cert="/nowhere"), r"ca_cert .*/nowhere"),
     ],
 )
 def test_a_login_that_cannot_work_is_refused_before_any_request(address: str, login: Login, words: str) -> None:

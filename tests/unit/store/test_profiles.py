@@ -89,8 +89,9 @@ def test_requests_are_signed_with_the_profile(
             monkeypatch.setenv(name, value)
         store = open_store("s3://bucket", Login(endpoint=endpoint, **login))
         threading.Thread(target=server.handle_request, daemon=True).start()
-        with pytest.raises(StoreError, match="has no object"):
+        with pytest.raises(StoreError, match="not exist") as caught:
             store.size("object")
+        assert caught.value.error == "store_object_missing"
     signed = seen[0]["Authorization"].partition("Credential=")[2].split("/")
     assert (signed[0], signed[2], seen[0]["x-amz-security-token"]) == (key, region, token)
 
@@ -98,11 +99,11 @@ def test_requests_are_signed_with_the_profile(
 @pytest.mark.parametrize(
     ("profile", "error", "words"),
     [
-        ("role", "missing_library", "'role' has role_arn, which needs the Python library boto3"),
-        ("sso", "missing_library", "has sso_session"),
-        ("program", "missing_library", "has credential_process"),
-        ("keyless", "store_denied", "lacks aws_access_key_id"),
-        ("unknown", "invalid_options", "There is no profile 'unknown'"),
+        ("role", "missing_library", r"'role' .*role_arn.*boto3"),
+        ("sso", "missing_library", "sso_session"),
+        ("program", "missing_library", "credential_process"),
+        ("keyless", "store_denied", "aws_access_key_id"),
+        ("unknown", "invalid_options", "'unknown'"),
     ],
 )
 def test_no_other_login_is_tried(profile: str, error: str, words: str) -> None:

@@ -68,7 +68,7 @@ def test_an_age_plugin_that_waits(tmp_path: Path, monkeypatch: pytest.MonkeyPatc
     script(tmp_path / "age", "sleep 600")
     monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
     monkeypatch.setattr(age, "_SECONDS", 0.1)
-    with pytest.raises(StoreError, match="age made no progress") as refused:
+    with pytest.raises(StoreError, match=r"age .*no progress") as refused:
         list(age.decrypted([b"x" * size], ["AGE-PLUGIN-YUBIKEY-1"]))
     assert refused.value.error == "invalid_options"
 
@@ -89,13 +89,13 @@ def test_a_slow_store_is_not_the_fault_of_age(tmp_path: Path, monkeypatch: pytes
 
 def test_a_server_binary_that_does_not_end(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(server, "_VERSION_TIMEOUT", 0.1)
-    with pytest.raises(server.ServerError, match="--version did not end"):
+    with pytest.raises(server.ServerError, match=r"--version .* 0\.1 s"):
         server.program_version(script(tmp_path / "nats-server", "sleep 600"))
 
 
 @pytest.mark.parametrize(
     ("profile", "words"),
-    [("program", "did not end within"), ("role", "did not end within"), ("mfa", "cannot ask for a code")],
+    [("program", "credential_process .*timed out"), ("role", "credential_process .*timed out"), ("mfa", "mfa_serial")],
 )
 def test_a_login_that_would_wait(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, profile: str, words: str) -> None:
     role = "role_arn = arn:aws:iam::000000000000:role/any\nsource_profile = program"

@@ -76,4 +76,4 @@ def test_a_conflict_is_a_store_error_and_not_an_existing_object():
 def test_a_denied_deletion_is_not_a_failure_of_the_store():
     text = "Generic S3 error: DeleteObjects request failed for key APP/k: Access Denied. (code: AccessDenied)"
     error = explained(Exception(text), parse_place("s3://b"))
-    assert (error.error, "may not delete APP/k" in error.message) == ("store_denied", True)
+    assert (error.error, "delete APP/k" in error.message) == ("store_denied", True)
