@@ -22,6 +22,7 @@ from .._base.directories import lacking_room, temporary_directory
 from .._base.files import scratch_file
 from .._base.notes import Note
 from .._base.text import count
+from .._base.text import sequences as sequences_text
 from .._base.threads import in_thread
 from .._base.times import format_ns
 from .._nats.account_limits import replicas_of
@@ -423,7 +424,7 @@ class Delivery:
         first = position.kept.copied.sequence + 1 if position.kept else 1
         return Note(
             "duplicates_possible",
-            f"stream {self._name}: sequences {first} to {position.seq} of {position.source.get('name')} will be "
+            f"stream {self._name}: {sequences_text([(first, position.seq)])} of {position.source.get('name')} will be "
             f"sourced twice, because {why}.",
             cause="source_position_lost",
             stream=self._name,
