@@ -77,6 +77,12 @@ def warnings(result: Result) -> list[str]:
     return [each if isinstance(each, str) else each["event"]["msg"] for each in result.get("warnings") or []]
 
 
+def warned(result: Result, code: str, **fields: Any) -> list[str]:
+    """The messages of the `warning_details` entries that have this code and these field values."""
+    wanted = {"code": code, **fields}
+    return [one["msg"] for one in result["warning_details"] if all(one[key] == wanted[key] for key in wanted)]
+
+
 def own_warnings(result: Result) -> list[str]:
     """The warnings that the streams of an account module's result keep, each for itself: those shown are folded."""
     return [text for each in result["streams"] for text in each.get("warnings") or []]

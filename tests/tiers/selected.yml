@@ -17,12 +17,12 @@ quick:
 - integration/backup/test_hostile_places.py::test_names_in_the_file_of_a_set[a\\..\\b]
 - integration/backup/test_jetstream_backup_fetch.py::test_refusals[options0-invalid_options-s3://bucket/prefix/APP]
 - integration/backup/test_jetstream_backup_fetch.py::test_refusals[options3-invalid_options-parallel]
-- integration/backup/test_jetstream_backup_fetch.py::test_refusals[options4-invalid_options-exclude each other]
+- integration/backup/test_jetstream_backup_fetch.py::test_refusals[options4-invalid_options-set and before]
 - integration/backup/test_jetstream_backup_metrics.py::test_a_run_does_not_wait_for_ever_for_a_stopped_one
 - integration/backup/test_jetstream_backup_metrics.py::test_a_run_over_the_backups_at_a_place
-- integration/backup/test_jetstream_backup_metrics.py::test_bad_options[options1-invalid_options-must end in .prom]
+- integration/backup/test_jetstream_backup_metrics.py::test_bad_options[options1-invalid_options-.prom]
 - integration/backup/test_jetstream_backup_metrics.py::test_bad_options[options2-path_not_found-collector.textfile.directory]
-- integration/backup/test_jetstream_backup_pin.py::test_bad_input[options2-which has passed]
+- integration/backup/test_jetstream_backup_pin.py::test_bad_input[options2-past]
 - integration/backup/test_jetstream_backup_report.py::test_bad_options[options1-invalid_options]
 - integration/backup/test_jetstream_backup_report.py::test_bad_options[options2-path_not_writable]
 - integration/backup/test_jetstream_backup_report.py::test_what_is_wrong_comes_first
@@ -30,7 +30,7 @@ quick:
 - integration/backup/test_without_disk.py::test_an_idle_night_is_noted_and_a_plan_writes_nothing
 - integration/backup/test_without_disk.py::test_keys
 - integration/backup/test_without_disk.py::test_what_cannot_work_is_refused[options0-Set sets to true]
-- integration/backup/test_without_disk.py::test_what_cannot_work_is_refused[options1-needs a directory that lasts]
+- integration/backup/test_without_disk.py::test_what_cannot_work_is_refused[options1-Remove shard_hosts]
 - integration/chaos/test_sample.py::test_a_restore_fails_if_another_stream_takes_its_subjects_meanwhile
 - integration/cluster/test_inventory.py::test_an_address_of_an_earlier_inventory_stays
 - integration/cluster/test_jetstream_peer_remove.py::test_a_server_is_removed_from_one_stream
@@ -46,7 +46,7 @@ quick:
 - integration/connection/test_kvlock.py::test_a_bucket_that_does_not_listen_yet_is_waited_for
 - integration/connection/test_kvlock.py::test_a_lock_taken_away_stops_the_work
 - integration/connection/test_kvlock.py::test_hosts_that_share_the_streams_do_not_lock_each_other_out
-- integration/connection/test_kvlock.py::test_wrong_options_are_refused[lock_key-a b-cannot be the key of a lock]
+- integration/connection/test_kvlock.py::test_wrong_options_are_refused[lock_key-a b-lock_key.*a b]
 - integration/connection/test_leafnode_sizes.py::test_a_negative_max_payload
 - integration/connection/test_leafnode_sizes.py::test_a_restore_compares_large_messages_and_goes_on_without_those_of_a_queue
 - integration/connection/test_leafnode_sizes.py::test_an_object_store
@@ -55,7 +55,7 @@ quick:
 - integration/connection/test_local_server.py::test_a_place_that_does_not_do
 - 'integration/connection/test_local_server.py::test_a_server_that_cannot_be_had[[ $1 = --version ] && echo nats-server: v2.15.3 || exec sleep 60-server_failed-not ready]'
 - 'integration/connection/test_local_server.py::test_a_server_that_cannot_be_had[[ $1 = --version ] && echo nats-server: v2.15.3 || { echo broken disk; exit 3; }-server_failed-broken]'
-- integration/connection/test_local_server.py::test_a_server_that_cannot_be_had[echo something else-server_binary-is not a nats-server]
+- integration/connection/test_local_server.py::test_a_server_that_cannot_be_had[echo something else-server_binary---version.*something else]
 - integration/connection/test_local_server.py::test_a_server_that_outlived_its_run_is_ended
 - integration/connection/test_local_server.py::test_a_shell_watches_where_the_kernel_does_not
 - integration/connection/test_local_server.py::test_the_account_of_servers_that_name_none
@@ -74,8 +74,8 @@ quick:
 - integration/events/test_event_sources.py::test_a_stream_keeps_the_place
 - integration/events/test_event_sources.py::test_wrong_credentials_end_it_with_a_sentence[watch]
 - integration/events/test_jetstream_notify.py::test_a_message_that_cannot_be_sent_is_a_warning_without_the_address
-- integration/events/test_jetstream_notify.py::test_a_wrong_option_is_named[options0-Give webhook, mail_to, or both]
-- integration/events/test_jetstream_notify.py::test_a_wrong_option_is_named[options1-webhook must be an address]
+- integration/events/test_jetstream_notify.py::test_a_wrong_option_is_named[options0-webhook, mail_to]
+- integration/events/test_jetstream_notify.py::test_a_wrong_option_is_named[options1-https://]
 - integration/events/test_jetstream_notify.py::test_no_mail_goes_out_without_the_protection_that_was_asked_for[options1]
 - integration/events/test_jetstream_notify.py::test_only_the_chosen_outcomes_are_sent_with_the_token
 - integration/modules/test_bad_input.py::test_a_modules_own_options_that_make_no_sense[jetstream_account_backup-streams-value3]
@@ -114,9 +114,9 @@ quick:
 - integration/restore/test_faults_keys.py::test_a_bucket_of_another_account
 - integration/restore/test_faults_keys.py::test_what_is_lost_on_the_way_is_written_once_and_is_no_conflict[answers and connection]
 - integration/restore/test_faults_source.py::test_disk_hangs
-- integration/restore/test_jetstream_backup_drill.py::test_bad_options[options0-invalid_options-sample must be a number]
+- integration/restore/test_jetstream_backup_drill.py::test_bad_options[options0-invalid_options-'some']
 - integration/restore/test_jetstream_backup_drill.py::test_bad_options[options3-stream_not_found-ABSENT]
-- integration/restore/test_jetstream_backup_drill.py::test_bad_options[options5-path_not_backup-no backup of a selected stream]
+- integration/restore/test_jetstream_backup_drill.py::test_bad_options[options5-path_not_backup-streams and exclude]
 - integration/restore/test_jetstream_backup_drill.py::test_the_others_go_on_after_the_server_died
 - integration/restore/test_jetstream_kv_restore.py::test_a_bucket_that_is_deleted_meanwhile
 - integration/restore/test_jetstream_kv_restore.py::test_a_full_bucket_loses_no_other_key
@@ -125,17 +125,17 @@ quick:
 - integration/restore/test_jetstream_kv_restore.py::test_a_second_run_knows_the_revisions_that_the_first_pushed_out_of_the_history
 - integration/restore/test_jetstream_kv_restore.py::test_a_time_to_live_begins_again_and_a_limit_marker_is_a_deletion
 - integration/restore/test_jetstream_kv_restore.py::test_a_value_that_is_too_large_fails_alone
-- integration/restore/test_jetstream_kv_restore.py::test_bad_options[options0-invalid_options-cannot be the name of a bucket]
-- integration/restore/test_jetstream_kv_restore.py::test_bad_options[options1-stream_not_found-no bucket missing]
-- integration/restore/test_jetstream_kv_restore.py::test_bad_options[options10-invalid_options-has not come yet]
+- integration/restore/test_jetstream_kv_restore.py::test_bad_options[options0-invalid_options-'a.b']
+- integration/restore/test_jetstream_kv_restore.py::test_bad_options[options1-stream_not_found-KV_missing]
+- integration/restore/test_jetstream_kv_restore.py::test_bad_options[options10-invalid_options-future]
 - integration/restore/test_jetstream_kv_restore.py::test_bad_options[options11-invalid_options-no time zone]
-- integration/restore/test_jetstream_kv_restore.py::test_bad_options[options12-invalid_options-exclude each other]
-- integration/restore/test_jetstream_kv_restore.py::test_bad_options[options13-invalid_options-has no sets]
-- integration/restore/test_jetstream_kv_restore.py::test_bad_options[options14-path_not_found-is not a directory]
+- integration/restore/test_jetstream_kv_restore.py::test_bad_options[options12-invalid_options-set and before]
+- integration/restore/test_jetstream_kv_restore.py::test_bad_options[options13-invalid_options-no backup sets]
+- integration/restore/test_jetstream_kv_restore.py::test_bad_options[options14-path_not_found-/nowhere/at/all]
 - integration/restore/test_jetstream_kv_restore.py::test_bad_options[options3-invalid_options-keys is empty]
-- integration/restore/test_jetstream_kv_restore.py::test_bad_options[options6-invalid_options-is not a key]
-- 'integration/restore/test_jetstream_kv_restore.py::test_bad_options[options7-invalid_options-Give the key alone: ''a'']'
-- integration/restore/test_jetstream_kv_restore.py::test_bad_options[options9-set_not_found-does not reach back]
+- integration/restore/test_jetstream_kv_restore.py::test_bad_options[options6-invalid_options-'>.a']
+- integration/restore/test_jetstream_kv_restore.py::test_bad_options[options7-invalid_options-'a']
+- integration/restore/test_jetstream_kv_restore.py::test_bad_options[options9-set_not_found-earliest recovery point]
 - integration/restore/test_jetstream_kv_restore.py::test_buckets_that_cannot_be_written
 - integration/restore/test_jetstream_kv_restore.py::test_sets_and_a_moment_in_the_history_of_the_next_one[place]
 - integration/restore/test_jetstream_kv_restore.py::test_sets_with_increments[place]
@@ -226,7 +226,7 @@ quick:
 - integration/state/test_jetstream_account_apply.py::test_buckets_speak_of_buckets[object_buckets]
 - integration/state/test_jetstream_account_diff.py::test_a_backup_needs_no_server
 - integration/state/test_jetstream_account_diff.py::test_a_host_without_a_yaml_library
-- 'integration/state/test_jetstream_account_diff.py::test_a_mistake_in_the_file[streams: !vault x-line 1: Only Ansible opens !vault.]'
+- 'integration/state/test_jetstream_account_diff.py::test_a_mistake_in_the_file[streams: !vault x-line 1: .*!vault]'
 - integration/state/test_jetstream_account_export.py::test_the_documented_permissions_are_enough
 - integration/state/test_jetstream_consumer.py::test_the_diff_says_that_it_is_created_again
 - integration/state/test_jetstream_kv_bucket.py::test_a_bucket_of_an_older_client_is_no_drift
@@ -258,8 +258,8 @@ quick:
 - integration/state/test_what_servers_fill_in.py::test_limits_lower_the_defaults
 - integration/state/test_what_servers_fill_in.py::test_more_replicas_have_their_data_when_the_run_is_green
 - integration/tail/test_continuity.py::test_a_stream_that_was_created_again_or_has_more_than_before
-- integration/tail/test_continuity.py::test_sequences_that_were_used_again[5-deleted4-message 9 is not the one of its last backup]
-- integration/tail/test_continuity.py::test_sequences_that_were_used_again[9-deleted2-message 10 is not the one of its last backup]
+- integration/tail/test_continuity.py::test_sequences_that_were_used_again[5-deleted4-message 9 differs]
+- integration/tail/test_continuity.py::test_sequences_that_were_used_again[9-deleted2-message 10 differs]
 - integration/tail/test_read_tail.py::test_a_stream_with_far_more_deleted_messages_than_others[workqueue]
 - integration/tail/test_tail_ways.py::test_a_reader_that_is_stopped[DIRECT]
 - integration/tail/test_tail_ways.py::test_a_reader_that_is_stopped[QUEUE]
@@ -282,26 +282,26 @@ ci:
 - integration/backup/test_many_warnings.py::test_origins_that_nobody_can_reach
 - integration/backup/test_real_s3.py::test_an_endpoint_from_the_environment[keys in options-AWS_ENDPOINT_URL_S3]
 - integration/backup/test_real_s3.py::test_from_governance_to_compliance[idle-1]
-- integration/backup/test_real_s3.py::test_no_other_login_stands_in_for_a_profile[[profile mine]\nregion = north-store_denied-there are no credentials]
+- integration/backup/test_real_s3.py::test_no_other_login_stands_in_for_a_profile[[profile mine]\nregion = north-store_denied-AWS_ACCESS_KEY_ID]
 - integration/backup/test_set_remnants.py::test_the_only_set_of_which_only_the_file_is_left
 - integration/backup/test_unused_fields.py::test_zero_values_are_no_features[2.12.15]
 - integration/backup/test_vanished.py::test_deleted_during_the_backup
-- integration/backup/test_verification.py::test_bad_options[options0-need verify set to full]
+- 'integration/backup/test_verification.py::test_bad_options[options0-verify: full]'
 - integration/backup/test_verification.py::test_bad_options[options1-fraction]
 - integration/backup/test_verification.py::test_bad_options[options3-max_duration]
-- integration/backup/test_without_disk.py::test_what_cannot_work_is_refused[options2-recipients is for a place]
+- integration/backup/test_without_disk.py::test_what_cannot_work_is_refused[options2-jetstream_backup_copy]
 - integration/cluster/test_full_disks.py::test_a_disk_that_is_full
 - integration/cluster/test_jetstream_cluster_info.py::test_a_summary_has_totals_and_no_list[app]
 - integration/connection/test_connection.py::test_client_certificates
 - integration/connection/test_imported_api.py::test_no_data_goes_through[prefix]
 - integration/connection/test_kvlock.py::test_in_an_account_that_demands_bounds[a bound]
-- integration/connection/test_kvlock.py::test_wrong_options_are_refused[lock_wait--1-lock_wait must be 0 or more]
+- integration/connection/test_kvlock.py::test_wrong_options_are_refused[lock_wait--1-lock_wait.*least 0]
 - integration/connection/test_lying_server.py::test_a_lie_ends_soon_with_one_sentence[a restore's data to another stream's restore]
 - integration/connection/test_lying_server.py::test_a_lie_ends_soon_with_one_sentence[a snapshot of another stream, of a large stream]
 - integration/connection/test_lying_server.py::test_a_lie_ends_soon_with_one_sentence[a snapshot that does not end, of a large stream]
 - integration/connection/test_permissions.py::test_one_that_is_missing[stream_restore-$JS.SNAPSHOT.RESTORE.>]
 - integration/events/test_jetstream_notify.py::test_a_webhook_that_is_no_web_server_and_a_refused_recipient
-- integration/events/test_jetstream_notify.py::test_a_wrong_option_is_named[options2-mail_to needs mail_from]
+- integration/events/test_jetstream_notify.py::test_a_wrong_option_is_named[options2-mail_from]
 - integration/events/test_jetstream_notify.py::test_no_mail_goes_out_without_the_protection_that_was_asked_for[options0]
 - integration/histories/test_broken_off.py::test_a_disk_that_is_full
 - integration/modules/test_bad_input.py::test_restore_from_what_is_no_backup[jetstream_account_restore]
@@ -322,9 +322,9 @@ ci:
 - integration/restore/test_missing_messages.py::test_the_data_of_an_object_goes_only_with_the_object
 - integration/restore/test_restore_limits.py::test_prediction_is_what_the_server_does[the-old-stream-leaves-the-server-too-little]
 - integration/restore/test_safety_backup.py::test_connection_lost_for_good[V1]
-- integration/restore/test_selective_restore.py::test_bad_options[2.15.3-to-2.12.15-options5-not a subject]
-- integration/restore/test_selective_restore.py::test_bad_options[2.15.3-to-2.15.3-options0-is not a sequence]
-- integration/restore/test_selective_restore.py::test_bad_options[2.15.3-to-2.15.3-options3-is after]
+- integration/restore/test_selective_restore.py::test_bad_options[2.15.3-to-2.12.15-options5-'a.>.b']
+- 'integration/restore/test_selective_restore.py::test_bad_options[2.15.3-to-2.15.3-options0-until: 0]'
+- integration/restore/test_selective_restore.py::test_bad_options[2.15.3-to-2.15.3-options3-since (9)]
 - integration/restore/test_selective_restore.py::test_consumers_of_a_converted_backup[2.15.3-to-2.12.15]
 - integration/restore/test_whole_streams.py::test_a_job_that_one_gave_up_and_another_still_needs[newest-increment]
 - integration/site/test_deletions_between_sites.py::test_without_the_right_to_delete_a_switch_refuses_and_a_failover_warns
@@ -340,7 +340,7 @@ ci:
 - integration/state/test_jetstream_kv_bucket.py::test_changes_and_refusals_speak_of_the_bucket
 - integration/state/test_jetstream_kv_bucket.py::test_keys_of_another_bucket_stay_hidden
 - integration/state/test_streams_in_clusters.py::test_replicas_and_placement
-- integration/tail/test_continuity.py::test_sequences_that_were_used_again[3-deleted0-went back from sequence 10 to 8]
+- integration/tail/test_continuity.py::test_sequences_that_were_used_again[3-deleted0-sequence 10 to 8]
 - integration/tail/test_read_tail.py::test_a_stream_with_far_more_deleted_messages_than_others[limits]
 - integration/twin/test_sample.py::test_the_twins_stay_equal[2-1]
 - unit/ansible/test_module.py::test_without_nats_py

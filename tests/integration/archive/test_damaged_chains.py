@@ -55,6 +55,7 @@ def test_an_interrupted_merge_is_no_backup(make_server: MakeServer, tmp_path: Pa
     data = make_chain(make_server(), tmp_path / "APP")
     dest = tmp_path / "dest"
     dest.mkdir()
-    with pytest.raises(BackupError, match="Interrupted"):
+    with pytest.raises(BackupError) as caught:
         merge(Wanted(str(data.parent)), str(dest), lambda: any(dest.glob("stream.*")))
+    assert caught.value.error == "interrupted"
     assert not (dest / "manifest.json").exists()

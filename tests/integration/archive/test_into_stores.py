@@ -126,7 +126,7 @@ def test_the_playbook_finds_its_entry_and_needs_only_a_metadata_key(jobs: Jobs) 
     played = play(
         [{"ansible.builtin.include_role": {"name": "natsops.jetstream.archive"}}], "-e", json.dumps(variables)
     )
-    assert "1 increment, 1 message" in played.output, played.output
+    assert re.search(r"\b1 incremental backup\b.*\b1 message\b", played.output), played.output
     assert not any(b"ORDERS" in one.read_bytes() for one in (jobs.home / "store").rglob("*") if one.is_file())
     jobs.restores()
 
@@ -180,7 +180,7 @@ def test_a_prune_keeps_what_a_rollback_has_lost(jobs: Jobs) -> None:
     jobs.run("account_restore", streams=["ORDERS"], before=early, on_conflict="replace")
     jobs.settle()
     publish(jobs.server, "ORDERS.a", b"new")
-    assert any("went back" in text for text in rounds.warnings(ended(run)))
+    assert rounds.warned(ended(run), "stream_went_back", stream="ORDERS")
     (lost,) = jobs.run("account_backup", sets=True, recipients=jobs.recipients)["vanished"]
     assert not run_module("jetstream_backup_prune", {"path": jobs.where["path"], "keep_last": 1}).get("failed")
     jobs.restores()

@@ -129,7 +129,7 @@ def test_an_earlier_moment_that_was_restored_is_archived_at_once(make_server: Ma
     wait_for(lambda: archived(path, "ORDERS") == 4, 90, "the new message in the archive")
     result = run.end()
     assert not result.get("failed"), result
-    assert any("went back" in text for text in rounds.warnings(result)), "the lost messages are named"
+    assert rounds.warned(result, "stream_went_back", stream="ORDERS"), "the lost messages are named"
 
 
 def test_a_stream_that_goes_back_after_the_list_of_an_interval(make_server: MakeServer, tmp_path: Path) -> None:
@@ -151,7 +151,7 @@ def test_a_stream_that_goes_back_after_the_list_of_an_interval(make_server: Make
         publish(server, "ORDERS.a", b"4")
         wait_for(lambda: archived(path, "ORDERS") == 1, 90, "the new stream in the archive")
         result = run.end()
-    assert any("went back" in text for text in rounds.warnings(result)), result
+    assert rounds.warned(result, "stream_went_back", stream="ORDERS"), result
 
 
 @pytest.mark.slow
@@ -191,7 +191,7 @@ def test_a_signal_while_another_run_has_the_lock(make_server: MakeServer, tmp_pa
     create_stream(server, "ORDERS")
     with Staging(str(path)):
         run = Following(server, path, progress_file=str(progress))
-        wait_for(lambda: progress.exists() and "Another run" in progress.read_text(), 60, "the run waits")
+        wait_for(lambda: progress.exists() and "locked" in progress.read_text(), 60, "the run waits")
         result = run.end()
     assert result["error"] == "locked", result
 

@@ -84,7 +84,7 @@ def test_damage_is_a_problem_of_its_backup(home: Path, place: str, level: str, t
     object_of(there, latest / "PLAIN" / "tail-00.s2").write_bytes(b"")
     found = check(home, there, level, newest_only=True)
     assert problems(found) == [["manifest_invalid"], ["digest_differs", "digest_differs"]]
-    assert "1 of 1 increments are lost" in found["backups"][1]["problems"][1]["message"]
+    assert "lost: 1 of 1" in found["backups"][1]["problems"][1]["message"]
 
 
 def test_a_set_that_cannot_be_opened_hides_no_other(home: Path, tmp_path: Path) -> None:
@@ -93,7 +93,7 @@ def test_a_set_that_cannot_be_opened_hides_no_other(home: Path, tmp_path: Path) 
     (there / "APP" / "data" / json.loads(first.read_bytes())["index"]["sha256"]).unlink()
     found = check(home, there, "quick")
     assert (found["valid"], [one["set"] for one in found["backups"]]) == (False, [second.stem] * 2)
-    assert f"The set {first.stem} of APP cannot be restored" in rounds.warnings(found)[0]
+    assert f"{first.stem} of account APP" in rounds.warned(found, "repository_damaged", cause="set_unusable")[0]
 
 
 def test_what_a_check_needs(home: Path) -> None:

@@ -320,7 +320,7 @@ def test_streams_that_are_left_out(server: Server, tmp_path: Path) -> None:
     for check in (True, False):
         carried = backup_account(server, tmp_path / "APP", exclude=["A"], check=check, **options)
         assert carried["warning_kinds"] == ["not_consistent"]
-        assert "it lacks the newest messages of A," in warnings(carried)[0]
+        assert "messages of A," in rounds.warned(carried, "not_consistent", stream="A")[0]
     assert (carried["consistent"], said(tmp_path / "APP" / "latest")) == (False, False)
 
 
@@ -388,4 +388,5 @@ def test_the_runbook(server: Server, tmp_path: Path) -> None:
     assert (ran.code, ran.report["details"]["APP"]["consistent"], ran.report["warnings"]) == (0, True, []), ran.output
     assert lost_by_module(server, work, runbooks.repository / "APP", set="latest") == []
     refused = runbooks.run("backup", backup_consistent=True, backup_shard_hosts=["localhost", "other"])
-    assert (refused.code, "backup_consistent needs one run" in refused.output) == (2, True), refused.output
+    assert (refused.code, refused.report["outcome"]) == (2, "refused"), refused.output
+    assert all(name in refused.report["sentence"] for name in ("backup_consistent", "backup_shard_hosts"))

@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import asyncio
+import html
 import json
 import random
 from pathlib import Path
@@ -85,7 +86,7 @@ def state_of(server, stream):
 
 
 def suspicions(result: dict[str, Any]) -> list[str]:
-    return [text for text in rounds.warnings(result) if "suspect" in text]
+    return rounds.warned(result, "backup_suspect")
 
 
 @pytest.mark.parametrize("version", LINES)
@@ -106,14 +107,15 @@ def test_a_flipped_bit_makes_the_backup_suspect(make_server: MakeServer, tmp_pat
     suspect = {key: result["suspect"][key] for key in ("kind", "count", "of", "sequences")}
     assert suspect == {"kind": kind, "count": 3, "of": 300, "sequences": ["100-101", "250"]}
     (warning,) = rounds.warnings(result)
-    assert warning.startswith("stream ONE: the backup is suspect: 3 of 300 messages are ")
+    assert rounds.warned(result, "backup_suspect", cause=kind, stream="ONE", messages=3) == [warning]
+    assert all(value in warning for value in ("stream ONE", "3 of 300 messages"))
     assert "100-101, 250" in warning
     for level in ("none", "quick", "full"):
         assert len(findings(tmp_path / "ONE", level)) == 1, level
     # Not taken for good because nothing has changed: said and tried again.
     again = rounds.backup_stream(server, tmp_path / "ONE", "ONE")
     assert again["status"] == "transferred"
-    assert again["reason"].startswith("the earlier backup is suspect")
+    assert "suspect" in again["reason"]
     assert again["suspect"] == result["suspect"]
     assert suspicions(again)
     drill = drilled(tmp_path / "ONE", server)
@@ -144,13 +146,14 @@ def test_a_quick_backup_of_a_large_stream_is_found_out_later(make_server: MakeSe
         restored = rounds.restore_stream(other, tmp_path / "ONE")
         assert (restored["status"], restored["messages"]) == (status, 597)
         (text,) = suspicions(restored)
-        assert "3 of 600 messages are not in the backup" in text
+        assert "missing 3 of 600 messages" in text
     assert readable(other, 600) == set(range(2, 600)) - {300}
     drill = drilled(tmp_path / "ONE", server)
     assert drill["status"] == "different"
     assert any("3 of 600 messages" in text for text in drill["differences"]), drill["differences"]
     (found,) = findings(tmp_path / "ONE", "full")
-    assert found.startswith("suspect: 3 of 600 messages")
+    assert found.startswith("suspect: ")
+    assert "3 of 600 messages" in found
     again = rounds.backup_stream(server, tmp_path / "ONE", "ONE")
     assert (again["status"], again["suspect"]["sequences"]) == ("transferred", ["1", "300", "600"])
 
@@ -286,18 +289,22 @@ def test_retention_keeps_the_set_before(make_server: MakeServer, tmp_path: Path)
     check, done = (run_module("jetstream_backup_prune", args, check=check) for check in (True, False))
     assert check["removed"] == done["removed"] == sets[:-1]
     kept = {one["set"]: one["reason"] for one in done["kept"]}
-    assert kept[good] == "it has the newest backup of ONE that is not suspect"
+    assert all(term in kept[good] for term in ("ONE", "not suspect"))
     page = tmp_path / "report.html"
     report = run_module("jetstream_backup_report", {"path": str(tmp_path), "dest": str(page)})
     assert not report.get("failed"), report
-    assert "Suspect: 1 of 301 messages" in page.read_text()
+    assert any(
+        "1 of 301 messages" in one["text"] and one["text"] in html.unescape(page.read_text())
+        for one in report["problems"]
+        if one["id"] == "backup_suspect"
+    )
 
 
 def test_a_large_backup_that_lacks_one_message_says_so(make_server, tmp_path):
     server = make_server(version=LINES[0])
     fill(server, 1500, size=10_000)
     good = rounds.backup_stream(server, tmp_path / "good", "ONE")
-    assert "1,500 messages (the server's count)" in good["msg"]
+    assert all(term in good["msg"] for term in ("1,500 messages", "by the server"))
     assert rounds.warnings(good) == []
     server.stop()
     flip(server, 700)

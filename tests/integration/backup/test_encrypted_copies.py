@@ -138,7 +138,7 @@ def test_post_quantum_keys(place: Directory, account: Path, keys: Path, tmp_path
     ("options", "reason"),
     [
         ({"identity_file": "{keys}/locked"}, "ssh-keygen -p -N ''"),
-        ({"identity_file": "{keys}/age.pub"}, "has no secret key"),
+        ({"identity_file": "{keys}/age.pub"}, "not the public key"),
         ({"identity_command": "{keys}/none"}, "cannot be started"),
         ({"identity_command": "sh -c 'cat {keys}/age; exit 3'"}, "exit code 3"),
         ({"identity_command": f"{sys.executable} -c 'print(\"x\" * 99999999)'"}, "printed more than"),

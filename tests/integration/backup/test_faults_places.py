@@ -152,7 +152,7 @@ def test_a_wrong_region(account: Path) -> None:
     with ObjectStore(region="eu-central-1") as store:
         copy = {"path": str(account), "dest": "s3://backups/region"}
         wrong = run_module("jetstream_backup_copy", {**copy, "store": {**store.options, "region": "us-west-2"}})
-        assert (wrong["error"], "Correct region" in wrong["msg"]) == ("store_denied", True), wrong
+        assert (wrong["error"], "region option" in wrong["msg"]) == ("store_denied", True), wrong
         right = run_module("jetstream_backup_copy", {**copy, "store": {**store.options, "region": "eu-central-1"}})
         assert right["changed"], right
 
@@ -175,7 +175,7 @@ def test_a_full_store(large: Path, tmp_path: Path) -> None:
         config = oracle.ask(place.server, "STREAM.INFO.OBJ_backups")["config"]
         oracle.ask(place.server, "STREAM.UPDATE.OBJ_backups", {**config, "max_bytes": 2 * MIB})
         full = run_module("jetstream_backup_copy", copy)
-        assert (full["error"], "no room left" in full["msg"]) == ("store_full", True), full
+        assert (full["error"], "Raise the limit" in full["msg"]) == ("store_full", True), full
         assert oracle.ask(place.server, "STREAM.INFO.OBJ_backups")["state"]["bytes"] < MIB, "half an object stays"
         assert run_module("jetstream_backup_fetch", fetch)["error"] == "set_not_found"
         oracle.ask(place.server, "STREAM.UPDATE.OBJ_backups", config)

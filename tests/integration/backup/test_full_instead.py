@@ -41,7 +41,8 @@ def test_a_cheaper_snapshot_is_only_a_note(server: Server, tmp_path: Path) -> No
     done = rounds.backup_account(server, tmp_path / "APP", sets=True, mode="auto")
     report = backup.conclude({"runs": [{"account": "APP", "backup": done}]})
     assert report["warnings"] == []
-    assert report["evidence"] == ["APP > S: a full backup in place of an increment: the stream is small."]
+    (fact,) = report["evidence"]
+    assert all(value in fact for value in ("APP > S", "full backup", "small"))
 
 
 def test_broken_continuity_is_a_warning(server: Server, tmp_path: Path) -> None:
@@ -51,7 +52,9 @@ def test_broken_continuity_is_a_warning(server: Server, tmp_path: Path) -> None:
     done = rounds.backup_account(server, tmp_path / "APP", sets=True, mode="incremental")
     assert rounds.of(done, "S")["warning_kinds"] == ["continuity_broken"]
     report = backup.conclude({"runs": [{"account": "APP", "backup": done}]})
-    assert [one["account"] for one in details(report["warnings"]) if "it was created again" in one["msg"]] == ["APP"]
+    broken = [one for one in details(report["warnings"]) if one["code"] == "continuity_broken"]
+    assert [(one["account"], one["cause"]) for one in broken] == [("APP", "stream_changed")]
+    assert "recreated" in broken[0]["msg"]
 
 
 def test_an_unwanted_last_message_does_not_break_continuity(server: Server, tmp_path: Path) -> None:

@@ -239,7 +239,7 @@ def test_names_in_the_file_of_a_set(scene: Scene, name: str, tmp_path: Path) -> 
     with untouched(repository / "OTHER", repository / "victim"):
         works("jetstream_backup_info", {"path": str(repository), "verify": "quick"})
         works("jetstream_backup_report", {"path": str(repository), "dest": str(tmp_path / "page" / "index.html")})
-        fails("jetstream_account_restore", {**args, "set": newest}, "set_not_found", "not finished", "name")
+        fails("jetstream_account_restore", {**args, "set": newest}, "set_not_found", "unfinished", args["path"])
         again = run_here("jetstream_account_backup", {**args, "sets": True})
         assert "exception" not in again, again
         run_here("jetstream_backup_prune", {"path": str(repository / "APP"), "keep_last": 1})

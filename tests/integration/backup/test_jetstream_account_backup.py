@@ -119,7 +119,7 @@ def test_deleted_streams_leave_with_prune_only(server: Server, tmp_path: Path) -
     rounds.delete(server, ["PLAIN"])
     kept = rounds.backup_account(server, path)
     assert not kept["changed"]
-    assert any("PLAIN" in line and "no longer exists" in line for line in rounds.warnings(kept))
+    assert "PLAIN" in rounds.warned(kept, "stream_deleted", cause="backup_left", stream="PLAIN")[0]
     before = rounds.tree(path)
     check = rounds.backup_account(server, path, prune=True, check=True)
     assert rounds.tree(path) == before

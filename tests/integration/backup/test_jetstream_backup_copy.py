@@ -185,23 +185,23 @@ KEY = {"access_key": "devstoreaccount1", "secret_key": "d3Jvbmctd3Jvbmc="}  # in
 @pytest.mark.parametrize(
     ("kind", "dest", "login", "word", "sentence"),
     [
-        (ObjectStore, "s3://nowhere/x", {}, "store_not_found", "does not exist"),
+        (ObjectStore, "s3://nowhere/x", {}, "store_not_found", "create the bucket"),
         (ObjectStore, "s3://backups/x", {"secret_key": "wrong-wrong"}, "store_denied", "secret_key"),
         (ObjectStore, "s3://backups/x", {"access_key": "nobody"}, "store_denied", "access_key"),
         (ObjectStore, "s3://backups/x", {"ca_cert": None}, "store_unreachable", "ca_cert"),
-        (ObjectStore, "s3://backups/x", {"endpoint": "https://localhost:1"}, "store_unreachable", "nothing listens"),
-        (ObjectStore, "s3://backups/x", {"servers": ["nats://a"]}, "invalid_options", "not in NATS"),
+        (ObjectStore, "s3://backups/x", {"endpoint": "https://localhost:1"}, "store_unreachable", "connection refused"),
+        (ObjectStore, "s3://backups/x", {"servers": ["nats://a"]}, "invalid_options", "Remove servers"),
         (ObjectStore, "ftp://host/x", {}, "invalid_options", "s3://bucket/prefix"),
-        (ObjectStore, "s3://user:word@backups/x", {}, "invalid_options", "login"),
-        (Directory, "gs://backups/x", {"credentials": "/none"}, "invalid_options", "key file of a service account"),
-        (Directory, "az://backups/x", {}, "store_denied", "name of the storage account"),
-        (Directory, "az://backups/x", KEY | {"secret_key": "wrong-wrong"}, "invalid_options", "not the key"),
+        (ObjectStore, "s3://user:word@backups/x", {}, "invalid_options", "credentials"),
+        (Directory, "gs://backups/x", {"credentials": "/none"}, "invalid_options", "service account key file"),
+        (Directory, "az://backups/x", {}, "store_denied", "AZURE_STORAGE_ACCOUNT_NAME"),
+        (Directory, "az://backups/x", KEY | {"secret_key": "wrong-wrong"}, "invalid_options", "secret_key"),
         pytest.param(AzureBucket, "az://nowhere/x", {}, "store_not_found", "container", marks=pytest.mark.slow),
         pytest.param(AzureBucket, "az://backups/x", KEY, "store_denied", "secret_key", marks=pytest.mark.slow),
         (NatsBucket, "nats-object://nowhere/x", {}, "store_not_found", "nats object add nowhere"),
-        (NatsBucket, "nats-object://backups/x", {"password": "wrong-wrong"}, "store_denied", "Cannot log in"),
+        (NatsBucket, "nats-object://backups/x", {"password": "wrong-wrong"}, "store_denied", "user and password"),
         (NatsBucket, "nats-object://backups/x", {"ca_cert": None}, "store_unreachable", "ca_cert"),
-        (NatsBucket, "nats-object://backups/x", {"servers": None}, "invalid_options", "Set servers or context"),
+        (NatsBucket, "nats-object://backups/x", {"servers": None}, "invalid_options", "servers or context"),
     ],
 )
 def test_wrong_logins(
@@ -220,7 +220,7 @@ def test_wrong_logins(
 
 
 def test_buckets_that_would_lose_the_copies(home: Server, account: Path) -> None:
-    for name, more, reason in (("inside", [], "another cluster"), ("short", ["--ttl=1h"], "time limit")):
+    for name, more, reason in (("inside", [], "another cluster"), ("short", ["--ttl=1h"], "--ttl")):
         command = [str(nats_cli()), *home.cli_arguments(), "object", "add", name, *more]
         subprocess.run(command, check=True, capture_output=True, timeout=60)
         arguments = {"path": str(account), "dest": f"nats-object://{name}", "store": home.connection()}

@@ -22,13 +22,13 @@ from servers.fixtures import MakeServer
     ("options", "word", "sentence"),
     [
         ({"source": "/var/backups/APP"}, "invalid_options", "s3://bucket/prefix/APP"),
-        ({"source": "file:///{}/place/APP"}, "set_not_found", "there are: none"),
+        ({"source": "file:///{}/place/APP"}, "set_not_found", "sets: none"),
         ({"source": "file:///{}/place/APP", "identity_file": "{}/none"}, "invalid_options", "identity_file"),
         ({"source": "file:///{}/place/APP", "parallel": 0}, "invalid_options", "parallel"),
         (
             {"source": "file:///{}/place/APP", "set": "20260101T020000Z", "before": "20260102T020000Z"},
             "invalid_options",
-            "exclude each other",
+            "set and before",
         ),
     ],
 )

@@ -118,9 +118,9 @@ def test_what_others_have_written_stays(repository: Path, tmp_path: Path) -> Non
     ("options", "error", "words"),
     [
         ({"path": "/absent/place"}, "path_not_found", "/absent/place"),
-        ({"dest": "/tmp/backups.txt"}, "invalid_options", "must end in .prom"),
+        ({"dest": "/tmp/backups.txt"}, "invalid_options", ".prom"),
         ({"dest": "/absent/natsops.prom"}, "path_not_found", "collector.textfile.directory"),
-        ({"interval": 0}, "invalid_options", "interval must be more than 0"),
+        ({"interval": 0}, "invalid_options", "greater than 0"),
         ({"report": "/absent/report.json"}, "invalid_options", "/absent/report.json"),
     ],
 )
@@ -211,7 +211,7 @@ def test_a_run_over_the_backups_at_a_place(tmp_path: Path) -> None:
 def test_a_run_does_not_wait_for_ever_for_a_stopped_one(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(backup_metrics, "_PATIENCE", 0.2)
     dest = tmp_path / "nats.prom"
-    with locked_directory(tmp_path, 0), pytest.raises(LockedError, match="kept its directory locked"):
+    with locked_directory(tmp_path, 0), pytest.raises(LockedError, match="lslocks"):
         backup_metrics.write_samples(str(dest), [])
     assert not dest.exists()
     backup_metrics.write_samples(str(dest), [])

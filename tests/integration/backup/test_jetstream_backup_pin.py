@@ -76,7 +76,7 @@ def test_pins_and_rules(account: Path) -> None:
     assert len(table) == 12
     assert f"{MONTHS[0]}  keep    pinned: audit" in table
     assert f"{MONTHS[9]}  keep    monthly (2026-10)" in table
-    assert f"{MONTHS[4]}  remove  no rule covers it" in table
+    assert f"{MONTHS[4]}  remove  no retention rule applies" in table
 
     assert pin(account, set=MONTHS[0], state="absent")["changed"]
     assert not pin(account, set=MONTHS[0], state="absent")["changed"]
@@ -92,7 +92,7 @@ def test_the_newest_verified_and_the_newest_drilled_set_stay(server: Server, acc
     assert not drilled.get("failed"), drilled
     done = prune(account, keep_last=1)
     reasons = {one["set"]: one["reason"] for one in done["kept"]}
-    assert "full check" in reasons[MONTHS[3]]
+    assert "full verification" in reasons[MONTHS[3]]
     assert "drill" in reasons[MONTHS[5]]
     assert len(reasons) == 3
 
@@ -102,9 +102,9 @@ def test_the_newest_verified_and_the_newest_drilled_set_stay(server: Server, acc
     [
         ({}, "reason"),
         ({"reason": " "}, "reason is empty"),
-        ({"reason": "x", "until": "2020-01-01T00:00:00Z"}, "which has passed"),
-        ({"reason": "x", "until": "soon"}, "not a valid time"),
-        ({"reason": "x", "set": "20200101T000000Z"}, "There is no set"),
+        ({"reason": "x", "until": "2020-01-01T00:00:00Z"}, "past"),
+        ({"reason": "x", "until": "soon"}, "until: 'soon'"),
+        ({"reason": "x", "set": "20200101T000000Z"}, "'20200101T000000Z'"),
     ],
 )
 def test_bad_input(account: Path, options: dict[str, Any], words: str) -> None:
@@ -128,7 +128,7 @@ def test_sets_stay_until_they_are_copied(account: Path, tmp_path: Path) -> None:
     done = prune(account, **rules)
     assert there(account) == [*MONTHS[8:], made]
     assert done["not_copied"] == [{"dest": place, "sets": MONTHS[8:]}]
-    assert f"{MONTHS[8]}  keep    it is not yet copied to {place}\n" in done["diff"]["prepared"]
+    assert f"{MONTHS[8]}  keep    not yet copied to {place}\n" in done["diff"]["prepared"]
     assert prune(account, check=True, keep_last=1)["removed"] == MONTHS[8:]  # the place is given up
     assert [one["set"] for one in run_module("jetstream_backup_copy", copy)["copied"]] == [*MONTHS[8:], made]
     assert prune(account, **rules)["removed"] == MONTHS[8:]

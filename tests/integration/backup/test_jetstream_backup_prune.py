@@ -80,7 +80,7 @@ def test_sets_from_the_first_to_the_last(server: Server, tmp_path: Path, nats_cl
     check = backup(server, path, check=True)
     second = backup(server, path, given_up=["GAPS"])
     assert check["summary"] == second["summary"] == {"transferred": 1, "unchanged": 1, "skipped": 0, "failed": 0}
-    assert any("GAPS no longer exists" in text for text in rounds.warnings(check))
+    assert "GAPS" in rounds.warned(check, "stream_deleted", stream="GAPS")[0]
     assert not rounds.warnings(second)
     one, two = path / first["set"], path / second["set"]
     assert sorted(entry.name for entry in two.iterdir()) == ["EMPTY", "PLAIN"]
@@ -149,7 +149,7 @@ def test_what_fails_is_carried_on_and_told(server: Server, tmp_path: Path) -> No
     rounds.delete_all(server)
     back = rounds.restore_account(server, path, set="latest")
     assert rounds.statuses(back) == {"EMPTY": "created", "PLAIN": "created"}
-    assert any("EMPTY: its backup is from " in text for text in rounds.warnings(back))
+    assert "EMPTY" in rounds.warned(back, "older_backup", cause="later_backups_failed", stream="EMPTY")[0]
 
 
 def test_a_run_that_stops_keeps_the_backups_of_the_rest(server: Server, tmp_path: Path) -> None:
@@ -188,7 +188,7 @@ def test_a_wrong_directory_or_account_is_refused(server: Server, tmp_path: Path)
     backup(server, tmp_path / "APP")
     assert backup(server, tmp_path / "APP", ok=False, as_user="other")["error"] == "path_other_account"
     assert backup(server, tmp_path / "APP", ok=False, prune=True)["error"] == "invalid_options"
-    assert prune(tmp_path, keep_last=1)["msg"].endswith(f"Give {tmp_path / 'APP'}.")
+    assert prune(tmp_path, keep_last=1)["msg"].endswith(f" {tmp_path / 'APP'}.")
     assert prune(tmp_path / "APP", keep_last=0)["error"] == "invalid_options"
     rounds.delete_all(server)
     emptied = backup(server, tmp_path / "APP", ok=False)

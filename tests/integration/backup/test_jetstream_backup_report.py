@@ -94,7 +94,7 @@ def test_a_page_for_people(repository: Path, tmp_path: Path) -> None:
     done = report(repository, dest, title="Backups of <b>here</b>")
     assert done["changed"] is True
     assert done["problems"] == []
-    assert done["sentence"] == "All 9 streams have a newest backup without a known problem."
+    assert all(term in done["sentence"] for term in ("9 streams", "no known problems"))
     assert (done["summary"]["accounts"], done["summary"]["sets"], done["summary"]["drilled"]) == (3, 2 * SETS + 1, 1)
     page = Page(dest.read_text(encoding="utf-8"))
     assert page.loads == []
@@ -102,7 +102,7 @@ def test_a_page_for_people(repository: Path, tmp_path: Path) -> None:
     assert "Backups of <b>here</b>" in text
     assert "B&W" in text
     assert '<th class="num">Messages</th><th class="num">Size</th>' in dest.read_text(encoding="utf-8")
-    assert "| stream | messages | size | last found current | verified | drill |\n| --- | ---: | ---: | --- |" in (
+    assert "| stream | messages | size | recovery point | verified | drill |\n| --- | ---: | ---: | --- |" in (
         dest.with_suffix(".md").read_text(encoding="utf-8")
     )
     grows = next(row for row in page.rows if row[0] == "GROWS" and "identical" in row[5])
@@ -153,7 +153,7 @@ def test_what_is_wrong_comes_first(repository: Path, tmp_path: Path) -> None:
         json.dumps({"identity": manifest["digest"], "time": manifest["started_at"], "status": "different"})
     )
     done = report(place, dest, max_age=0.001)
-    said = {(one["account"], one["stream"]): one for one in done["problems"] if "Too old" not in one["text"]}
+    said = {(one["account"], one["stream"]): one for one in done["problems"] if one["id"] != "backup_old"}
     assert {key: one["severity"] for key, one in said.items()} == {
         ("APP", "GROWS"): "lost",
         ("APP", "WORK_QUEUE"): "lost",
@@ -161,12 +161,13 @@ def test_what_is_wrong_comes_first(repository: Path, tmp_path: Path) -> None:
         ("PLAIN", "PLAIN"): "error",
         ("B&W", ""): "warning",
     }
-    assert "drill" in said["PLAIN", "PLAIN"]["text"]
+    assert said["PLAIN", "PLAIN"]["id"] == "drill_failed"
     assert [one["severity"] for one in done["problems"]] == sorted(
         (one["severity"] for one in done["problems"]), key=["lost", "error", "warning"].index
     )
-    assert sum("Too old" in one["text"] for one in done["problems"]) >= 6
-    assert "need attention. The worst: APP > GROWS: Damaged" in done["sentence"]
+    assert sum(one["id"] == "backup_old" for one in done["problems"]) >= 6
+    assert said["APP", "GROWS"]["id"] == "backup_damaged"
+    assert f"APP > GROWS: {said['APP', 'GROWS']['text']}" in done["sentence"]
     page = Page(dest.read_text(encoding="utf-8"))
     assert [row[6] for row in page.rows if row[0] == "GROWS"] == ["✕", "●"]
 

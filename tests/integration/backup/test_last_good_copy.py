@@ -198,7 +198,7 @@ def test_a_directory_keeps_the_last_whole_backup_too(hosts: Hosts) -> None:
     names = [hosts.night("A.x")["newest"] for _night in range(3)]
     next((hosts.account / names[2] / "A").glob("stream.*")).unlink()
     done = run_module("jetstream_backup_prune", {"path": str(hosts.account), "keep_last": 1})
-    assert (done["removed"], done["kept"][0]["reason"]) == (names[:1], "it has the newest backup of A that is whole")
+    assert (done["removed"], "intact backup of A" in done["kept"][0]["reason"]) == (names[:1], True)
 
 
 def test_rekey_trusts_no_object_for_its_name(hosts: Hosts, other: Server) -> None:
@@ -218,11 +218,8 @@ def test_rekey_goes_on_after_a_damaged_set(hosts: Hosts, other: Server) -> None:
     damaged = hosts.night("A.x")["newest"]
     hosts.only_in_newest().unlink()
     done = hosts.there("rekey", recipients=[hosts.key("new")], identity_file=str(hosts.home / "old"))
-    assert (done["error"], done["sets"], f"{damaged} keeps its old keys" in done["msg"]) == (
-        "backup_invalid",
-        [good],
-        True,
-    )
+    assert (done["error"], done["sets"]) == ("backup_invalid", [good])
+    assert all(value in done["msg"] for value in (damaged, "old keys"))
     assert hosts.restored(other, "new", set=good) == before
     assert list(hosts.restored(other, "old", streams=["B"])) == ["B"]
 
@@ -240,7 +237,7 @@ def test_a_share_that_is_not_mounted(hosts: Hosts) -> None:
     hosts.night()
     hosts.place.rename(hosts.home / "unmounted")
     refused = hosts.night("A.x")
-    assert (refused["error"], refused["current"], "mount it" in refused["msg"]) == ("store_not_found", False, True)
+    assert (refused["error"], refused["current"], "mounted" in refused["msg"]) == ("store_not_found", False, True)
     assert not hosts.place.exists()
     assert hosts.copy(resend=True)["current"]
 
@@ -248,10 +245,13 @@ def test_a_share_that_is_not_mounted(hosts: Hosts) -> None:
 def test_places_that_forget(hosts: Hosts) -> None:
     refused = hosts.night(dest="/dev/shm/natsops-refused")
     assert not os.path.lexists("/dev/shm/natsops-refused")
-    assert (refused["error"], "is in memory" in refused["msg"]) == ("invalid_options", True)
+    assert (refused["error"], "tmpfs" in refused["msg"]) == ("invalid_options", True)
     with NatsBucket() as place:
         config = oracle.ask(place.server, "STREAM.INFO.OBJ_backups")["config"]
-        for change, words in (({"storage": "memory"}, "in memory"), ({"discard": "old", "max_bytes": 10**7}, "limits")):
+        for change, words in (
+            ({"storage": "memory"}, "--storage file"),
+            ({"discard": "old", "max_bytes": 10**7}, "limits"),
+        ):
             oracle.ask(place.server, "STREAM.DELETE.OBJ_backups")
             oracle.ask(place.server, "STREAM.CREATE.OBJ_backups", {**config, **change})
             refused = hosts.copy(dest=place.address, store=place.options)

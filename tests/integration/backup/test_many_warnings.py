@@ -53,14 +53,17 @@ def test_origins_that_nobody_can_reach(make_server: MakeServer, tmp_path: Path) 
     result = rounds.restore_account(server, tmp_path / "APP")
     assert result["summary"]["created"] == 37
     absent, more_absent, nowhere, more_nowhere = rounds.warnings(result)
-    assert absent.startswith("stream ABSENT0: its origin GONE does not exist")
-    assert more_absent.startswith("23 more warnings origin_unreachable (origin_missing), about ABSENT1, ")
-    assert more_nowhere.startswith("11 more warnings origin_unreachable (no_answer), about NOWHERE1, ")
+    assert rounds.warned(result, "origin_unreachable", cause="origin_missing", stream="ABSENT0") == [absent]
+    assert all(value in absent for value in ("ABSENT0", "GONE"))
+    assert all(value in more_absent for value in ("23 more", "origin_unreachable (origin_missing)", "ABSENT1, "))
+    assert all(value in more_nowhere for value in ("11 more", "origin_unreachable (no_answer)", "NOWHERE1, "))
     (elsewhere,) = (one for one in result["warning_details"] if one["stream"] == "ELSEWHERE3")
-    assert elsewhere["origin"] == "GONE3"
-    assert "GONE3 at JS.other.API does not exist" in elsewhere["msg"]
-    assert "its origin FAR cannot be reached: nothing answers at $JS.nowhere.API" in nowhere
-    assert "stream NOWHERE3: its origin FAR cannot" in rounds.of(result, "NOWHERE3")["warnings"][0]
+    assert (elsewhere["cause"], elsewhere["origin"]) == ("origin_missing", "GONE3")
+    assert all(value in elsewhere["msg"] for value in ("GONE3", "JS.other.API"))
+    assert nowhere in rounds.warned(result, "origin_unreachable", cause="no_answer", origin="FAR")
+    assert all(value in nowhere for value in ("FAR", "$JS.nowhere.API"))
+    (own,) = rounds.warned(result, "origin_unreachable", cause="no_answer", stream="NOWHERE3", origin="FAR")
+    assert rounds.of(result, "NOWHERE3")["warnings"][0] == own
     assert "warnings" not in rounds.of(result, "REACHED")
     # All streams share one wait of 5 seconds, whose last pause is at most 2. A busy machine only makes fewer pauses.
     rounds.delete_all(server)

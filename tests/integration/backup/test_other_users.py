@@ -102,9 +102,9 @@ def other(make_server: MakeServer) -> Server:
 def assert_refused(done: Result, path: Path, error: str = "file_refused") -> None:
     """The message names the file, its owner and its mode, and the user."""
     found = path.lstat()
-    owner = f"belongs to {pwd.getpwuid(found.st_uid).pw_name} and has mode {stat.S_IMODE(found.st_mode):04o}"
+    owner, mode = f"owned by {pwd.getpwuid(found.st_uid).pw_name}", f"mode {stat.S_IMODE(found.st_mode):04o}"
     assert (done.get("failed"), done.get("error")) == (True, error), done
-    assert all(words in done["msg"] for words in (str(path), owner, "runs as")), done["msg"]
+    assert all(words in done["msg"] for words in (str(path), owner, mode, "runs as")), done["msg"]
 
 
 READERS = ("restore", "restore_before", "restore_stream", "recover", "hold", "verify", "info", "drill", "prune", "copy")
@@ -142,8 +142,10 @@ def test_an_unreadable_newest_backup_is_refused(scene: Scene, task: str, what: s
 @pytest.mark.parametrize("damage", [Path.unlink, lambda path: path.write_text("{")], ids=["missing", "corrupt"])
 def test_an_older_set_is_not_silently_taken_for_a_damaged_one(scene, other, task, damage):
     damage(scene.account / f"{scene.new}.json")
-    (warning,) = [str(one) for one in scene.works(task, **other.connection())["warnings"] if scene.new in str(one)]
-    assert f"so this run uses {scene.old}" in warning
+    done = scene.works(task, **other.connection())
+    (warning,) = [one for one in rounds.warnings(done) if scene.new in one]
+    assert rounds.warned(done, "repository_damaged", cause="newer_set_unusable") == [warning]
+    assert scene.old in warning
 
 
 def test_a_readable_set_can_be_restored_by_its_name(scene: Scene, other: Server) -> None:

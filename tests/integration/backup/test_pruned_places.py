@@ -99,8 +99,8 @@ def test_old_sets_go_and_shared_data_stays(kind: Any, store: ObjectStore, accoun
         assert planned["removed"] == done["removed"] == [sets[0], sets[3]]
         table = dict(re.findall(r"^(\w+Z) +keep +(.*)$", done["diff"]["prepared"], re.MULTILINE))
         assert table == {
-            sets[4]: "it is the newest",
-            sets[2]: "it is the newest one that passed a full check",
+            sets[4]: "newest set",
+            sets[2]: "newest set that passed a full verification",
             sets[1]: "pinned",
         }
         # The reason of a pin stays at home.
@@ -143,7 +143,7 @@ def test_a_run_at_work_keeps_its_data(store: ObjectStore, account: Path, large: 
         before = objects(store, "b")
         pruned = run("prune", store, **address)
         assert sets[0] in pruned["removed"]
-        assert "at work" in pruned["msg"]
+        assert "copy or fetch" in pruned["msg"]
         assert before <= objects(store, "b")  # the copy goes on
         proxy.resume()
         assert [one["set"] for one in running.wait()["copied"]] == [second]

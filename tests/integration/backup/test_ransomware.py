@@ -182,7 +182,7 @@ def test_the_permissions_are_enough(
     arguments = {"path": f"{place}/LARGER", "keep_last": 1, "store": logins["prune"]}
     pruned = run_module("jetstream_backup_prune", arguments)
     assert pruned.get("removed") == sets[:1], pruned
-    assert "at work" not in pruned["msg"]
+    assert "copy or fetch" not in pruned["msg"]
     fetch = {"source": f"{place}/LARGER", "path": str(tmp_path / "back"), "store": logins["fetch"]}
     assert run_module("jetstream_backup_fetch", fetch)["set"] == sets[1]
     assert run_module("jetstream_backup_fetch", {**fetch, "set": sets[0]})["error"] == "set_not_found"

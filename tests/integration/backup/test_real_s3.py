@@ -107,9 +107,9 @@ def test_the_login_of_a_profile_counts(s3: ObjectStore, account: Path, tmp_path:
 @pytest.mark.parametrize(
     ("config", "word", "words"),
     [
-        ("[profile other]", "invalid_options", "There is no profile 'mine'"),
-        ("a secret without a section", "invalid_options", "cannot be read as a file of profiles"),
-        ("[profile mine]\nregion = north", "store_denied", "there are no credentials"),
+        ("[profile other]", "invalid_options", "'mine' does not exist"),
+        ("a secret without a section", "invalid_options", "syntax"),
+        ("[profile mine]\nregion = north", "store_denied", "AWS_ACCESS_KEY_ID"),
         (
             f"[profile mine]\ncredential_process = {sys.executable} -c 'exit(\"a secret\")'",
             "store_denied",

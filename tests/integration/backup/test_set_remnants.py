@@ -42,16 +42,16 @@ def test_latest_as_a_directory(server: Server, tmp_path: Path) -> None:
     content = {name: entry[-1] for name, entry in tree(account / "latest").items() if len(entry) == 3}
     before = tree(account)
     foreseen = backup(server, account, check=True)
-    assert any("would be moved" in text for text in rounds.warnings(foreseen))
+    assert "would" in rounds.warned(foreseen, "repository_damaged", cause="latest_copied")[0]
     assert tree(account) == before
     rounds.publish(server, "one.more", b"more")
     made = backup(server, account)
     assert made["changed"] is True
-    assert any("was moved" in text and "links followed" in text for text in rounds.warnings(made))
+    assert "was moved" in rounds.warned(made, "repository_damaged", cause="latest_copied")[0]
     assert os.readlink(account / "latest") == made["set"] != copied
     (aside,) = [name for name in os.listdir(account) if name.startswith(".latest-copied-")]
     assert {name: entry[-1] for name, entry in tree(account / aside).items() if len(entry) == 3} == content
-    assert not any("links followed" in text for text in rounds.warnings(backup(server, account)))
+    assert not rounds.warned(backup(server, account), "repository_damaged", cause="latest_copied")
 
 
 def test_a_set_of_which_only_the_file_is_left(server: Server, tmp_path: Path) -> None:
@@ -62,15 +62,15 @@ def test_a_set_of_which_only_the_file_is_left(server: Server, tmp_path: Path) ->
     shutil.rmtree(account / first)
     looked = rounds.info(account)
     (gone,) = [one for one in looked["sets"] if one["set"] == first]
-    assert (gone["whole"], gone["trouble"]) == (False, "its directory is gone")
+    assert (gone["whole"], "directory is missing" in gone["trouble"]) == (False, True)
     assert looked["valid"] is False
-    assert any(first in text and "its directory is missing" in text for text in rounds.warnings(looked))
+    assert first in rounds.warned(looked, "repository_damaged", cause="set_missing")[0]
     again = backup(server, account)
     assert again["changed"] is False
-    assert any(first in text and "its directory is missing" in text for text in rounds.warnings(again))
+    assert first in rounds.warned(again, "repository_damaged", cause="set_missing")[0]
     report = run_module("jetstream_backup_report", {"path": str(account), "dest": str(tmp_path / "page.html")})
     assert not report.get("failed"), report
-    assert "its directory is gone" in (tmp_path / "page.json").read_text()
+    assert gone["trouble"] in (tmp_path / "page.json").read_text()
     arguments = {"path": str(account), "keep_last": 5}
     assert run_module("jetstream_backup_prune", arguments, check=True)["removed"] == [first]
     assert (account / f"{first}.json").exists()
@@ -102,4 +102,4 @@ def test_a_stream_of_a_set_is_gone(server: Server, tmp_path: Path) -> None:
     shutil.rmtree(account / name / "ONE")
     looked = rounds.info(account)
     assert looked["valid"] is False
-    assert any("stream ONE: its backup is missing" in text for text in rounds.warnings(looked))
+    assert "stream ONE" in rounds.warned(looked, "repository_damaged", cause="backup_missing", stream="ONE")[0]

@@ -65,12 +65,15 @@ def test_a_backup_does_not_hide_a_loss(make_server: MakeServer, tmp_path: Path) 
     night = runbooks.run("backup", backup_keep={"last": 1}, jetstream_metrics={"dest": str(figures)})
     assert (night.code, night.report["outcome"]) == (0, "done"), night.output
     assert sets() == [first["set"], later["set"]]
-    assert all(f"warning: APP: stream {name} no longer exists" in night.output for name in ("EMPTY", "GAPS"))
+    for name in ("EMPTY", "GAPS"):
+        (warning,) = rounds.warned(night.report, "stream_deleted", account="APP", stream=name)
+        assert warning.startswith(f"APP: stream {name} ")
+        assert f"warning: {warning}" in night.output
     assert [one["stream"] for one in night.report["details"]["APP"]["vanished"]] == ["EMPTY", "GAPS"]
     assert re.search(
         r'^natsops_backup_problems\{.*"stream_deleted".*"warning"\} 2.0$', figures.read_text(), re.MULTILINE
     )
-    assert "APP > EMPTY, APP > GAPS are gone since an earlier backup" in night.report["sentence"]
+    assert "APP > EMPTY, APP > GAPS no longer exist" in night.report["sentence"]
     assert f"-e restore_set={first['set']} " in night.report["next"][0]
     assert '"restore_streams": ["EMPTY", "GAPS"]' in night.report["next"][0]
 
@@ -79,7 +82,7 @@ def test_a_backup_does_not_hide_a_loss(make_server: MakeServer, tmp_path: Path) 
     (tmp_path / "backup.json").write_text(json.dumps(runbooks.variables()), encoding="utf-8")
 
     # One command for both settles it for good, also for those who have the earlier picture.
-    (command,) = re.findall(r"confirm it: (.*)\.$", found["APP > GAPS"]["remedy"])
+    (command,) = re.findall(r".*(ansible-playbook .*given_up.*)\.$", found["APP > GAPS"]["remedy"])
     confirmed = runbooks.paste(command.replace("APP > GAPS", "APP > [EG]*") + " -e @backup.json")
     assert confirmed.code == 0, confirmed.output
     assert losses() == losses(last_picture=str(earlier)) == {}

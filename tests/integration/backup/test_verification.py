@@ -223,7 +223,7 @@ def test_check_mode_writes_nothing(large):
 @pytest.mark.parametrize(
     ("options", "text"),
     [
-        ({"verify": "quick", "fraction": 0.5}, "need verify set to full"),
+        ({"verify": "quick", "fraction": 0.5}, "verify: full"),
         ({"fraction": 0.0}, "fraction"),
         ({"fraction": 1.5}, "fraction"),
         ({"max_duration": 0}, "max_duration"),

@@ -71,8 +71,8 @@ def test_a_stream_that_went_back(make_server: MakeServer, tmp_path: Path) -> Non
         words = {"stream_went_back"} if number else {"stream_went_back", "consumer_went_back"}
         assert set(later["warning_kinds"]) == words
     failed = rounds.backup_account(server, place, sets=True, ok=False, critical_warnings=["stream_went_back"])
-    assert "ANEW went back" in failed["msg"]
-    assert "Also affected: DISK." in failed["msg"]
+    assert rounds.warned(failed, "stream_went_back", stream="ANEW")[0] in failed["msg"]
+    assert all(name in failed["msg"] for name in ("ANEW", "DISK"))
     run_module("jetstream_backup_prune", {"path": str(place), "keep_last": 1})
     assert sets() == [first["set"], later["set"]]
     found = kit.run("cluster_info", server, backups=[str(place.parent)])["findings"]
@@ -107,7 +107,7 @@ def test_what_is_restored_is_not_missed_any_more(make_server: MakeServer, tmp_pa
     run_module("jetstream_backup_prune", {"path": str(place), "keep_last": 1})
     assert sorted(one.name for one in place.glob("*Z")) == [one["set"] for one in found]
     newest = rounds.restore_account(server, place, set="latest", check=True, on_conflict="replace")
-    assert f"which were lost before it. They are in {found[0]['set']}" in str(newest["warnings"])
+    assert found[0]["set"] in rounds.warned(newest, "stream_went_back", cause="lost_before_set", stream="ORDERS")[0]
     rounds.restore_account(server, place, set=found[0]["set"], on_conflict="replace")
     (lost,) = rounds.backup_account(server, place, sets=True)["vanished"]
     assert (lost["set"], lost["others"]) == (found[1]["set"], [found[2]["set"]])

@@ -68,7 +68,7 @@ class Nights:
 
     def run(self, module: str, options: Result, *, check: bool = False) -> Result:
         done = run_module(f"jetstream_{module}", options, check=check, env={"TMPDIR": str(self.temporary)})
-        assert str(self.temporary) not in json.dumps(done).replace(f"{self.temporary} has too little", "")
+        assert str(self.temporary) not in json.dumps(done).replace(f"free space in {self.temporary}:", "")
         assert list(self.temporary.iterdir()) == []
         return done
 
@@ -166,7 +166,7 @@ def test_an_idle_night_is_noted_and_a_plan_writes_nothing(nights: Nights, place:
     assert rounds.statuses(planned) == {"A": "would_transfer", "B": "unchanged", "C": "unchanged"}
     assert rounds.tree(place.home) == files
     second, idle = nights.backup(), nights.backup()
-    assert rounds.of(second, "A")["reason"] == "the stream has changed"
+    assert "has changed" in rounds.of(second, "A")["reason"]
     assert rounds.of(second, "B")["path"] == f"{nights.where['path']}/{second['set']}/B"
     assert (idle["changed"], idle["set"]) == (False, second["set"])
     seen = run_module("jetstream_backup_info", {**nights.where, **nights.opens, "set": "latest"})
@@ -216,7 +216,7 @@ def test_a_lost_cluster_does_not_push_its_backup_out(nights: Nights, other: Serv
 def test_keys(nights: Nights, other: Server) -> None:
     assert "Set identity_file" in nights.backup(identity_file=None)["msg"]
     first = nights.backup()["set"]
-    assert "would not be. Set recipients" in nights.backup(recipients=[])["msg"]
+    assert "Set recipients" in nights.backup(recipients=[])["msg"]
     newest = nights.new_key()
     closed = nights.backup(identity_file=newest)
     assert (closed["error"], "take_over" in closed["msg"]) == ("wrong_key", True), closed
@@ -259,8 +259,8 @@ def test_an_overwritten_object_of_a_journal_is_noticed_without_a_key(nights, pla
     ("options", "words"),
     [
         ({"sets": False}, "Set sets to true"),
-        ({"shard_hosts": ["a"], "shard_host": "a"}, "needs a directory that lasts"),
-        ({"path": "/nowhere/APP"}, "recipients is for a place"),
+        ({"shard_hosts": ["a"], "shard_host": "a"}, "Remove shard_hosts"),
+        ({"path": "/nowhere/APP"}, "jetstream_backup_copy"),
     ],
 )
 def test_what_cannot_work_is_refused(nights: Nights, place: Directory, options: Result, words: str) -> None:
@@ -272,7 +272,7 @@ def test_what_cannot_work_is_refused(nights: Nights, place: Directory, options: 
 def test_a_place_in_memory_is_refused(nights: Nights) -> None:
     refused = nights.backup(path="file:///dev/shm/natsops-refused/APP")
     assert not os.path.lexists("/dev/shm/natsops-refused")
-    assert (refused["error"], "is in memory" in refused["msg"]) == ("invalid_options", True), refused
+    assert (refused["error"], "tmpfs" in refused["msg"]) == ("invalid_options", True), refused
 
 
 def test_a_work_queue_a_bucket_and_copies(server: Server, other: Server, place: Directory, tmp_path: Path) -> None:

@@ -152,7 +152,7 @@ class History:
         self.log.append(f"  {what}: {result.reason}")
         self.counts[what] += 1
         if what == "transferred":
-            self.counts[re.sub(r"\d\S*", "…", result.reason.rpartition("transferred: ")[2])] += 1
+            self.counts[re.sub(r"\d\S*", "…", result.full_reason or result.reason)] += 1
         await asyncio.get_running_loop().run_in_executor(None, self.kept.check, result, witness)
 
     async def _back_up(self, rng: Random) -> None:

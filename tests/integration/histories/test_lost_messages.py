@@ -64,5 +64,5 @@ async def test_messages_are_replaced_while_they_are_read(make_cluster: MakeClust
             api(cluster, "STREAM.MSG.DELETE.S", {"seq": messages[-1].sequence})
 
     async with kit.opened(node) as js:
-        with pytest.raises(TailError, match="is not the one of its last backup"):
+        with pytest.raises(TailError, match=r"message \d+ differs"):
             await read_tail(js, await js.stream_info("S"), before, sink, consumers=True)

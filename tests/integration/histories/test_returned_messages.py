@@ -29,7 +29,7 @@ def test_a_deleted_message_comes_back(make_server: MakeServer, tmp_path: Path) -
     # Up to its backup, the stream has as many messages as there, but others.
     api(server, "STREAM.MSG.DELETE.S", {"seq": 6})
     publish(server, "s.more")
-    assert "5 was deleted before its last backup" in back_up(server, "S", tmp_path / "backup").reason
+    assert "message 5 was deleted" in back_up(server, "S", tmp_path / "backup").reason
     api(server, "STREAM.MSG.DELETE.S", {"seq": 7})
     assert back_up(server, "S", tmp_path / "backup").new_messages == 0
     assert content(tmp_path / "backup") == oracle.dump(server, "S")

@@ -89,9 +89,7 @@ def test_no_server_at_the_address(module: str, check: bool, place: Place, tmp_pa
     with untouched(tmp_path, place.account, place.stream):
         args = arguments(module, place, where(module, tmp_path), servers=[f"nats://127.0.0.1:{port}"])
         args["connect_timeout"] = 0.3
-        fails(
-            module, args, "connection_failed", f"127.0.0.1:{port}", "refused", "See that nats-server runs", check=check
-        )
+        fails(module, args, "connection_failed", f"127.0.0.1:{port}", "refused", "nats-server is running", check=check)
 
 
 @each_module
@@ -99,16 +97,14 @@ def test_a_server_that_says_nothing(module: str, place: Place, tmp_path: Path) -
     with silent_port() as port, untouched(tmp_path, place.account, place.stream):
         args = arguments(module, place, where(module, tmp_path), servers=[f"nats://127.0.0.1:{port}"])
         args["connect_timeout"] = 1
-        fails(module, args, "connection_failed", f"127.0.0.1:{port}", "no answer within 1 s")
+        fails(module, args, "connection_failed", f"127.0.0.1:{port}", "within 1 s")
 
 
 @each_module
 def test_wrong_password(module: str, place: Place, tmp_path: Path) -> None:
     with untouched(tmp_path, place.account, place.stream, endpoint=place.server):
         args = arguments(module, place, where(module, tmp_path), password="not-the-one")
-        result = fails(
-            module, args, "authentication_failed", place.server.urls[0], "refused", "Check user and password"
-        )
+        result = fails(module, args, "authentication_failed", place.server.urls[0], "rejected", "user and password")
         assert "not-the-one" not in json.dumps(result)
 
 
@@ -125,7 +121,7 @@ def test_wrong_authority(module: str, make_server: Any, place: Place, tmp_path: 
 def test_jetstream_off_for_the_account(module: str, place: Place, tmp_path: Path) -> None:
     with untouched(tmp_path, place.account, place.stream, endpoint=place.server):
         args = arguments(module, place, where(module, tmp_path), user="nojs", password=PASSWORD)
-        fails(module, args, "jetstream_not_enabled", "not enabled for this account", "Enable it")
+        fails(module, args, "jetstream_not_enabled", "this account", "account configuration")
 
 
 @each_module
@@ -133,14 +129,14 @@ def test_jetstream_off_on_the_server(module: str, make_server: Any, place: Place
     server = make_server(jetstream=False)
     with untouched(tmp_path, place.account, place.stream):
         args = arguments(module, place, where(module, tmp_path), **server.connection())
-        fails(module, args, "jetstream_not_enabled", "Check that it is enabled on the server")
+        fails(module, args, "jetstream_not_enabled", "$JS.API", "enabled for the server")
 
 
 @each_module
 def test_system_account(module: str, place: Place, tmp_path: Path) -> None:
     with untouched(tmp_path, place.account, place.stream, endpoint=place.server):
         args = arguments(module, place, where(module, tmp_path), user="sys", password=PASSWORD)
-        fails(module, args, "system_account", "system account", "Use those of the account")
+        fails(module, args, "system_account", "system account", "Use credentials")
 
 
 @each_module
@@ -170,10 +166,10 @@ def test_illegal_stream_name(name: str, place: Place, tmp_path: Path) -> None:
     with untouched(tmp_path, place.stream, endpoint=place.server):
         for check in (False, True):
             args = arguments("jetstream_stream_backup", place, tmp_path / "new", stream=name)
-            fails("jetstream_stream_backup", args, "invalid_stream_name", "legal stream name", check=check)
+            fails("jetstream_stream_backup", args, "invalid_stream_name", "valid stream name", check=check)
         if name:
             args = arguments("jetstream_stream_restore", place, stream=name)
-            fails("jetstream_stream_restore", args, "invalid_stream_name", "legal stream name")
+            fails("jetstream_stream_restore", args, "invalid_stream_name", "valid stream name")
 
 
 # --- the path of a backup
@@ -199,7 +195,7 @@ def test_path_is_not_writable(module: str, place: Place, tmp_path: Path) -> None
         for path, check in ((closed / "new", False), (closed / "old", False), (closed / "new", True)):
             args = arguments(module, place, path)
             word = "path_not_writable"
-            fails(module, args, word, str(path), "cannot write", str(closed), check=check,
+            fails(module, args, word, str(path), "not writable", str(closed), check=check,
                   preexec=drop_override)  # fmt: skip
     closed.chmod(0o700)
 
@@ -213,7 +209,9 @@ def test_path_is_a_link_to_elsewhere(module: str, place: Place, tmp_path: Path) 
         for name in ("link", "dangling"):
             for check in (False, True):
                 args = arguments(module, place, tmp_path / name)
-                fails(module, args, "path_symlink", str(tmp_path / name), "symbolic link", "real", check=check)
+                fails(
+                    module, args, "path_symlink", str(tmp_path / name), "symbolic link", "target directory", check=check
+                )
 
 
 @each_backup
@@ -224,7 +222,7 @@ def test_path_holds_something_else(module: str, place: Place, tmp_path: Path) ->
         for more in ({}, {"force": True}):
             for check in (False, True):
                 args = arguments(module, place, tmp_path / "home", **more)
-                fails(module, args, "path_not_backup", "thesis.txt", "Give an empty directory", check=check)
+                fails(module, args, "path_not_backup", "thesis.txt", "empty directory", check=check)
 
 
 def test_path_holds_directories_that_are_no_backups(place: Place, tmp_path: Path) -> None:
@@ -261,7 +259,7 @@ def test_path_holds_another_streams_backup(place: Place, tmp_path: Path) -> None
         for more in ({}, {"force": True}):
             for check in (False, True):
                 args = arguments("jetstream_stream_backup", place, tmp_path / "bills", **more)
-                fails("jetstream_stream_backup", args, "path_other_stream", "BILLS", "ORDERS", "its own directory",
+                fails("jetstream_stream_backup", args, "path_other_stream", "BILLS", "ORDERS", "separate directory",
                       check=check)  # fmt: skip
 
 
@@ -337,11 +335,11 @@ def broken(kind: str, path: Path, other: Path) -> None:
 
 
 KINDS = {
-    "backup.json empty": "the file is empty",
+    "backup.json empty": "is empty",
     "backup.json gone": "backup.json is missing",
-    "backup.json not json": "is not valid JSON",
-    "backup.json deep": "is not valid JSON",
-    "backup.json not text": "is not valid JSON",
+    "backup.json not json": "not valid JSON",
+    "backup.json deep": "nested",
+    "backup.json not text": "UTF-8",
     "backup.json of another stream": "",
     "backup.json odd types": "",
     "backup.json a pipe": "not a file",
@@ -406,14 +404,14 @@ def test_restore_from_what_is_no_backup(module: str, place: Place, tmp_path: Pat
     with untouched(tmp_path, endpoint=place.server):
         for name in ("file", "nothing"):
             args = arguments(module, place, tmp_path / name)
-            fails(module, args, "path_not_found", str(tmp_path / name), "not a directory", "Give ")
+            fails(module, args, "path_not_found", str(tmp_path / name), "not a directory", "Specify ")
         fails(module, arguments(module, place, tmp_path / "empty"), "path_not_backup", str(tmp_path / "empty"))
 
 
 def test_restore_with_the_wrong_module(place: Place) -> None:
     with untouched(place.account, endpoint=place.server):
         args = arguments("jetstream_account_restore", place, place.account / "ORDERS")
-        fails("jetstream_account_restore", args, "path_not_backup", "one stream", "jetstream_stream_restore")
+        fails("jetstream_account_restore", args, "path_not_backup", "stream backup", "jetstream_stream_restore")
         args = arguments("jetstream_stream_restore", place, place.account)
         fails("jetstream_stream_restore", args, "path_not_backup", str(place.account), "jetstream_account_restore")
 
@@ -432,7 +430,7 @@ def test_v1_archive_into_memory(check: bool, older: Server, place: Place) -> Non
     with untouched(endpoint=older):
         path = FIXTURES / "2.14.9" / "gaps"
         args = arguments("jetstream_stream_restore", place, path, storage="memory", **older.connection())
-        fails("jetstream_stream_restore", args, "storage_unsupported", "2.14.10", "file storage", check=check)
+        fails("jetstream_stream_restore", args, "storage_unsupported", "2.14.10", "storage to file", check=check)
 
 
 @pytest.mark.parametrize("check", [False, True])
@@ -454,7 +452,7 @@ def test_subjects_that_another_stream_takes_in(module: str, check: bool, place: 
         if module in ACCOUNT_MODULES:
             args["streams"] = ["ORDERS"]
         fails(
-            module, args, "subject_overlap", "ORDERS", "orders.>", "orders.5", "ALL", "Change its subjects", check=check
+            module, args, "subject_overlap", "ORDERS", "orders.>", "orders.5", "ALL", "Change the subjects", check=check
         )
 
 
@@ -471,7 +469,14 @@ def test_more_replicas_than_servers_of_a_cluster(cluster: Any, place: Place) -> 
     with untouched(endpoint=cluster):
         for check in (False, True):
             args = arguments("jetstream_stream_restore", place, **cluster.connection(), replicas=5)
-            fails("jetstream_stream_restore", args, "replicas_unsupported", "5 replicas", "3 servers", check=check)
+            fails(
+                "jetstream_stream_restore",
+                args,
+                "replicas_unsupported",
+                "5 replicas",
+                "3 responding servers",
+                check=check,
+            )
 
 
 @pytest.mark.parametrize("placement", [{"cluster": "nowhere"}, {"tags": ["az:9"]}])
@@ -483,7 +488,7 @@ def test_placement_that_no_server_fits(placement: dict[str, Any], cluster: Any, 
     try:
         with untouched(endpoint=cluster):
             args = {**args, "on_conflict": "replace"}
-            fails("jetstream_stream_restore", args, "no_suitable_peers", "ORDERS", "untouched", "placement")
+            fails("jetstream_stream_restore", args, "no_suitable_peers", "ORDERS", "unchanged", "placement")
     finally:
         delete_stream(cluster, "ORDERS")
 
@@ -493,7 +498,7 @@ def test_placement_that_no_server_fits(placement: dict[str, Any], cluster: Any, 
 def test_chunk_larger_than_max_payload(module: str, check: bool, place: Place, tmp_path: Path) -> None:
     with untouched(tmp_path, place.account, place.stream, endpoint=place.server):
         args = arguments(module, place, where(module, tmp_path), chunk_size=512 * 1024)
-        fails(module, args, "chunk_too_large", "524288", "262144", "Choose a smaller", check=check)
+        fails(module, args, "chunk_too_large", "524288", "262144", "Lower chunk_size", check=check)
 
 
 # --- options

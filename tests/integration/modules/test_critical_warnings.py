@@ -27,13 +27,13 @@ def test_a_warning_that_counts_as_an_error(make_server: MakeServer, tmp_path: Pa
 
     wrong = rounds.backup_account(server, path, critical_warnings=["stream_delete"], ok=False)
     assert wrong["error"] == "invalid_options"
-    assert "Did you mean stream_deleted?" in wrong["msg"]
+    assert "stream_deleted?" in wrong["msg"]
     assert not (path / "NEW").exists()
 
     failed = rounds.backup_account(server, path, critical_warnings=["all"], ok=False)
     assert (failed["error"], failed["warning_kinds"]) == ("critical_warning", ["stream_deleted"])
-    assert failed["msg"].startswith("Backed up stream NEW")
-    assert "add stream_deleted to accept_warnings" in failed["msg"]
+    assert (rounds.statuses(failed)["NEW"], "stream NEW" in failed["msg"]) == ("transferred", True)
+    assert all(value in failed["msg"] for value in ("stream_deleted", "accept_warnings"))
     assert (path / "NEW" / "manifest.json").exists()
     accepted = rounds.backup_account(server, path, critical_warnings=["all"], accept_warnings=["stream_deleted"])
     assert accepted["warning_kinds"] == ["stream_deleted"]

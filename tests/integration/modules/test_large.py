@@ -20,6 +20,7 @@ import pytest
 from bench import counts
 from bench.scale import add_history, fill
 from chaos.scenes import run
+from integration import rounds
 from integration.expect import fails
 from integration.runbook import Runbooks
 from servers import PASSWORD, Server, ansible, oracle
@@ -57,7 +58,8 @@ def test_a_large_repository(make_server: MakeServer, tmp_path: Path) -> None:
 
     old = sorted(path.glob("2*Z"))[2]
     shutil.rmtree(old / "S00007")
-    assert "stream S00007: its backup is missing" in str(run("account_backup", **options)["warnings"])
+    again = run("account_backup", **options)
+    assert "S00007" in rounds.warned(again, "repository_damaged", cause="backup_missing", stream="S00007")[0]
     problems = run("backup_report", path=path, dest=tmp_path / "page.html")["problems"]
     assert [(one["stream"], one["set"]) for one in problems if one["id"] == "backup_damaged"] == [("S00007", old.name)]
     run("account_restore", **server.connection(), path=path, set=old.name, streams=["S00000"])
@@ -111,7 +113,7 @@ def test_a_large_result_is_whole_and_in_a_private_file(make_server: MakeServer, 
     cache.chmod(0o777)
     unsafe = info()
     assert (unsafe["streams"], set(cache.iterdir())) == (whole["streams"], kept)
-    assert "so the task returns all of it" in str(unsafe["warnings"])
+    assert rounds.warned(unsafe, "result_not_saved")[0] in rounds.warnings(unsafe)
 
 
 def test_a_full_disk_does_not_lose_the_result(make_server: MakeServer, tmp_path: Path) -> None:
@@ -124,7 +126,7 @@ def test_a_full_disk_does_not_lose_the_result(make_server: MakeServer, tmp_path:
         preexec=lambda: resource.setrlimit(resource.RLIMIT_FSIZE, (500_000, 500_000)),
     )
     assert (len(found["declared"]["streams"]), list(cache.iterdir())) == (12, [])
-    assert "so the task returns all of it" in str(found["warnings"])
+    assert rounds.warned(found, "result_not_saved")[0] in rounds.warnings(found)
 
 
 @pytest.mark.slow

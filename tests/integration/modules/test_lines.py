@@ -53,17 +53,19 @@ def test_left_out_consumers_are_named_and_come_back(turned: Round) -> None:
     assert {"memory"} <= left_out <= {"memory", "one", "ephemeral"} if not v2 else not left_out
     assert set(turned.lost["REPLICATED"]["consumers_created"]) == left_out
     for name in left_out:
-        assert any("left" in line and name in line for line in rounds.own_warnings(turned.said["backup"]))
+        assert rounds.warned(turned.said["backup"], "consumer_not_archived", cause="left_out", consumer=name)
         assert any(f"REPLICATED > {name} " in line for line in rounds.own_warnings(turned.said["restore"]))
     assert sorted(turned.after["REPLICATED"]["consumers"]) == sorted(record["name"] for record in records)
 
 
 def test_acknowledgements_that_a_clustered_v2_archive_lacks_are_said(turned: Round) -> None:
-    told = [line for line in rounds.own_warnings(turned.said["restore"]) if "waiting for acknowledgement" in line]
+    told = rounds.warned(turned.said["restore"], "messages_redelivered", cause="pending_unknown")
     if not turned.v2_cluster:
         assert told == []
         return
-    assert any("REPLICATED_QUEUE > workers: 10 messages" in line and "after sequence 8" in line for line in told)
+    assert any(
+        all(value in line for value in ("REPLICATED_QUEUE > workers", "10 pending", "sequence 8")) for line in told
+    )
     # Only consumers that had delivered something are named.
     assert not [line for line in told if "by-seq" in line or "CONSUMERS > new" in line]
 
@@ -138,7 +140,7 @@ def test_what_this_line_does_not_know_is_refused_or_dropped(
     dropped = rounds.restore_account(target, tmp_path / "APP", drop_unsupported=True)
     assert rounds.statuses(dropped) == {name: "created" if name in refused else "unchanged" for name in before}
     for name in refused:
-        assert any(f"stream {name}: " in line and "were left out" in line for line in rounds.warnings(dropped))
+        assert rounds.warned(dropped, "configuration_changed", cause="unsupported_fields", stream=name)
         assert oracle.compare(before[name]["messages"], oracle.dump(target, name)) == []
     assert not rounds.restore_account(target, tmp_path / "APP", drop_unsupported=True)["changed"]
 

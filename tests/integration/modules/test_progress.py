@@ -32,7 +32,7 @@ from servers.samples import make_streams
 from servers.server import Server
 from servers.sshd import Sshd
 
-WAITING = "Waiting for the lock backup, which the test holds"
+WAITING = "Waiting for lock backup, held by the test"
 PATIENCE = 120.0
 
 

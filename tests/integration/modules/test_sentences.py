@@ -44,8 +44,8 @@ def test_each_task_says_once_what_it_did(make_server: MakeServer, tmp_path: Path
     planned, first, second, _hidden, items, seen, restored, refused = played.results
     assert planned["msg"] == "Would back up 2 streams (EVENTS, ORDERS) with 0 B of messages."
     assert re.fullmatch(r"Backed up 2 streams \(EVENTS, ORDERS\): .+, 0 messages in [\d.]+ s\.", first["msg"])
-    assert second["msg"] == "Nothing to back up. 2 unchanged."
-    assert restored["msg"] == "Nothing to restore. 2 unchanged."
+    assert second["msg"] == "Nothing to back up. 2 streams are unchanged."
+    assert restored["msg"] == "Nothing to restore. 2 streams are unchanged."
     for result in (planned, first, second, seen, restored, *items["results"]):
         assert lines(played.output, result["msg"]) == [result["msg"]]
     # Ansible prints the sentence of a failure, and nothing of a task with no_log.

@@ -66,7 +66,7 @@ def test_later_damage_does_not_matter(history: History, tmp_path: Path) -> None:
     last.write_bytes(data)
     (found,) = rounds.info(path)["backups"]
     text = " ".join(one["message"] for one in found["problems"])
-    assert "1 of 3 increments are lost" in text, text
+    assert "lost: 1 of 3" in text, text
     rounds.delete(history.server, ["ORDERS"])
     rounds.restore_stream(history.server, path, ok=False)
     rounds.restore_stream(history.server, path, until=history.moments[1][0])
@@ -82,8 +82,8 @@ def test_the_full_backup_is_damaged(history: History, tmp_path: Path) -> None:
     data.write_bytes(data.read_bytes()[:-20])
     found = rounds.info(path / newest / "ORDERS")["backups"][0]["problems"]
     (text,) = [one["message"] for one in found if one["id"] == "chain_lost"]
-    assert "all 3 increments behind it are lost" in text
-    assert text.endswith(f"The set {older} is older")
+    assert "incremental backups (3)" in text
+    assert f"set {older}" in text
 
 
 def test_the_ranges_that_can_be_restored(history: History) -> None:

@@ -124,14 +124,13 @@ def test_consumers_that_v1_leaves_out(
         assert position == (floor if version != "2.12.15" else 0)
         assert config.get("filter_subject") == OWN[name].get("filter_subject")
         assert not consumers[name].get("paused")
-        # Warnings of one kind are one, which names all of their consumers.
-        (text,) = [each for each in rounds.warnings(result) if "not in the archive" in each and name in each]
-        assert "delivers from sequ" in text
+        (text,) = rounds.warned(result, "consumer_changed", cause="recreated", consumer=name)
+        assert all(value in text for value in (name, "snapshot", f"sequence {floor + 1}"))
         assert ("by_start_sequence" in text) is not moved
     if user == "barred":
         assert "CONSUMER.RESET" in " ".join(rounds.warnings(result))
-    (gone,) = [text for text in rounds.warnings(result) if "ephemeral" in text]
-    assert gone.startswith("consumer ONE > watcher is ephemeral, and is not restored.")
+    (gone,) = rounds.warned(result, "consumer_missing", cause="ephemeral")
+    assert "ONE > watcher" in gone
 
     async def following() -> list[bytes]:
         client = await oracle.connect(server, "app")
@@ -174,9 +173,9 @@ def test_what_running_applications_miss_is_told(make_server: MakeServer, tmp_pat
         for check in (True, False):
             work = functools.partial(rounds.restore_stream, server, path, on_conflict="replace", check=check)
             result = await loop.run_in_executor(None, work)
-            (text,) = [each for each in rounds.warnings(result) if "goes back" in each]
-            assert "from sequence 15 to 10" in text
-            assert "miss up to 5 new messages" in text
+            (text,) = rounds.warned(result, "restart_needed", cause="sequence_went_back", first_seq=11, last_seq=15)
+            assert "sequence 15 to 10" in text
+            assert "5 new messages" in text
         await publish(*range(101, 111))
         # The client looks every 10 s whether its consumer is silent, and makes it anew when it was silent twice.
         for _attempt in range(450):
@@ -196,4 +195,4 @@ def test_mqtt_streams_are_told(make_server: MakeServer, tmp_path: Path) -> None:
     rounds.backup_stream(server, tmp_path / "M", "$MQTT_rmsgs")
     rounds.publish(server, "$MQTT.rmsgs.b", b"2")
     result = rounds.restore_stream(server, tmp_path / "M", on_conflict="replace")
-    assert any("MQTT" in text and "Restart the servers" in text for text in rounds.warnings(result))
+    assert rounds.warned(result, "restart_needed", cause="mqtt")

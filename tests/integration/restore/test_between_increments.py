@@ -187,7 +187,9 @@ def test_a_mirror_that_kept_what_came_and_went_is_named(story, tmp_path):
     rounds.backup_account(server, path, mode="incremental", sets=True)
     rounds.delete_all(server)
     result = rounds.restore_account(server, path, before=story.moment)
-    assert any("will miss new messages up to sequence 3" in one for one in rounds.of(result, "COPY")["warnings"])
+    (warning,) = rounds.warned(result, "origin_went_back", cause="backup_ahead", stream="COPY", last_seq=3)
+    assert warning in rounds.of(result, "COPY")["warnings"]
+    assert "sequence 3" in warning
     rounds.restore_stream(server, path / "latest" / "COPY", until="1", on_conflict="replace")
     story.put("a", b"new")
     rounds.wait_for(lambda: oracle.fetch(server, "COPY") == oracle.fetch(server, "S"), 30, "the mirror to go on")

@@ -133,6 +133,6 @@ def test_chunk_that_a_hub_does_not_take_is_named(leaf: tuple[Server, Server], tm
         assert failed["status"] == "created"  # they do not enforce it between servers
         return
     assert failed.get("failed") is True
-    assert "chunks of 524288 bytes" in failed["msg"]
+    assert "524288 bytes" in failed["msg"]
     assert "leafnode" in failed["msg"]
     assert "chunk_size" in failed["msg"]

@@ -52,7 +52,9 @@ def replicas(endpoint: Endpoint, stream: str) -> dict[str, int]:
 
 
 def warned(result: dict[str, Any]) -> bool:
-    return sum("will have 1 replica," in one["msg"] for one in result["warning_details"]) == 4
+    return (
+        sum("1 replica," in one["msg"] for one in result["warning_details"] if one["cause"] == "declaration_fails") == 4
+    )
 
 
 @pytest.mark.slow
@@ -96,4 +98,4 @@ def test_in_a_drill(saved: tuple[Cluster, Path]) -> None:
     assert not result.get("failed"), result["msg"]
     assert result["summary"]["identical"] == len(KINDS)
     for stream in result["streams"]:
-        assert sum("will have 1 replica," in note for note in stream["notes"]) == 4
+        assert sum("1 replica," in note for note in stream["notes"]) == 4

@@ -68,7 +68,7 @@ def record(backup: Path, **fields: Any) -> None:
 def assert_refused(result: dict[str, Any]) -> None:
     assert result.get("failed"), result
     assert result["error"] == "backup_invalid", result["msg"]
-    assert "its SHA-256 differs from the manifest" in result["msg"]
+    assert all(term in result["msg"] for term in ("SHA-256", "manifest"))
 
 
 def without_library(tmp_path: Path) -> dict[str, str]:

@@ -125,7 +125,7 @@ def restore(login: dict[str, Any], tmp_path: Path, on_conflict: str, **more: Any
 def assert_won(endpoint: Any, result: dict[str, Any], before: dict[str, Any]) -> None:
     assert not result.get("failed"), result
     assert rounds.statuses(result) == dict.fromkeys(before, "replaced")
-    assert "earlier run" not in str(result)
+    assert not rounds.warned(result, "resumed")
     assert oracle.stream_names(endpoint) == sorted(before)
     for name, messages in before.items():
         assert oracle.compare(messages, oracle.dump(endpoint, name)[: len(messages)]) == []
@@ -248,7 +248,8 @@ def test_replace_empty_leaves_messages_alone(make_server: MakeServer, tmp_path: 
     with before_each(server, RESTORE, app.once) as login:
         result = restore(login, tmp_path, "replace_empty")
     assert result["failed"]
-    assert "Somebody else created another stream A" in result["msg"]
+    assert rounds.of(result, "A")["now"] == "another stream"
+    assert "another client" in result["msg"]
     assert oracle.stream_names(server) == ["A"]
     assert_nothing_vanished(server, app, result, tmp_path)
 
@@ -409,7 +410,7 @@ def test_hold_wins(make_supervised: Any, apps: list[kit.App], tmp_path: Path, ho
         with before_each(cluster, r"STREAM\.(DELETE|CREATE)\.ONE ", first, times=2) as login:
             result = run_module("jetstream_account_hold", {**login, **options})
     if how == "first, publishes":
-        assert "an application created it again" in rounds.of(result, "ONE")["reason"], result
+        assert "on_conflict: merge" in rounds.of(result, "ONE")["reason"], result
         assert app.acknowledged == {one.sha256 for one in oracle.dump(cluster, "ONE")} != set()
         return
     assert how == "recover" or rounds.statuses(result) == {"ONE": "held"}, result

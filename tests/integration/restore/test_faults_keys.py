@@ -206,12 +206,12 @@ def test_a_value_that_would_close_the_leafnode_is_not_read(make_server, tmp_path
     with Server(Options(version=hub.version, domain="leaf", extra=link_to(port)), name="far") as leaf:
         bucket, _then = spoilt(hub, tmp_path, 1, size=2 << 20)
         wait_for(lambda: hub.monitor("/leafz").get("leafs"), 15, "the link")
-        fails(MODULE, bucket.arguments(servers=[leaf.url], domain="hub"), "answer_too_large", "Connect to a server")
+        fails(MODULE, bucket.arguments(servers=[leaf.url], domain="hub"), "answer_too_large", "Connect directly")
         assert "Leafnode connection closed" not in hub.log()
 
 
 def test_the_documented_permissions_are_enough_and_each_is_missed_by_name(make_server, tmp_path):
-    section = DOCUMENT.partition("### Keys of a bucket\n")[2].partition("\n#")[0]
+    section = DOCUMENT.partition("### Key restores\n")[2].partition("\n#")[0]
     subjects = re.findall(r"^\| `(\S+)` \|", section, re.MULTILINE)
 
     def user(name, allowed):

@@ -94,7 +94,7 @@ def test_server_killed_and_frozen(own_server: Server, tmp_path: Path) -> None:
         # Frozen from the start.
         result = run_module(BACKUP, arguments(own_server, "BIG", path, connect_timeout=2))
         assert result["error"] == "connection_failed", result
-        assert "no answer within 2 s" in result["msg"]
+        assert "within 2 s" in result["msg"]
         own_server.thaw()
     result = run_module(BACKUP, arguments(own_server, "BIG", path))
     assert result["changed"], result
@@ -220,7 +220,7 @@ async def test_disk_hangs(shared_server: Server, tmp_path: Path, monkeypatch: py
     monkeypatch.setattr(SlowWorker, "pause", 12)
     monkeypatch.setattr(stream_backup, "Worker", SlowWorker)
     monkeypatch.setattr(threads.Worker, "__exit__", lambda self, *info: self._jobs.put(None))
-    with pytest.raises(Exception, match="disk here has not written") as info:
+    with pytest.raises(Exception, match="backup disk") as info:
         await backup(shared_server, "HUNG", tmp_path / "HUNG", stall_timeout=3)
     assert getattr(info.value, "error", "") == "stalled"
     assert hidden(tmp_path) == []

@@ -225,7 +225,7 @@ def test_the_runbooks(jobs):
 
     _name, old, new = jobs.purge_after_backup()
     jobs.kill(KILLS["deleted"], on_conflict="merge")
-    assert f"saved in {jobs.address}/safety/" in str(run("restore", restore_on_conflict="merge")["results"])
+    assert f"{jobs.address}/safety/" in str(run("restore", restore_on_conflict="merge")["results"])
     assert oracle.dump(jobs.server, NAME) == old + new
     one = {"restore_account": "APP", "restore_streams": [NAME], "restore_options": {"config": {"subjects": ["copy"]}}}
     run("restore", restore_stream_name="COPY", **one)

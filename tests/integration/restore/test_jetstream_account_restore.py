@@ -177,7 +177,7 @@ def test_streams_deleted_since_are_left_out(server: Server, tmp_path: Path) -> N
     rounds.delete_all(server)
     result = rounds.restore_account(server, tmp_path / "APP")
     assert rounds.statuses(result) == {"EMPTY": "created", "GAPS": "skipped", "PLAIN": "created"}
-    assert "this backup is outdated" in rounds.of(result, "GAPS")["reason"]
+    assert "Set stale" in rounds.of(result, "GAPS")["reason"]
     assert oracle.stream_names(server) == ["EMPTY", "PLAIN"]
     stale = rounds.restore_account(server, tmp_path / "APP", stale=True)
     assert rounds.statuses(stale) == {"EMPTY": "unchanged", "GAPS": "created", "PLAIN": "unchanged"}

@@ -190,12 +190,12 @@ def test_a_sample_takes_turns(home: Home, tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("options", "error", "text"),
     [
-        ({"sample": "some"}, "invalid_options", "sample must be a number"),
+        ({"sample": "some"}, "invalid_options", "'some'"),
         ({"sample": "0"}, "invalid_options", "sample"),
         ({"sample": "150%"}, "invalid_options", "sample"),
         ({"streams": ["ABSENT"]}, "stream_not_found", "ABSENT"),
         ({"streams": []}, "invalid_options", "streams is empty"),
-        ({"exclude": ["*"]}, "path_not_backup", "no backup of a selected stream"),
+        ({"exclude": ["*"]}, "path_not_backup", "streams and exclude"),
         ({"path": "/absent/place"}, "path_not_found", "/absent/place"),
         ({"server_binary": "/absent/nats-server"}, "server_binary", "/absent/nats-server"),
         ({"temp_path": "/absent/place"}, "server_directory", "/absent/place"),
@@ -217,7 +217,7 @@ def test_a_set_without_backups_is_no_wrong_path(server_version: str, tmp_path: P
     for path in (tmp_path, tmp_path / "APP"):
         done = drill(path, server_version)
         assert (done["failed"], done["error"]) == (True, "path_not_backup")
-        assert f"The chosen set in {path} has no backup of a stream" in done["msg"]
+        assert all(value in done["msg"] for value in (str(path), "set or before"))
 
 
 def private(temp: Path) -> Path | None:
@@ -270,7 +270,7 @@ def test_the_others_go_on_after_the_server_died(home: Home, tmp_path: Path) -> N
     assert len(failed) <= 1
     assert done["summary"]["identical"] >= len(home.names) - 1
     for one in failed:
-        assert "ended by itself (-9)" in one["reason"]
+        assert "exit code -9" in one["reason"]
     assert list(tmp_path.iterdir()) == []
 
 

@@ -9,6 +9,7 @@ import asyncio
 import base64
 import json
 import os
+import re
 
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._restore.keys import report, spool
@@ -102,7 +103,7 @@ def test_only_the_chosen_keys_change(make):
     good = dict.fromkeys(("a.x", "a.x.y", "b.y", "c"), "good")
     assert bucket.values() == {**good, **dict.fromkeys(("a", "b.x", "d", "e"), "bad")}
     assert result["warning_kinds"] == ["key_unmatched"]
-    assert "matches 'typo'." in rounds.warnings(result)[0]
+    assert re.findall(r"'(.*?)'", rounds.warned(result, "key_unmatched")[0]) == ["typo"]
 
 
 def test_a_watcher_sees_each_change_and_the_revision_is_the_keys(bucket):
@@ -250,7 +251,9 @@ def test_a_write_that_came_and_went_between_two_increments_is_named_as_unknown(m
     moment = now()
     bucket.put(a="2")
     bucket.back_up(mode="incremental")
-    bucket.refused("critical_warning", "in no backup", before=moment, critical_warnings=["moment_between"])
+    bucket.refused(
+        "critical_warning", "moment_between", "revisions", before=moment, critical_warnings=["moment_between"]
+    )
     result = bucket.restore(before=moment)
     assert (result["moment"]["exact"], result["warning_kinds"]) == (False, ["moment_between"])
     assert bucket.values() == {"a": "0"}
@@ -263,7 +266,7 @@ def test_a_key_that_is_in_no_backup_is_not_called_misspelt(make):
     bucket.put(young="1")
     moment = now()
     bucket.purge_stream()
-    bucket.refused("nothing_selected", "Or it was written after the backup", before=moment, keys=["young"])
+    bucket.refused("nothing_selected", "'young'", "after the backup", before=moment, keys=["young"])
 
 
 def test_writes_after_the_last_backup_count_if_the_bucket_has_them(make):
@@ -318,7 +321,7 @@ def test_sets_and_a_moment_in_the_history_of_the_next_one(make, tmp_path, at_pla
         works("jetstream_backup_copy", {"path": str(path), "dest": f"file://{tmp_path}/place", "sets": "all"})
         path = f"file://{tmp_path}/place/APP"
     else:
-        bucket.refused("path_not_backup", "Say which one", path=path)
+        bucket.refused("path_not_backup", "latest", "before", path=path)
     bucket.refused("set_not_found", first, path=path, before=early)
     bucket.refused("set_not_found", path=path, set="20200101T000000Z")
     cases = (
@@ -414,7 +417,7 @@ def test_a_full_bucket_loses_no_other_key(make, discard):
     if discard == "old":
         bucket.refused("bucket_full", "max_bytes")
     else:
-        fails(MODULE, bucket.arguments(), "restore_incomplete", "a: the server refused it: maximum bytes exceeded")
+        fails(MODULE, bucket.arguments(), "restore_incomplete", " a: ", "maximum bytes exceeded")
     assert list(bucket.values()) == ["other"]
     bucket.update(max_bytes=5000)
     assert statuses(bucket.restore()) == {"a": "restored", "other": "kept"}
@@ -457,13 +460,13 @@ def test_so_is_a_key_that_changes_while_the_backup_is_read(bucket, monkeypatch):
         return keep(*arguments)
 
     monkeypatch.setattr(spool.Spool, "keep", once)
-    fails(MODULE, bucket.arguments(critical_warnings=["key_changed"]), "critical_warning", "1 key changed")
+    fails(MODULE, bucket.arguments(critical_warnings=["key_changed"]), "critical_warning", "key_changed", "1 key ")
     assert bucket.values()["a"] == "theirs"
 
 
 def test_a_bucket_that_is_deleted_meanwhile(bucket):
     with before_the_writes(lambda: rounds.delete(bucket.server, [bucket.stream])):
-        fails(MODULE, bucket.arguments(), "stream_busy", "deleted or created again")
+        fails(MODULE, bucket.arguments(), "stream_busy", "recreated")
 
 
 # ------------------------------------------------------------
@@ -501,21 +504,21 @@ def test_sources_mirrors_and_republishing(make):
 @pytest.mark.parametrize(
     ("options", "error", "words"),
     [
-        ({"bucket": "a.b"}, "invalid_options", "cannot be the name of a bucket"),
-        ({"bucket": "missing"}, "stream_not_found", "no bucket missing"),
-        ({"bucket": "KV_cfg"}, "stream_not_found", "without KV_"),
+        ({"bucket": "a.b"}, "invalid_options", "'a.b'"),
+        ({"bucket": "missing"}, "stream_not_found", "KV_missing"),
+        ({"bucket": "KV_cfg"}, "stream_not_found", "KV_ prefix"),
         ({"keys": []}, "invalid_options", "keys is empty"),
         ({"keys": [None]}, "invalid_options", "empty entry"),
-        ({"keys": ["a..b"]}, "invalid_options", "is not a key"),
-        ({"keys": [">.a"]}, "invalid_options", "is not a key"),
-        ({"keys": ["$KV.cfg.a"]}, "invalid_options", "Give the key alone: 'a'"),
-        ({"keys": ["a*", "x.>"]}, "nothing_selected", "matches 'a*', 'x.>'"),
-        ({"before": "2020-01-01T00:00:00Z"}, "set_not_found", "does not reach back"),
-        ({"before": "2200-01-01T00:00:00Z"}, "invalid_options", "has not come yet"),
+        ({"keys": ["a..b"]}, "invalid_options", "'a..b'"),
+        ({"keys": [">.a"]}, "invalid_options", "'>.a'"),
+        ({"keys": ["$KV.cfg.a"]}, "invalid_options", "'a'"),
+        ({"keys": ["a*", "x.>"]}, "nothing_selected", "'a*', 'x.>'"),
+        ({"before": "2020-01-01T00:00:00Z"}, "set_not_found", "earliest recovery point"),
+        ({"before": "2200-01-01T00:00:00Z"}, "invalid_options", "future"),
         ({"before": "2020-01-01 10:00"}, "invalid_options", "no time zone"),
-        ({"before": "2020-01-01T00:00:00Z", "set": "latest"}, "invalid_options", "exclude each other"),
-        ({"set": "latest"}, "invalid_options", "has no sets"),
-        ({"path": "/nowhere/at/all"}, "path_not_found", "is not a directory"),
+        ({"before": "2020-01-01T00:00:00Z", "set": "latest"}, "invalid_options", "set and before"),
+        ({"set": "latest"}, "invalid_options", "no backup sets"),
+        ({"path": "/nowhere/at/all"}, "path_not_found", "/nowhere/at/all"),
         ({"temp_path": "/nowhere/at/all"}, "path_not_writable", "temp_path"),
     ],
 )
@@ -525,21 +528,21 @@ def test_bad_options(bucket, options, error, words):
 
 def test_backups_of_other_streams_and_damaged_ones(bucket, make, tmp_path):
     make_stream(bucket.server, "ORDERS")
-    bucket.refused("path_other_stream", "no bucket", path=backed_up(bucket.server, "ORDERS", tmp_path / "orders"))
+    bucket.refused("path_other_stream", "stream ORDERS", path=backed_up(bucket.server, "ORDERS", tmp_path / "orders"))
     other = make("other")
-    other.refused("path_other_stream", "a backup of the bucket cfg", path=bucket.path)
-    other.refused("stream_not_found", "no backup of the bucket other", path=bucket.path.parent)
+    other.refused("path_other_stream", "bucket cfg", "bucket other", path=bucket.path)
+    other.refused("stream_not_found", "bucket other", str(bucket.path.parent), path=bucket.path.parent)
     flip(data_of(bucket.path), 40)
-    bucket.refused("backup_invalid", "is damaged")
+    bucket.refused("backup_invalid", str(bucket.path), "damaged")
 
 
 @pytest.mark.parametrize(
     ("config", "words"),
     [
         ({"sealed": True}, "sealed"),
-        ({"subjects": ["$NATSOPS.FENCED.KV_cfg"]}, "takes no writes"),
+        ({"subjects": ["$NATSOPS.FENCED.KV_cfg"]}, "blocking publishers"),
         ({"subject_transform": {"src": "$KV.cfg.>", "dest": "$KV.cfg.v2.>"}}, "subject transform"),
-        ({"no_ack": True}, "no key-value bucket"),
+        ({"no_ack": True}, "no_ack"),
     ],
 )
 def test_buckets_that_cannot_be_written(bucket, config, words):

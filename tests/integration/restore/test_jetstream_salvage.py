@@ -106,12 +106,12 @@ def test_an_encrypted_store_needs_its_key(make_server: MakeServer, tmp_path: Pat
     for check in (True, False):
         missing = run_module("jetstream_salvage", own, check=check)
         assert missing["error"] == "store_encrypted"
-        assert missing["msg"].count("encrypted") == 1
+        assert missing["msg"].count("encryption_key") == 1
         assert "[WRN]" not in missing["msg"]
         assert not (tmp_path / "saved").exists()
     wrong = run_module("jetstream_salvage", {**own, "encryption_key": "wrong"})
     assert wrong["error"] == "store_encrypted"
-    assert wrong["msg"].startswith("No stream could be saved: encryption_key is not the key of ")
+    assert all(term in wrong["msg"] for term in ("any stream", "encryption_key", "decrypt"))
     assert "[WRN]" not in wrong["msg"]
     right = run_module("jetstream_salvage", {**own, "encryption_key": ENCRYPTION_KEY})
     assert {one["stream"]: one["messages"] for one in right["streams"]} == {"ONE": 3, "TWO": 3, "THREE": 3}
@@ -136,7 +136,7 @@ def test_what_was_deleted_may_be_back_without_an_index(make_server: MakeServer, 
     own = {"store_dir": str(server.store), "path": str(tmp_path / "saved"), "server_binary": str(server.program)}
     result = run_module("jetstream_salvage", own)
     assert result["changed"] is True
-    told = [text for text in rounds.warnings(result) if "may be back" in text]
+    told = rounds.warned(result, "deleted_messages_back", cause="index_rebuilt")
     assert [("KV_K" in text, "max_msgs_per_subject" in text) for text in told] == ([] if index else [(True, True)])
 
 
@@ -208,4 +208,4 @@ def test_a_replicated_stream_in_an_encrypted_store(make_cluster: MakeCluster, tm
         assert [[one["stream"] for one in result[name]] for name in ("streams", "left_out")] == [["ONE"], ["THREE"]]
     wanted = run_module("jetstream_salvage", {**own, "replicated": True})
     assert wanted["error"] == "salvage_incomplete"
-    assert "THREE: it is encrypted and has several replicas" in wanted["msg"]
+    assert all(term in wanted["msg"] for term in ("THREE", "encrypted and replicated"))

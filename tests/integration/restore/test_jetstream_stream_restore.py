@@ -142,7 +142,7 @@ def test_the_old_stream_is_untouched_when_the_new_one_cannot_be(make_cluster: Ma
     options = {"on_conflict": "replace", "placement": {"tags": ["nowhere"]}}
     result = rounds.restore_stream(cluster, tmp_path / "PLAIN", ok=False, **options)
     assert result["error"] == "no_suitable_peers"
-    assert "untouched" in result["msg"]
+    assert (result["changed"], "unchanged" in result["msg"]) == (False, True)
     assert oracle.compare(before, oracle.picture(cluster)) == []
     too_many = rounds.restore_stream(cluster, tmp_path / "PLAIN", on_conflict="replace", replicas=5, ok=False)
     assert too_many["error"] == "replicas_unsupported"
@@ -189,9 +189,11 @@ def test_consumers_go_on_exactly_where_they_were(make_server: MakeServer, tmp_pa
     if server.line >= (2, 15):
         assert told == []
     else:
-        assert len(told) == 1
-        assert "from sequence 11" in told[0]
-        assert "4 pending acknowledgements are lost" in told[0]
+        # Before 2.14, the consumer also gets another deliver policy.
+        assert len(told) == (1 if server.line >= (2, 14) else 2)
+        assert told[:1] == rounds.warned(result, "consumer_changed", cause="recreated", consumer="memory", first_seq=11)
+        assert "sequence 11" in told[0]
+        assert "4 pending acknowledgements" in told[0]
     assert not rounds.restore_stream(server, tmp_path / "S")["changed"]
 
 
@@ -218,7 +220,7 @@ def test_consumers_in_a_cluster_deliver_what_was_not_acknowledged(make_cluster: 
     if cluster.line >= (2, 15):
         told = [one for one in result["warning_details"] if one["cause"] == "pending_unknown"]
         assert [one["consumer"] for one in told] == ["one", "three"]
-        assert all("4 messages" in one["msg"] and one["msg"] in rounds.warnings(result) for one in told)
+        assert all("4 pending" in one["msg"] and one["msg"] in rounds.warnings(result) for one in told)
     assert not rounds.restore_stream(cluster, tmp_path / "S")["changed"]
 
 

@@ -46,11 +46,7 @@ def part(endpoint: Endpoint, stream: str, last: int) -> list[oracle.Message]:
 
 
 def note_of(result: rounds.Result, stream: str) -> str:
-    found = [
-        line
-        for line in rounds.warnings(result)
-        if line.startswith(f"stream {stream}: ") and " arrived after the backup" in line
-    ]
+    found = rounds.warned(result, "new_messages", stream=stream)
     assert len(found) == 1, rounds.warnings(result)
     return found[0]
 
@@ -69,7 +65,7 @@ def restored_while_published(
         check = rounds.restore_stream(endpoint, path, check=True, **options)
     assert [again["status"], check["status"]] == ["unchanged", "unchanged"], (again, check)
     assert not again["changed"]
-    assert " arrived after the backup" in note_of(again, stream)
+    assert f"sequence {last}" in note_of(again, stream)
     assert oracle.compare(before, part(endpoint, stream, last)) == []
     live = {message.seq for message in oracle.dump(endpoint, stream)}
     assert {seq for seq in publisher.acknowledged if seq > last} <= live

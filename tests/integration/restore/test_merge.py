@@ -222,7 +222,7 @@ def test_the_options_say_which_messages_return_and_an_erased_one_stays_out(scene
     scene.purge()
     scene.send(2)
     new = scene.messages()
-    scene.refuses("nothing_selected", "select none", subjects=["S.typo"])
+    scene.refuses("nothing_selected", "exclude_subjects", subjects=["S.typo"])
     scene.merge(until="2")
     assert scene.messages() == old[:2] + new
     scene.merge(since="4", exclude_subjects=["S.secret"])
@@ -368,7 +368,7 @@ def test_limits_that_keep_messages_out_need_consent(scene, limit, discard):
     room = 5 * info["state"]["bytes"] // 3 if limit == "max_bytes" else 5
     ask(scene.endpoint, "STREAM.UPDATE.S", {**info["config"], limit: room, "discard": discard})
 
-    refused = scene.refuses("would_lose_messages", f"no place for 4 messages ({limit}: 4)", "allow_data_loss")
+    refused = scene.refuses("would_lose_messages", "4 messages", f"({limit}: 4)", "allow_data_loss")
     assert refused["merge"]["removed"] == {limit: 4}
     scene.merge(allow_data_loss=True)
 
@@ -406,12 +406,12 @@ def test_bad_input_is_refused_before_anything_is_touched(scene):
     scene.send(3)
     scene.back_up()
     scene.purge()
-    scene.refuses("other_stream", "is of another stream, S", stream="OTHER")
+    scene.refuses("other_stream", "OTHER", "different stream, S", stream="OTHER")
     scene.refuses("invalid_options", "safety_backup", safety_backup=False)
-    scene.refuses("invalid_options", "redeliver is an option of a merge", on_conflict="replace", redeliver=True)
+    scene.refuses("invalid_options", "redeliver", "on_conflict", on_conflict="replace", redeliver=True)
     scene.refuses("stream_exists", "set on_conflict to merge", on_conflict="fail")
     ask(scene.endpoint, "STREAM.UPDATE.S", {**oracle.stream_info(scene.endpoint, "S")["config"], "sealed": True})
-    scene.refuses("stream_sealed", "is sealed", "another name")
+    scene.refuses("stream_sealed", "sealed", "another name")
 
 
 def test_the_backup_of_a_namesake_elsewhere_is_refused(scene, make_server):
@@ -421,7 +421,7 @@ def test_the_backup_of_a_namesake_elsewhere_is_refused(scene, make_server):
     elsewhere.create()
     elsewhere.send(3)
     elsewhere.back_up()
-    scene.refuses("other_stream", "different messages at the same sequences")
+    scene.refuses("other_stream", "same sequences")
 
 
 def test_a_missing_stream_is_restored_and_a_lost_consumer_created(scene):
@@ -493,7 +493,7 @@ def test_a_mirror_that_will_get_second_copies_is_named(scene):
 
     done = works(RESTORE, scene.args("C"))
 
-    assert any("stream MIRROR: " in one and "a second time" in one for one in rounds.warnings(done)), done
+    assert "duplicates" in rounds.warned(done, "origin_went_back", cause="renumbered", stream="MIRROR")[0], done
     rounds.wait_messages(scene.endpoint, "MIRROR", 5)
     assert len({one.sha256 for one in scene.messages("MIRROR")}) == 4
 
@@ -554,7 +554,7 @@ def test_a_copy_that_will_read_the_returned_end_of_its_origin_again_is_named(sce
 
     plan = works("jetstream_account_restore", scene.args("APP"), check=True)
 
-    assert any("stream C: " in one and "a second time" in one for one in rounds.warnings(plan)), plan
+    assert rounds.warned(plan, "duplicates_possible", cause="behind_sources", stream="C"), plan
 
 
 def test_a_copy_of_a_queue_needs_consent(scene):
@@ -565,7 +565,7 @@ def test_a_copy_of_a_queue_needs_consent(scene):
     wait_for(lambda: rounds.messages(scene.endpoint, "C") == 3, 30, "the copy")
     scene.back_up("C")
     scene.purge("C")
-    fails(RESTORE, scene.args("C"), "would_lose_messages", "it copies from S", "allow_data_loss")
+    fails(RESTORE, scene.args("C"), "would_lose_messages", "from S", "allow_data_loss")
 
 
 @pytest.mark.parametrize("again", [False, True], ids=["purged", "created again"])
@@ -593,7 +593,7 @@ def test_options_that_select_nothing_of_an_account_do_not_advise_to_replace(scen
     scene.back_up()
     args = {**scene.args(subjects=["S.typo"]), "path": str(scene.home)}
     del args["safety_path"]
-    found = fails("jetstream_account_restore", args, "nothing_selected", "select none")
+    found = fails("jetstream_account_restore", args, "nothing_selected", "exclude_subjects")
     assert "replace" not in found["msg"]
     assert "empty" not in found["msg"]
 
@@ -711,7 +711,7 @@ def test_another_host_does_not_restore_over_a_killed_merge(purged):
     killed = at("delete_if_there:STREAM.DELETE.answer", lambda running: running.process.kill())
     assert drive("stream_restore", scene.args(), killed) is None
     elsewhere = scene.home / "elsewhere"
-    scene.refuses("merge_unfinished", "only in the safety backup", on_conflict="fail", safety_path=str(elsewhere))
+    scene.refuses("merge_unfinished", "only in safety backup", on_conflict="fail", safety_path=str(elsewhere))
     shutil.copytree(scene.home / "safety", elsewhere)
     assert "resumed" in works(RESTORE, scene.args(safety_path=str(elsewhere)))["warning_kinds"]
     assert scene.messages() == whole
@@ -953,7 +953,7 @@ def test_a_consumer_that_a_cluster_has_refused_leaves_a_way_to_merge(make_cluste
     assert "error" in oracle.request(scene.endpoint, "CONSUMER.CREATE.S.X", second)
     if line == V1_LINE:
         # These servers show it like one that is about to start.
-        fails(RESTORE, scene.args(), "consumers_missing", "delete these consumers", "time-out")
+        fails(RESTORE, scene.args(), "consumers_missing", "delete the consumers", "times out")
         with pytest.raises(oracle.OracleError, match="timeout"):
             oracle.request(scene.endpoint, "CONSUMER.DELETE.S.X", timeout=3)
     assert works(RESTORE, scene.args())["status"] == "merged"

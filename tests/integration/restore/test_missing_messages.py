@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import re
 import time
 
 import pytest
@@ -77,7 +78,7 @@ def sequences(server):
 def test_a_purge_is_a_conflict_and_replace_undoes_it(server, path, name):
     before = backed_up(server, path, **CONFIGS[name])
     rounds.ask(server, "STREAM.PURGE.S")
-    assert "5 messages of the backup are missing (sequence 1-5)" in conflict(server, path)
+    assert re.search(r"\b5 backed-up messages .*\(sequences 1-5\)", conflict(server, path))
     assert rounds.restore_stream(server, path, on_conflict="replace", check=True)["status"] == "would_replace"
     assert rounds.restore_stream(server, path, on_conflict="replace")["status"] == "replaced"
     assert oracle.fetch(server, "S") == before
@@ -90,7 +91,7 @@ def test_one_new_message_does_not_explain_a_purge(server, path, name):
     restored(server, path)
     rounds.ask(server, "STREAM.PURGE.S", {"keep": 2})
     rounds.publish(server, "S.a", b"new")
-    assert "(sequence 1-3)" in conflict(server, path)
+    assert "(sequences 1-3)" in conflict(server, path)
 
 
 @pytest.mark.parametrize(
@@ -136,7 +137,7 @@ def test_a_rollup_of_another_subject_is_no_reason(server, path):
     restored(server, path)
     rounds.ask(server, "STREAM.PURGE.S")
     rounds.publish(server, "S.b", b"new", headers={"Nats-Rollup": "sub"})
-    assert "(sequence 1-5)" in conflict(server, path)
+    assert "(sequences 1-5)" in conflict(server, path)
 
 
 def test_only_expired_messages_have_their_age_as_a_reason(server, path):
@@ -148,7 +149,7 @@ def test_only_expired_messages_have_their_age_as_a_reason(server, path):
     rounds.wait_for(lambda: rounds.messages(server, "S") == 1, 30, "two messages to expire")
     assert rounds.restore_stream(server, path, on_conflict="replace")["status"] == "unchanged"
     rounds.ask(server, "STREAM.PURGE.S")
-    assert "1 message of the backup is missing (sequence 3)" in conflict(server, path)
+    assert re.search(r"\b1 backed-up message .*\(sequence 3\)", conflict(server, path))
 
 
 def test_a_message_that_never_expires_comes_back_among_old_ones(make_server, path):
@@ -235,8 +236,8 @@ def test_increments_and_parts_are_compared_too(server, tmp_path, check):
         rounds.publish(server, "S.a", *FIVE)
         rounds.backup_stream(server, tmp_path / "S", "S", mode="incremental")
     rounds.ask(server, "STREAM.PURGE.S", {"seq": 8})
-    assert "(sequence 1-7)" in conflict(server, tmp_path / "S", check=check)
-    assert "(sequence 4-7)" in conflict(server, tmp_path / "S", check=check, since="4")
+    assert "(sequences 1-7)" in conflict(server, tmp_path / "S", check=check)
+    assert "(sequences 4-7)" in conflict(server, tmp_path / "S", check=check, since="4")
 
 
 @pytest.mark.parametrize("retention", ["workqueue", "interest"])
@@ -247,7 +248,8 @@ def test_a_queue_says_what_is_gone_and_replace_brings_it_back(server, path, rete
     result = rounds.restore_stream(server, path)
     assert (result["status"], result["warning_kinds"]) == ("unchanged", ["messages_gone"])
     (warning,) = rounds.warnings(result)
-    assert "4 messages of the backup are missing (sequence 1-4)" in warning
+    assert rounds.warned(result, "messages_gone", messages=4, first_seq=1, last_seq=4) == [warning]
+    assert all(value in warning for value in ("4 backed-up messages", "sequences 1-4"))
     assert "set on_conflict to replace" in warning
     assert rounds.restore_stream(server, path, on_conflict="replace")["status"] == "replaced"
     assert oracle.fetch(server, "S") == before
@@ -268,9 +270,9 @@ def test_a_red_restore_stays_red(server, path, config):
     with Gate(lambda: server.port, lose_two) as gate:
         first = rounds.restore_stream(server, path, ok=False, servers=[gate.url])
     assert first["error"] == "verification_failed"
-    assert "(sequence 2, 4)" in first["msg"]
+    assert "(sequences 2, 4)" in first["msg"]
     for options in ({}, {"check": True}, {"on_conflict": "replace_empty"}):
-        assert "(sequence 2, 4)" in conflict(server, path, **options)
+        assert "(sequences 2, 4)" in conflict(server, path, **options)
     # Who accepts the loss takes a new backup. It inherits no mark that counts.
     rounds.backup_stream(server, path.with_name("accepted"), "S")
     assert rounds.restore_stream(server, path.with_name("accepted"))["status"] == "unchanged"
@@ -293,7 +295,8 @@ def test_applications_that_leave_no_trace_do_not_fail_a_restore(server, path):
     with Gate(lambda: server.port, applications) as gate:
         result = rounds.restore_stream(server, path, servers=[gate.url])
     assert sequences(server) == [4, 5]
-    assert any("now 3 messages of the backup are missing (sequence 1-3)" in one for one in rounds.warnings(result))
+    (warning,) = rounds.warned(result, "messages_gone", cause="limits", messages=3, first_seq=1, last_seq=3)
+    assert all(value in warning for value in ("3 backed-up messages", "sequences 1-3"))
 
 
 @pytest.mark.parametrize("home", ["2.15.3", pytest.param("2.12.15", marks=pytest.mark.slow)], indirect=True)
@@ -326,4 +329,4 @@ def test_a_long_list_of_missing_messages_is_counted(server, path):
     rounds.wait_for(lambda: rounds.messages(server, "S") == 30_000, 60, "all messages")
     rounds.backup_stream(server, path, "S")
     rounds.ask(server, "STREAM.PURGE.S", {"keep": 7})
-    assert "29,993 messages of the backup are missing (sequence 1-" in conflict(server, path)
+    assert re.search(r"\b29,993 backed-up messages .*\(sequences 1-", conflict(server, path))

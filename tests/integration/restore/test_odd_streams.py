@@ -69,7 +69,7 @@ def test_streams_in_memory_are_skipped_where_the_line_cannot_back_them_up(turned
     for step in ("backup", "restore"):
         memory = rounds.of(turned.said[step], "MEMORY")
         assert memory["status"] == "skipped"
-        assert "kept in memory" in memory["reason"]
+        assert "memory stream" in memory["reason"]
         assert any("MEMORY" in line for line in rounds.warnings(turned.said[step]))
     assert not (turned.path / "MEMORY").exists()
 
@@ -79,9 +79,9 @@ def test_consumers_that_an_archive_leaves_out_come_from_the_manifest(turned: Rou
     in_memory = {"memory", "memory-ephemeral"}
     created = set(turned.lost["CONSUMERS"]["consumers_created"])
     assert created == (set() if turned.endpoint.line >= (2, 15) else in_memory)
-    told = [line for line in rounds.own_warnings(turned.said["restore"]) if "created from the manifest" in line]
+    told = rounds.warned(turned.said["restore"], "consumer_changed", cause="recreated")
     assert len(told) == len(created)
-    assert all("CONSUMERS > memory" in line and "delivers from its own start" in line for line in told)
+    assert all("CONSUMERS > memory" in line and "deliver policy" in line for line in told)
 
 
 def test_tightened_limits_are_put_back(turned: Round) -> None:

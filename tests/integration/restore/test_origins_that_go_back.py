@@ -94,10 +94,11 @@ def test_live_streams_that_copied_more(server: Server, tmp_path: Path, how: str)
     goes_on = server.line >= (2, 15)
     for name in ("COPY", "PART", "MOVED", "MIRROR"):
         line = about(result, name)
-        assert "up to sequence 35" in line, rounds.warnings(result)
-        assert "ends at 20" in line, line
+        assert rounds.warned(result, "origin_went_back", stream=name, first_seq=21, last_seq=35), result
+        assert "sequence 35" in line, line
+        assert "sequence 20" in line, line
         had = 35 if how == "replaced" else 0
-        assert f"({had} messages before the restore, 20 after it)" in line, line
+        assert all(value in line for value in (f"({had} messages before", "20 after")), line
         if goes_on and name != "MIRROR":
             assert "opt_start_seq is now 21" in line
             wait_texts(server, name, [*before, *after])
@@ -223,7 +224,7 @@ def test_fail_names_all_that_would_go_back(server: Server, tmp_path: Path) -> No
     for check in (True, False):
         result = rounds.restore_account(server, tmp_path / "APP", ok=False, check=check)
         assert rounds.statuses(result) == {"ORIGIN": "failed", "MIRROR": "failed"}
-        assert "it ends at 10" in rounds.of(result, "MIRROR")["reason"]
+        assert "ends at sequence 10" in rounds.of(result, "MIRROR")["reason"]
     # An origin that is gone is made anew from the backup: its mirror is a conflict, too.
     rounds.delete(server, ["ORIGIN"])
     result = rounds.restore_account(server, tmp_path / "APP", ok=False)
@@ -269,4 +270,4 @@ def test_a_copy_that_has_dropped_its_messages_is_named_before_2_15(tmp_path: Pat
         publish(old, "ORIGIN.a", "late", 2)
         wait_for(lambda: oracle.stream_info(old, "COPY")["state"]["last_seq"] == 3, 60, "three copies")
         result = rounds.restore_stream(old, tmp_path / "ORIGIN", on_conflict="replace")
-        assert "may miss new messages up to sequence 3" in about(result, "COPY")
+        assert "sequence 3" in rounds.warned(result, "origin_went_back", cause="may_miss", stream="COPY", last_seq=3)[0]

@@ -51,7 +51,8 @@ def test_mirror_whose_origin_was_raised(server: Server, tmp_path: Path) -> None:
         assert result["status"] == ("would_create" if check else "created"), result
         (told,) = result["relaxed"]
         assert {key: told[key] for key in expected} == expected
-        assert any("max_msg_size is 2000 instead of" in line for line in rounds.warnings(result)), result
+        changed = rounds.warned(result, "configuration_changed", cause="declaration_fails")
+        assert any("max_msg_size is 2000" in line for line in changed), result
     assert oracle.dump(server, "M") == before
     assert config_of(server, "M")["max_msg_size"] == 2000
     assert_unmarked(server)

@@ -16,6 +16,7 @@ import pytest
 from nats.js import JetStreamContext
 from nats.js.api import ObjectMeta, ObjectMetaOptions, RePublish
 
+from integration import rounds
 from servers import Cluster, Options, Server, oracle, wait_for
 from servers.ansible import run_module
 from servers.binaries import nats_cli
@@ -206,7 +207,7 @@ def test_filters_can_have_either_name(site: Site, bucket: str) -> None:
     site.back_up()
     done = site.restore(subjects=[f"$KV.{bucket}.*", f"$KV.{bucket}.typo.>"], exclude_subjects=[f"*.{bucket}.gone"])
     assert site.history("longer") == HISTORY[:2]
-    assert f"matches '$KV.{bucket}.typo.>'. Check" in str(done["warnings"])
+    assert f"matches '$KV.{bucket}.typo.>'." in " ".join(rounds.warned(done, "option_unmatched"))
 
 
 def test_writes_that_push_out_revisions_are_no_difference(site: Site) -> None:
@@ -229,7 +230,7 @@ def test_replace_and_merge(site: Site) -> None:
     for key in ("a", "b.c"):
         oracle.ask(site.server, "$JS.API.STREAM.PURGE.KV_longer", {"filter": f"$KV.longer.{key}"})
     done = site.restore(on_conflict="merge", subjects=["$KV.old.a", "$KV.old.typo"])
-    assert "matches '$KV.old.typo'. Check" in str(done["warnings"])
+    assert "matches '$KV.old.typo'." in " ".join(rounds.warned(done, "option_unmatched"))
     assert site.history("longer") == [*HISTORY[:2], *HISTORY[3:], (6, "z", b"new", None)]
     site.restore(on_conflict="merge")
     assert site.history("longer") == [*HISTORY, (6, "z", b"new", None)]
@@ -312,12 +313,12 @@ def test_subjects_that_the_user_gives(site: Site) -> None:
     site.back_up()
     done = site.restore(config={"subjects": ["$KV.longer.>", "more"]})
     assert site.history("longer") == HISTORY
-    assert "cannot use it as a bucket" not in str(done.get("warnings"))
+    assert not rounds.warned(done, "configuration_changed", cause="not_a_bucket")
     assert site.config("KV_longer")["subjects"] == ["$KV.longer.>", "more"]
     for name, warned in (("KV_aside", True), ("KV_a+b", True), ("PLAIN", False), ("OBJ_other", False)):
         done = site.restore(name, config={"subjects": [name]})
         assert oracle.fetch(site.server, name) == oracle.fetch(site.server, "KV_old")
-        assert ("cannot use it as a bucket" in str(done.get("warnings"))) is warned
+        assert bool(rounds.warned(done, "configuration_changed", cause="not_a_bucket")) is warned
 
 
 def test_a_full_bucket_is_refused_if_the_longer_name_does_not_fit(site: Site) -> None:
@@ -328,7 +329,7 @@ def test_a_full_bucket_is_refused_if_the_longer_name_does_not_fit(site: Site) ->
     for check in (True, False):
         refused = site.attempt(check=check)
         assert (refused.get("error"), refused["changed"]) == ("invalid_config", False), refused
-        assert f"max_bytes to at least {size + 15}" in refused["msg"]
+        assert all(value in refused["msg"] for value in ("config.max_bytes", f"at least {size + 15}"))
     assert oracle.stream_names(site.server) == ["KV_old"]
     site.restore(config={"max_bytes": size + 15})
     site.restore("KV_new")

@@ -68,7 +68,7 @@ def test_it_is_put_back_if_the_restore_fails(make_server, tmp_path):
     before = oracle.picture(server)
     result = restore_while_space_goes(server, {**options, "path": str(tmp_path / "large" / "S")}, 6 * MIB)
     assert result["now"] == "old stream put back", result
-    assert "It has file storage now" in result["msg"]
+    assert "file storage" in result["msg"]
     assert rounds.differences(as_files(before), oracle.picture(server)) == []
 
 

@@ -142,7 +142,7 @@ def test_put_back_when_the_restore_fails(version: str, server_version: str, tmp_
         assert result["changed"] is True
         assert result["lost"]["messages"] == 0
         assert Path(result["safety_backup"]["path"]).is_dir()
-        assert "was put back" in result["msg"]
+        assert all(value in result["msg"] for value in ("Rolled back", result["safety_backup"]["path"]))
         assert oracle.compare(before, picture(server)) == []
         assert not {MARKER, FENCE} & set(oracle.stream_info(server, "BIG")["config"].get("metadata") or {})
         # Nothing is left that the next run would take for unfinished.
@@ -215,7 +215,9 @@ def test_module_killed(scene: Scene, step: str) -> None:
     assert [path.name for path in scene.safety.glob("*/BIG/.*")] == []
     again = scene.run()
     assert again["changed"] is False, again
-    assert not any("safety backup" in str(warning) for warning in again.get("warnings") or [])
+    assert not any(
+        "safety backup" in one["msg"].lower() or one["code"] == "resumed" for one in again["warning_details"]
+    )
     assert tree(scene.backup) == files
     metadata = oracle.stream_info(scene.server, "BIG")["config"].get("metadata") or {}
     assert not {MARKER, FENCE} & set(metadata), metadata
@@ -237,9 +239,9 @@ def test_connection_lost_for_good(scene: Scene, tmp_path: Path) -> None:
     assert result["lost"]["messages"] == len(scene.live["BIG"]["messages"])
     scene.proxy.resume()
     scene.proxy.set_delay(0)
-    command = result["msg"].partition("Restore it with: ")[2]
+    command = result["msg"][result["msg"].index("ansible localhost") :]
     assert command.startswith("ansible localhost -m natsops.jetstream.jetstream_stream_restore"), result["msg"]
-    command = command.partition(" (and the password")[0]
+    command = command[: command.rindex("'") + 1]
     login = {"password": scene.server.connection()["password"]}
     command = command.replace('"path"', f'"password": "{login["password"]}", "path"', 1)
     words = [f"{Path(sys.executable).parent}/{command}", "-e", f"ansible_python_interpreter={sys.executable}"]
@@ -276,7 +278,7 @@ def test_safety_backup_is_damaged_meanwhile(scene: Scene) -> None:
     wait_until(lambda: False or process.process.poll() is not None or _later(scene), "the failure", 120)
     result = process.wait(120)
     assert result["now"] in ("missing", "partial"), result
-    assert "It could not be put back" in result["msg"]
+    assert "not roll back" in result["msg"]
     assert str(kept) in result["msg"]
     assert ("BIG" in oracle.stream_names(scene.server)) == (result["now"] == "partial")
 
@@ -406,7 +408,7 @@ def test_refused_where_it_cannot_be_taken(tmp_path: Path) -> None:
             denied = run_module(RESTORE, {**server.connection("nosnap"), **args}, check=check)
             assert (denied["failed"], denied["error"], denied["changed"]) == (True, "permission_denied", False), denied
             assert "$JS.API.STREAM.SNAPSHOT.BIG" in denied["msg"]
-            assert "safety_backup: false" in denied["msg"]
+            assert "safety_backup to false" in denied["msg"]
         for place in (backup / "safety", account / "safety", account.parent / "safety"):
             for check in (True, False):
                 inside = run_module(RESTORE, {**app, **args, "safety_path": str(place)}, check=check)
@@ -508,5 +510,5 @@ def test_beside_the_backups(server_version: str, tmp_path: Path) -> None:
     assert not run_module("jetstream_backup_prune", {"path": str(backups), "keep_last": 1}).get("failed")
     for wrong in (tmp_path, tmp_path / "nats-bakup"):
         refused = run_module("jetstream_backup_prune", {"path": str(wrong), "keep_last": 1})
-        assert f"Give {backups}." in refused["msg"]
+        assert f" {backups}." in refused["msg"]
     assert tree(safety) == saved

@@ -38,7 +38,7 @@ def test_a_cluster_is_not_asked_to_seal_what_it_cannot(make_server, make_cluster
     for status in ("created", "unchanged"):
         result = rounds.restore_account(cluster, tmp_path / "APP")
         assert rounds.statuses(result) == dict.fromkeys(fields, status)
-        assert all("do not seal it" in " ".join(one["warnings"]) for one in result["streams"])
+        assert all("Do not seal" in " ".join(one["warnings"]) for one in result["streams"])
     for name in fields:
         assert oracle.fetch(cluster, name) == oracle.fetch(server, name)
         assert oracle.ask(cluster, f"CONSUMER.NAMES.{name}")["total"] == 0

@@ -250,12 +250,12 @@ def test_a_whole_account_on_older_lines(sources, newer, version):
 @pytest.mark.parametrize(
     ("options", "text"),
     [
-        ({"until": "0"}, "is not a sequence"),
-        ({"until": "yesterday"}, "Or give a sequence"),
-        ({"until": "2026-11-22T10:15:00"}, "it has no time zone"),
-        ({"since": "9", "until": "8"}, "is after"),
-        ({"subjects": ["a..b"]}, "not a subject"),
-        ({"exclude_subjects": ["a.>.b"]}, "not a subject"),
+        ({"until": "0"}, "until: 0"),
+        ({"until": "yesterday"}, "sequence number"),
+        ({"until": "2026-11-22T10:15:00"}, "no time zone"),
+        ({"since": "9", "until": "8"}, "since (9)"),
+        ({"subjects": ["a..b"]}, "'a..b'"),
+        ({"exclude_subjects": ["a.>.b"]}, "'a.>.b'"),
         ({"subjects": ["a"], "temp_path": "/nowhere/at/all"}, "temp_path"),
     ],
 )

@@ -132,10 +132,6 @@ def scene(home, tmp_path):
     rounds.delete_all(home)
 
 
-def said(result):
-    return " ".join(rounds.warnings(result))
-
-
 def stays(scene, stream, consumer, given_up):
     """The jobs are there, and stay while the application goes on. Some servers need to deliver them again."""
     interest = scene.ask(f"STREAM.INFO.{stream}")["config"]["retention"] == "interest"
@@ -183,8 +179,8 @@ def test_a_job_that_one_gave_up_and_another_still_needs(scene, way):
     assert [scene.work("Q", name) for name in ("picky", "patient", "slow")] == [[], [], [1, 2, 3, 4]]
     unknown = scene.clustered and scene.endpoint.line >= (2, 15)
     scene.holds("Q", [1, 2, 3, 4] if unknown else [2])
-    assert ("picky: the backup does not say" in said(result)) == unknown
-    assert "patient" not in said(result)
+    assert bool(rounds.warned(result, "position_unproven", cause="given_up", consumer="picky")) == unknown
+    assert "patient" not in str(result["warning_details"])
 
 
 def test_a_stream_that_is_created_again_keeps_given_up_jobs(scene, tmp_path):
@@ -239,7 +235,7 @@ def test_a_consumer_whose_floor_lies_before_the_stream(scene, way):
     scene.back_up("S", way)
     result = scene.restore("S")
     unlisted = way == "increment" or (scene.clustered and scene.endpoint.line >= (2, 15))
-    assert ("delivered again" in said(result)) == unlisted
+    assert bool(rounds.warned(result, "messages_redelivered", consumer="worker")) == unlisted
     assert scene.work("S", "worker") == ([2, 3, 4] if unlisted else [])
 
 
@@ -297,7 +293,7 @@ def test_a_source_goes_on_where_it_was(scene, loss, way, origin_too):
     scene.publish("ORIGIN.a", 12)
     scene.holds("Q", [*kept, 11, 12])
     assert oracle.fetch(scene.endpoint, "Q")[: len(kept)] == before
-    assert ("does not say how far" in said(result)) == (way == "command line")
+    assert bool(rounds.warned(result, "position_unproven", origin="ORIGIN")) == (way == "command line")
     assert scene.work("Q", "worker")[-2:] == [11, 12]
 
 
@@ -379,7 +375,7 @@ def test_a_queue_drains_without_its_mirror(scene, retention, way):
     queue_with_copies(scene, retention, way)
     rounds.delete_all(scene.endpoint)
     result = scene.restore("Q")
-    assert "no stream MIRROR copies from this one" in said(result)
+    assert any("stream MIRROR" in one for one in rounds.warned(result, "consumer_missing", cause="owner_missing"))
     assert list(oracle.consumers(scene.endpoint, "Q")) == ["worker"]
     assert scene.work("Q", "worker") == [2, 3]
     scene.holds("Q", [])
@@ -592,7 +588,10 @@ def test_a_user_who_may_not_delete_messages(server_version, tmp_path):
         kept = lose_copies(scene, "erased")
         scene.back_up("Q")
         result = scene.restore("Q", as_user="careful")
-        assert "copies the messages 10 to 10 of ORIGIN a second time" in said(result)
+        (warning,) = rounds.warned(
+            result, "duplicates_possible", cause="source_position_lost", first_seq=10, last_seq=10
+        )
+        assert "sequence 10 of ORIGIN" in warning
         scene.holds("Q", [*kept, 10])
 
 

@@ -64,11 +64,11 @@ def parted(make_server: MakeServer, tmp_path: Path) -> tuple[Server, dict[str, A
 @pytest.mark.parametrize(
     ("stored", "deleted", "reason"),
     [
-        (3, (), "went back from sequence 10 to 8"),
-        (5, (), "message 10 is not the one of its last backup"),
-        (9, (), "message 10 is not the one of its last backup"),
-        (9, (9, 10), "message 8 is not the one of its last backup"),
-        (5, (10,), "message 9 is not the one of its last backup"),
+        (3, (), "sequence 10 to 8"),
+        (5, (), "message 10 differs"),
+        (9, (), "message 10 differs"),
+        (9, (9, 10), "message 8 differs"),
+        (5, (10,), "message 9 differs"),
         (9, (6, 7, 8, 9, 10), ""),
         (9, (5, 6, 7, 8, 9, 10, 14), ""),
     ],
@@ -115,13 +115,13 @@ async def test_a_stream_that_was_created_again_or_has_more_than_before(make_serv
     before, _base = kit.record(server, "S")
     async with kit.opened(server) as js:
         for wrong, reason in (
-            (old, "created again"),
-            (dataclasses.replace(before, gone=Ranges(((4, 4),))), "4 was deleted before its last backup"),
-            (Before(before.created, before.state.replace(messages=4)), "more messages than"),
-            (Before(before.created, before.state.replace(first_seq=3)), "first message went back from sequence 3 to 1"),
+            (old, "recreated"),
+            (dataclasses.replace(before, gone=Ranges(((4, 4),))), "message 4 .*reappeared"),
+            (Before(before.created, before.state.replace(messages=4)), "more messages"),
+            (Before(before.created, before.state.replace(first_seq=3)), "first sequence .*3 to 1"),
         ):
             with pytest.raises(TailError, match=reason):
                 await kit.read(js, "S", wrong)
         api(server, "STREAM.MSG.DELETE.S", {"seq": 2})
-        with pytest.raises(TailError, match="1 of its messages are deleted one by one, more than 0"):
+        with pytest.raises(TailError, match=r"interior deletes \(1\).* limit of 0"):
             await kit.read(js, "S", before, limits=Limits(gone=0))

@@ -28,7 +28,7 @@ def subjects(heading: str) -> list[str]:
 
 
 BASE = ["$JS.API.INFO", "$JS.API.STREAM.INFO.*", "$JS.API.CONSUMER.LIST.*"]
-MORE = subjects("New messages only")
+MORE = subjects("Incremental backups")
 
 
 def user(name: str, missing: str = "") -> User:
