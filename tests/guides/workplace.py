@@ -9,12 +9,14 @@ Only hosts and directories that do not exist here are replaced: n1.example.net a
 
 from __future__ import annotations
 
+import json
 import os
 import re
 import shutil
 import subprocess
 import sys
 from pathlib import Path
+from typing import Any
 
 from guides.blocks import block
 from servers import Cluster, Server, nats_server
@@ -88,3 +90,16 @@ class Workplace:
             timeout=timeout,
             check=False,
         )
+
+    def output(self, script: str) -> str:
+        """Run a script that must succeed, and return its output."""
+        done = self.run(script, timeout=600)
+        assert done.returncode == 0, f"{script}\n{done.stdout[-6000:]}"
+        return done.stdout
+
+
+def newest_report(home: Path, runbook: str) -> dict[str, Any]:
+    """The newest report of a runbook below this directory."""
+    path = max((home / "var" / "log" / "natsops").glob(f"{runbook}-*.json"), key=lambda one: one.stat().st_mtime_ns)
+    report: dict[str, Any] = json.loads(path.read_text(encoding="utf-8"))
+    return report

@@ -37,6 +37,7 @@ PROGRAMS = {
         "echo",
         "sudo",
     ),
+    *("ansible", "mkdir", "rm", "ssh", "test"),
 }
 
 

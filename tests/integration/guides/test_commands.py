@@ -17,10 +17,12 @@ from pathlib import Path
 import pytest
 import yaml
 
-from guides.blocks import Block, blocks
+from guides.blocks import ROOT, Block, blocks
+from guides.blocks import block as block_with
 from guides.playbooks import inline_commands
-from guides.workplace import Workplace
-from servers import Cluster, Options
+from guides.workplace import INVENTORY, Workplace, newest_report
+from servers import Cluster, Options, oracle
+from servers.fixtures import MakeCluster
 
 SCRIPTS = blocks("sh", "shell")
 RUNBOOKS = "docs/runbooks/"
@@ -39,6 +41,8 @@ LOSSES = {f"{RUNBOOKS}node_loss.md", f"{REPAIR}#salvage", f"{RUNBOOKS}quorum_los
 ELSEWHERE = {
     "README.md": "test_quick_start.py runs them",
     "docs/backup_host.md": "they need a disposable host; test_role_backup_host.py runs them",
+    "docs/tutorial.md": "they need a disposable host; test_tutorial.py runs them",
+    "docs/cli.md": "test_cli.py",
     "docs/sites.md": "they need two sites; test_role_sites.py runs the playbooks",
     "docs/state.md": "they need a declaration; test_role_state.py runs the playbook",
     f"{REPAIR}#replace_disks": "they need a supervisor; test_role_replace_disks.py runs the playbook",
@@ -63,6 +67,12 @@ nats stream edit AUDIT --tag '' --force
 nats pub orders.new order --count 50
 nats pub audit.new entry --count 50
 """
+BEFORE_RESTORES = """
+nats object add files
+echo figures > report.pdf && nats object put files report.pdf && rm report.pdf
+ansible-playbook -i inventory.yml natsops.jetstream.backup
+nats stream rm ORDERS --force
+"""
 
 
 def page_of(block: Block) -> str:
@@ -78,16 +88,11 @@ def of_page(page: str) -> list[Block]:
     return [one for one in SCRIPTS if page_of(one) == page and not re.search(r"\.(archive|cluster_loss) ", one.text)]
 
 
-def run(place: Workplace, script: str) -> str:
-    """Run a script and return its output; it has to succeed."""
-    done = place.run(script, timeout=600)
-    assert done.returncode == 0, f"{script}\n{done.stdout[-6000:]}"
-    return done.stdout
-
-
 def messages(place: Workplace, stream: str) -> int:
     """What the `nats` command line counts in a stream."""
-    return int(run(place, f"nats stream info {stream} --json | tr -d ' \\n'").partition('"messages":')[2].split(",")[0])
+    return int(
+        place.output(f"nats stream info {stream} --json | tr -d ' \\n'").partition('"messages":')[2].split(",")[0]
+    )
 
 
 def start(folder: Path, size: int) -> tuple[Cluster, Workplace]:
@@ -96,7 +101,7 @@ def start(folder: Path, size: int) -> tuple[Cluster, Workplace]:
     try:
         cluster.start()
         place = Workplace(cluster, folder)
-        run(place, STREAMS)
+        place.output(STREAMS)
     except BaseException:
         cluster.close()
         raise
@@ -116,8 +121,8 @@ def backed_up(tmp_path: Path, request: pytest.FixtureRequest) -> Iterator[Workpl
     """A place with as many servers as the test asks for, a backup and a picture."""
     cluster, place = start(tmp_path, request.param)
     with cluster:
-        run(place, "ansible-playbook -i inventory.yml natsops.jetstream.backup")
-        run(place, "ansible-playbook -i inventory.yml natsops.jetstream.assess")
+        place.output("ansible-playbook -i inventory.yml natsops.jetstream.backup")
+        place.output("ansible-playbook -i inventory.yml natsops.jetstream.assess")
         yield place
 
 
@@ -135,29 +140,35 @@ def test_every_block_has_its_place() -> None:
 @pytest.mark.timeout(900)
 def test_pages_about_a_healthy_cluster(calm: Workplace, page: str) -> None:
     if not (calm.home / "var" / "backups").is_dir():
-        run(calm, "ansible-playbook -i inventory.yml natsops.jetstream.backup")
+        calm.output("ansible-playbook -i inventory.yml natsops.jetstream.backup")
     if page.endswith("restore.md"):
-        run(calm, "nats stream rm ORDERS --force")
+        calm.output(BEFORE_RESTORES)
     now = datetime.now(timezone.utc).strftime("%Y-%m-%dT%H:%M:%SZ")
     for block in of_page(page):
         script = re.sub(r"2026-11-22T10:15:00Z", now, block.text)
-        run(calm, script)
+        if "OBJ_files" in script:
+            calm.output("nats object rm files report.pdf --force")
+            # There is no terminal to confirm the deletion on.
+            calm.output(script.replace("nats object rm", "nats object rm --force"))
+            assert calm.output("nats object get files report.pdf -O again >/dev/null && cat again") == "figures\n"
+        else:
+            calm.output(script)
     assert messages(calm, "ORDERS") == 50
 
 
 @pytest.mark.timeout(900)
 def test_tasks_and_plays(calm: Workplace) -> None:
     """All tasks of the guides in one playbook, in the order of the pages; the connection is that of the environment."""
-    run(calm, f"nats context save system --server {calm.cluster.url} --creds {calm.home}/etc/nats/sys.creds")
-    run(calm, "nats kv add config && nats kv put config flags.new off")
-    run(calm, "ansible-playbook -i inventory.yml natsops.jetstream.backup")
+    calm.output(f"nats context save system --server {calm.cluster.url} --creds {calm.home}/etc/nats/sys.creds")
+    calm.output("nats kv add config && nats kv put config flags.new off")
+    calm.output("ansible-playbook -i inventory.yml natsops.jetstream.backup")
     now = datetime.now(timezone.utc).strftime("%Y-%m-%dT%H:%M:%S.%fZ")
-    run(calm, "nats kv put config flags.new on")
+    calm.output("nats kv put config flags.new on")
     plays = []
     for block in blocks("yaml"):
         content = yaml.safe_load(calm.replace(block.text).replace("2026-11-22T10:15:00Z", now))
-        # Object stores, web hooks and rulebooks have tests of their own.
-        elsewhere = "://backups/" in block.text or "example.net/" in block.text
+        # The README, object stores, web hooks and rulebooks have tests of their own.
+        elsewhere = block.page == "README.md" or "://backups/" in block.text or "example.net/" in block.text
         if isinstance(content, list) and not elsewhere and "sources" not in content[0]:
             found = content if "hosts" in content[0] else [{"gather_facts": False, "tasks": content}]
             # The variables of the environment would override those of a context.
@@ -167,9 +178,9 @@ def test_tasks_and_plays(calm: Workplace) -> None:
     assert len(plays) > 5
     (calm.home / "var" / "lib" / "prometheus" / "node-exporter").mkdir(parents=True)
     (calm.home / "tasks.yml").write_text(yaml.safe_dump(plays, sort_keys=False), encoding="utf-8")
-    run(calm, f"unset {' '.join(LOGIN)}; ansible-playbook -i inventory.yml tasks.yml")
+    calm.output(f"unset {' '.join(LOGIN)}; ansible-playbook -i inventory.yml tasks.yml")
     assert messages(calm, "ORDERS_BEFORE") == 50
-    assert run(calm, "nats kv get config flags.new --raw").strip() == "off"
+    assert calm.output("nats kv get config flags.new --raw").strip() == "off"
 
 
 @pytest.mark.slow
@@ -178,13 +189,17 @@ def test_tasks_and_plays(calm: Workplace) -> None:
 def test_a_server_is_gone(backed_up: Workplace) -> None:
     cluster = backed_up.cluster
     assert isinstance(cluster, Cluster)
+    (assess,) = readme("assess")
+    backed_up.output(f"nats pub audit.new late --jetstream --count 7 && {assess}")
     cluster.node("n2").kill()
     cluster.node("n2").wipe()
     cluster.wait_meta_leader()  # a runbook refuses during an election
+    cluster.stream_leader("ORDERS")
+    backed_up.output(assess)
     for command in readme("node_loss"):
-        run(backed_up, command)
+        backed_up.output(command)
     for block in of_page(f"{RUNBOOKS}node_loss.md"):
-        run(backed_up, block.text)
+        backed_up.output(block.text)
     assert (messages(backed_up, "ORDERS"), messages(backed_up, "AUDIT")) == (50, 50)
 
 
@@ -194,12 +209,12 @@ def test_a_server_is_gone(backed_up: Workplace) -> None:
 def test_a_disk_is_left(backed_up: Workplace) -> None:
     cluster = backed_up.cluster
     assert isinstance(cluster, Cluster)
-    run(backed_up, "nats pub audit.new late --count 7")
+    backed_up.output("nats pub audit.new late --count 7")
     cluster.node("n2").kill()
     cluster.wait_meta_leader()  # a runbook refuses during an election
     shutil.copytree(cluster.node("n2").store, backed_up.home / "mnt" / "n2" / "var" / "lib" / "nats")
     for block in of_page(f"{REPAIR}#salvage"):
-        run(backed_up, block.text)
+        backed_up.output(block.text)
     assert (messages(backed_up, "ORDERS"), messages(backed_up, "AUDIT")) == (50, 57)
 
 
@@ -213,9 +228,9 @@ def test_the_quorum_is_gone(backed_up: Workplace) -> None:
         cluster.node(name).kill()
         cluster.node(name).wipe()
     for command in readme("quorum_loss"):
-        run(backed_up, command)
+        backed_up.output(command)
     for block in of_page(f"{RUNBOOKS}quorum_loss.md"):
-        run(backed_up, block.text)
+        backed_up.output(block.text)
     assert messages(backed_up, "ORDERS") == 50
 
 
@@ -230,10 +245,77 @@ def test_everything_is_gone(backed_up: Workplace) -> None:
         node.wipe()
     cluster.start()
     for command in readme("cluster_loss"):
-        run(backed_up, command)
+        backed_up.output(command)
     (block,) = [one for one in SCRIPTS if one.page == "docs/restore.md" and ".cluster_loss " in one.text]
-    run(backed_up, block.text)
+    backed_up.output(block.text)
     assert (messages(backed_up, "ORDERS"), messages(backed_up, "AUDIT")) == (50, 50)
+
+
+@pytest.mark.timeout(900)
+def test_the_playbook_of_the_readme(make_cluster: MakeCluster, tmp_path: Path) -> None:
+    production, staging = make_cluster(size=4, auth="jwt"), make_cluster(auth="jwt")
+    place = Workplace(production, tmp_path)
+    place.output("nats stream add ORDERS --subjects 'orders.>' --replicas 3 --defaults")
+    place.output("nats pub orders.new 'order {{Count}}' --jetstream --count 50")
+    wanted = oracle.dump(production, "ORDERS")
+    contexts = {"production": (production, "app"), "staging": (staging, "app"), "system": (production, "sys")}
+    for name, (cluster, user) in contexts.items():
+        place.output(f"nats context save {name} {' '.join(cluster.cli_arguments(user))}")
+    production.node("n4").kill()
+    production.wait_meta_leader()
+    production.stream_leader("ORDERS")
+    (tmp_path / "play.yml").write_text(block_with("README.md", "hosts: localhost").text, encoding="utf-8")
+
+    # The variables of the environment would override those of a context.
+    command = f"unset {' '.join(LOGIN)}; ansible-playbook play.yml"
+    assert "changed=3" in place.output(command)
+    assert oracle.dump(staging, "ORDERS") == oracle.dump(production, "ORDERS") == wanted
+    meta = production.wait_meta_leader().monitor("/jsz")["meta_cluster"]
+    assert {meta["leader"], *(one["name"] for one in meta["replicas"])} == {"n1", "n2", "n3"}
+    assert "changed=0" in place.output(command)
+
+
+@pytest.mark.slow
+@pytest.mark.timeout(900)
+def test_migration_to_a_new_cluster(make_cluster: MakeCluster, tmp_path: Path) -> None:
+    """The cluster name, the server names and the version change. The accounts stay the same."""
+    page = (ROOT / "docs" / "restore.md").read_text(encoding="utf-8")
+    steps = page.partition("## Migrate to a new cluster\n")[2].partition("\n## ")[0]
+    assert re.findall(r"[`\[](backup|cluster_loss|assess)[`\]]", steps) == [
+        "backup",
+        "cluster_loss",
+        "assess",
+        "backup",
+    ]
+    runbook = "ansible-playbook -i inventory.yml natsops.jetstream."
+    old = make_cluster(auth="jwt", tags=TAGS, versions=dict.fromkeys(TAGS, "2.12.15"))
+    place = Workplace(old, tmp_path)
+    place.output(STREAMS)
+    place.output("nats consumer add ORDERS worker --pull --defaults && nats consumer next ORDERS worker --count 20")
+    place.output(f"{runbook}assess")  # saves the state of the old cluster, as a scheduled run does
+
+    new = make_cluster(start=False)
+    new.setup = old.setup
+    for node in new.nodes:
+        node.name, node.cluster_name, node.setup = f"east-{node.name}", "EAST", old.setup
+    new.start()
+
+    place.output(f"{runbook}backup")
+
+    inventory = place.replace(block_with(*INVENTORY).text)
+    for before, after in zip(old.urls, new.urls, strict=True):
+        inventory = inventory.replace(before, after)
+    (tmp_path / "inventory.yml").write_text(inventory, encoding="utf-8")
+    place.environment["NATS_URL"] = new.url
+    place.output(block_with("docs/restore.md", ".cluster_loss ").text.replace("=C1", "=EAST"))
+
+    place.output(f"{runbook}assess -e assess_fail_on=critical")
+    place.output(f"{runbook}backup")
+    assert newest_report(tmp_path, "backup")["warnings"] == []
+    for stream in ("ORDERS", "AUDIT"):
+        assert oracle.dump(new, stream) == oracle.dump(old, stream)
+    assert oracle.stream_info(new, "ORDERS")["cluster"]["name"] == "EAST"
+    assert "str seq: 21 " in place.output("nats consumer next ORDERS worker")
 
 
 def readme(verb: str) -> list[str]:

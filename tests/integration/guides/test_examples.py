@@ -16,7 +16,7 @@ import yaml
 
 from chaos.scenes import content, same
 from guides.blocks import ROOT, blocks
-from guides.workplace import Workplace
+from guides.workplace import Workplace, newest_report
 from integration import faults
 from integration.topologies.shapes import super_cluster
 from servers import PASSWORD, Cluster, Options, Server
@@ -94,9 +94,9 @@ def test_single_server(three: Cluster, tmp_path: Path, nats_cli: Cli) -> None:
 
 @pytest.mark.slow
 def test_three_nodes(three: Cluster, tmp_path: Path, nats_cli: Cli) -> None:
-    printed = follow("three-nodes", three, tmp_path, nats_cli)
-    assert "drill: done." in printed
-    assert "All is well" in printed
+    follow("three-nodes", three, tmp_path, nats_cli)
+    assert newest_report(tmp_path, "drill")["outcome"] == "done"
+    assert newest_report(tmp_path, "assess")["details"]["status"] == "ok"
     validate(tmp_path, nats_cli, three)
 
 

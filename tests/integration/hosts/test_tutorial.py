@@ -1,0 +1,181 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Follows docs/tutorial.md on a disposable host. Only addresses and secrets are substituted."""
+
+from __future__ import annotations
+
+import functools
+import hashlib
+import http.server
+import json
+import os
+import re
+import shlex
+import shutil
+import subprocess
+import sys
+import tarfile
+import threading
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from guides.blocks import ROOT, Block, blocks
+from servers import Cluster, nats_server
+from servers.ansible import playbook_environment
+from servers.binaries import age
+from servers.fixtures import MakeCluster
+from servers.host import Host
+from servers.object_store import ObjectStore
+from servers.oracle import Cli
+
+STEPS = [one for one in blocks("sh", "ini", "yaml", "text") if one.page == "docs/tutorial.md"]
+HOST = "backup.example.net"
+REPOSITORY = "/var/backups/nats"
+TIMES_AND_SIZES = re.compile(r"\bTIME\b|\d{8}T\d{6}Z|\b[\d.]+ (?:ms|s|min|B|[KM]iB)\b")
+
+
+def comparable(output: str) -> str:
+    """The output without times, sizes and column widths. Only slow runs have a TIME column."""
+    return " ".join(TIMES_AND_SIZES.sub("", output).split())
+
+
+class Reader:
+    """Saves the files, runs the commands and compares the outputs. `values` maps placeholders to real values."""
+
+    def __init__(self, home: Path, host: Host, values: dict[str, str]) -> None:
+        self.folder, self.output = home / "work", ""
+        self.not_printed: list[str] = []
+        programs = (Path(sys.executable).parent, age("age-keygen").parent, "/usr/bin", "/bin")
+        self.environment = playbook_environment(home, PATH=os.pathsep.join(map(str, programs)), LC_ALL="C.UTF-8")
+        address = {name: value for name, value in host.variables.items() if name != "ansible_python_interpreter"}
+        (self.folder / "host_vars").mkdir(parents=True)
+        (self.folder / "host_vars" / f"{HOST}.json").write_text(json.dumps(address))
+        ssh = (
+            "{ansible_ssh_executable} {ansible_ssh_common_args} -i {ansible_ssh_private_key_file} "
+            "-p {ansible_port} {ansible_user}@{ansible_host}"
+        )
+        self.values = {**values, f"ssh {HOST}": ssh.format_map(address)}
+
+    def follow(self, block: Block) -> None:
+        text = block.text
+        for placeholder, value in self.values.items():
+            text = re.sub(placeholder, value, text)
+        if block.language == "sh":
+            self.run(text)
+        elif block.language == "text":
+            self.not_printed += [
+                part for part in text.split("\n...\n") if comparable(part) not in comparable(self.output)
+            ]
+        else:
+            assert not re.search(r"://(?!127\.0\.0\.1:|localhost:|backups/)", text), "an address was not substituted"
+            (self.folder / text.splitlines()[0].removeprefix("# ")).write_text(text)
+
+    def run(self, script: str) -> None:
+        done = subprocess.run(
+            ["bash", "-euo", "pipefail", "-c", f"exec 2>&1\n{script}"],
+            cwd=self.folder,
+            env=self.environment,
+            input="",
+            capture_output=True,
+            text=True,
+            check=False,
+        )
+        self.output = done.stdout
+        print(script, self.output)
+        assert done.returncode == 0, script
+        assert not re.search(r"WARNING\]|^warning:|NKEY SEED|AGE-SECRET-KEY", self.output, re.MULTILINE)
+        if keys := re.findall(r"^Public key: (\w+)$", self.output, re.MULTILINE):
+            self.values |= zip((r"age1drill\.\.\.", r"age1recovery\.\.\."), keys, strict=True)
+            shutil.move(self.folder / "recovery-key.txt", self.folder.parent)
+
+
+@pytest.fixture
+def release(tmp_path_factory: pytest.TempPathFactory) -> Iterator[dict[str, str]]:
+    """The URL and checksum of a nats-server release archive on loopback."""
+    file = tmp_path_factory.mktemp("release") / "nats-server-linux-amd64.tar.gz"
+    with tarfile.open(file, "w:gz", compresslevel=1) as archive:
+        archive.add(nats_server().resolve(), "nats-server-linux-amd64/nats-server")
+    handler = functools.partial(http.server.SimpleHTTPRequestHandler, directory=file.parent)
+    with http.server.HTTPServer(("127.0.0.1", 0), handler) as web:
+        threading.Thread(target=web.serve_forever, daemon=True).start()
+        yield {
+            r"https://github\.com/\S+": f"http://127.0.0.1:{web.server_port}/{file.name}",
+            r"sha256:\.\.\.": f"sha256:{hashlib.sha256(file.read_bytes()).hexdigest()}",
+        }
+        web.shutdown()
+
+
+def prerequisites(home: Path, host: Host, cluster: Cluster, s3: ObjectStore, release: dict[str, str]) -> Reader:
+    """Provide what the top of the page lists. The S3 key has only the policies that it names."""
+    authorities = "".join(Path(one["ca_cert"]).read_text() for one in (cluster.connection(), s3.options))
+    for bundle in filter(None, {"/etc/ssl/certs/ca-certificates.crt", os.environ.get("SSL_CERT_FILE")}):
+        host.write(bundle, f"{Path(bundle).read_text()}\n{authorities}")
+    names = re.findall(r"`(\w+\.json)`", (ROOT / STEPS[0].page).read_text().partition("\n## ")[0])
+    policies = [json.loads((ROOT / "examples" / "s3-policies" / name).read_text()) for name in names]
+    login = s3.login({**policies[0], "Statement": [rule for one in policies for rule in one["Statement"]]})
+    values = {rf"{node.name}\.example\.net:4222": node.url.partition("://")[2] for node in cluster.nodes}
+    values[r"https://s3\.example\.net:9000"] = login["endpoint"]
+    # The restricted key is temporary, so it comes with a token.
+    values[r"( +)access_key: AKIA\.\.\."] = r"\1access_key: {access_key}\n\1session_token: {session_token}".format_map(
+        login
+    )
+    reader = Reader(home, host, values | release)
+    reader.environment["NATS_URL"] = cluster.url
+    for user in ("sys", "app"):
+        shutil.copy(cluster.connection(user)["credentials"], reader.folder / f"{user}.creds")
+    (reader.folder / "s3-secret.txt").write_text(f"{login['secret_key']}\n")
+    return reader
+
+
+def decrypted(s3: ObjectStore, key: Path) -> list[bytes]:
+    """The data objects of the bucket, decrypted by `age`. No object may reveal the stream name."""
+    client, found = s3.client(), []
+    for entry in client.list_objects_v2(Bucket="backups")["Contents"]:
+        body = client.get_object(Bucket="backups", Key=entry["Key"])["Body"].read()
+        assert b"ORDERS" not in entry["Key"].encode() + body
+        if "/data/" in entry["Key"]:
+            found.append(subprocess.check_output([age(), "--decrypt", "-i", key], input=body))
+    return found
+
+
+@pytest.mark.timeout(1800)
+def test_the_tutorial_works_as_printed(
+    make_cluster: MakeCluster, nats_cli: Cli, release: dict[str, str], tmp_path: Path
+) -> None:
+    with Host("backup") as host, ObjectStore() as s3:
+        cluster = make_cluster(auth="jwt", tls="server")
+        nats_cli.run(cluster, *shlex.split("stream add ORDERS --subjects orders.> --replicas 3 --defaults"))
+        publish = shlex.split("pub orders.new 'order {{Count}}' --jetstream --count 1000")
+        nats_cli.run(cluster, *publish)
+        reader = prerequisites(tmp_path, host, cluster, s3, release)
+        secret = (reader.folder / "s3-secret.txt").read_text().strip()
+        for block in STEPS:
+            reader.follow(block)
+
+        saved = "".join(path.read_text() for path in reader.folder.rglob("*") if path.is_file())
+        saved += host.run("journalctl").stdout
+        assert [one for one in (secret, "NKEY SEED", "AGE-SECRET-KEY") if one in saved] == []
+        timers = json.loads(host.run("systemctl", "list-timers", "--output=json", "natsops-*").stdout)
+        units = [f"natsops-{name}" for name in ("assess", "backup", "drill", "verify")]
+        assert sorted(one["unit"] for one in timers) == [f"{unit}.timer" for unit in units]
+        for unit in units:
+            host.run("systemctl", "is-enabled", f"{unit}.timer")
+        (snapshot,) = host.path(f"{REPOSITORY}/APP/latest/ORDERS").glob("stream*")
+        assert snapshot.read_bytes() in decrypted(s3, tmp_path / "recovery-key.txt")
+
+        nats_cli.run(cluster, *publish)
+        for name in ("backup", "verify", "assess"):
+            host.run("systemctl", "start", f"natsops-{name}")
+
+        # Only the off-site copy remains for the scheduled drill.
+        cluster.kill()
+        host.run("rm", "-r", f"{REPOSITORY}/APP")
+        host.run("systemctl", "start", "natsops-drill")
+        report = json.loads(max(host.path("/var/log/natsops").glob("drill-*.json")).read_text())
+        assert report["outcome"] == "done"
+        drilled = [(one["stream"], one["status"], one["messages"]) for one in report["streams"]]
+        assert drilled == [("ORDERS", "identical", 2000)]
+        assert reader.not_printed == []
