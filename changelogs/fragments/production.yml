@@ -19,4 +19,5 @@ bugfixes:
   - Restore - a full quota can no longer lose a replaced stream. Mixed server versions and renamed buckets work.
   - Restore and sites - applications can redeclare their streams and consumers, which neither skip nor recopy messages.
   - Runbooks - never exceed the plan, or report success after a module failure, a lost quorum or a stalled mirror.
+  - cluster_loss - the plan no longer warns that the streams it restores are lost.
   - Sites - a failover no longer mistakes a site at its connection limit for a lost one.

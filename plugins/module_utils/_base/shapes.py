@@ -265,7 +265,7 @@ def not_json(exc: json.JSONDecodeError) -> str:
     elif not rest or (rest[0] == '"' and '"' not in rest[1:]):
         cause = "unexpected end of input"
     elif not exc.doc[exc.pos].isprintable():
-        cause = "a quote is missing, or there is an invisible character such as a no-break space"
+        cause = "a quote is missing, or there is an invisible character such as a non-breaking space"
     else:
         cause = "a comma, quote or bracket is missing, or there is extra text"
     return f"not valid JSON at line {exc.lineno}, column {exc.colno}: {cause}"

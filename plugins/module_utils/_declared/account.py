@@ -144,7 +144,8 @@ def parse_account(documents: t.Sequence[tuple[str, t.Any]]) -> DeclaredAccount:
         _add_consumer(found, content, wrong)
         wrong[before:] = [_Mistake(str(one), location) if location else one for one in wrong[before:]]
     if wrong:
-        raise OptionsError(" ".join(map(str, wrong[:_MOST])) + and_more(len(wrong) - _MOST))
+        distinct = list(dict.fromkeys(map(str, wrong)))
+        raise OptionsError(" ".join(distinct[:_MOST]) + and_more(len(distinct) - _MOST))
     return DeclaredAccount(found)
 
 

@@ -19,7 +19,7 @@ _GAP = 2
 # A longer word overflows its cell, so that one odd name does not widen every row.
 _WIDEST_WORD = 44
 _NARROWEST_TEXT = 30
-_PROGRAMS = r"ansible-\w+|kubectl|helm|systemctl|journalctl|pip|nsc|nats-server(?= -)|nats(?! CLI)"
+_PROGRAMS = r"ansible(?:-\w+)?|kubectl|helm|systemctl|journalctl|pip|nsc|nats-server(?= -)|nats(?! CLI)"
 _QUOTED = r"""`[^`]*`|"[^"]*"|(?<!\w)'[^']*'"""
 #: For each kind of column, what must stay on one line. A command reaches to the end of its sentence.
 _UNBROKEN = {
@@ -63,6 +63,11 @@ def table(columns: t.Sequence[Column], rows: t.Sequence[t.Sequence[str]], width:
         if stacked:
             lines += [" " * 2 * _GAP + line for line in _wrapped(row[-1], width - 2 * _GAP)]
     return lines
+
+
+def has_command(text: str) -> bool:
+    """Whether a text contains a command that users may paste."""
+    return re.search(rf"\b(?:{_PROGRAMS}) ", text) is not None
 
 
 def display_width(text: str) -> int:

@@ -12,7 +12,7 @@ import typing as t
 from .._base import text
 from .._base.text import shown
 from .report import NO_OBJECT, TABLES, Json, about_names, as_text, only_perhaps
-from .table import WIDTH, Column, table
+from .table import WIDTH, Column, has_command, table
 
 #: The most rows of a table on a terminal, and the most warnings or facts. A plan has a limit of its own.
 MOST_ROWS = 20
@@ -151,7 +151,8 @@ def shortened(sentences: str, width: int) -> str:
 
 
 def _cut(sentences: str) -> str:
-    return shortened(shown(" ".join(sentences.split())), _LONGEST_TEXT)
+    # A command that has lost options from its middle would do something else.
+    return shortened(shown(" ".join(sentences.split())), _LONGEST_COMMAND if has_command(sentences) else _LONGEST_TEXT)
 
 
 def _loss(entry: Json) -> _Row:

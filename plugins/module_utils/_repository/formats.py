@@ -9,7 +9,6 @@ Add a new field here as an optional one, because earlier files do not have it.
 
 from __future__ import annotations
 
-import json
 import typing as t
 
 from .._base import shapes as s
@@ -163,12 +162,7 @@ HELD: s.Shape = s.record(
 
 def document(content: bytes, most: int = MOST_COST) -> Json:
     """The object in a file. `most`: memory that it may need, in bytes. Raises ValueError."""
-    try:
-        body = parse_json(content, most)
-    except ValueError as exc:
-        if isinstance(exc.__context__, json.JSONDecodeError):
-            raise
-        raise ValueError(f"it is not valid JSON: {exc}") from None
+    body = parse_json(content, most)
     s.mapping(body, "")
     return t.cast("Json", body)
 

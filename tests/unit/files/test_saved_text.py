@@ -77,7 +77,7 @@ def test_joined_files_and_utf_32() -> None:
         ('{"a": "C:\\s3cret"}', "backslash"),
         ('{"a": "C:\\users"}', "backslash"),
         ('{"a": "s3cret', "end of input"),
-        ('{\u00a0"a": 1}', "no-break space"),
+        ('{\u00a0"a": 1}', "non-breaking space"),
         ('{"a": "s3cret" "b": 1}', "bracket is missing"),
     ],
 )

@@ -665,3 +665,12 @@ def test_a_restore_counts_only_the_messages_that_it_restored() -> None:
     host = repository(would("would_create"), would("unchanged", "EVENTS"))
     done = {"changed": True, "streams": [would("created"), would("unchanged", "EVENTS")]}
     assert play("restore", host, {"restored": [done]})["sentence"] == Mentions("1 stream", "(50 messages)")
+
+
+def test_the_plan_of_cluster_loss_warns_only_about_streams_that_it_does_not_restore():
+    facts = looked(stored(), previews=[preview(would("would_create"))])
+    lost = {"id": "stream_lost", "severity": "critical", "detail": "Why.", "remedy": ""}
+    now = picture(findings=[{**lost, "objects": [f"APP > {name}"]} for name in ("ORDERS", "OTHER")])
+    facts |= {"decision": cluster_loss.decide(facts), "compared": {"look": now, "sources": True}}
+    report = make_report({**cluster_loss.conclude(facts), "started_at": "2026-11-22T10:00:00Z"})
+    assert [one["msg"] for one in report["warning_details"] if one["cause"] == "stream_lost"] == [Mentions("OTHER")]

@@ -152,3 +152,8 @@ def test_the_width_follows_the_terminal(
     monkeypatch.setattr(screen, "on_terminal", lambda: watched)
     monkeypatch.setattr(Display(), "columns", columns)
     assert screen.table_width() == width
+
+
+def test_a_command_in_a_long_warning_is_not_cut():
+    command = f"ansible-playbook natsops.jetstream.restore{' -e restore_exclude=A' * 40}"
+    assert command in terminal(report(warnings=[f"{TEXT} Run: {command}"]))[0]

@@ -67,3 +67,9 @@ def test_a_guess_that_could_delete_something_is_refused(account: dict[str, Any])
 def test_a_file_of_a_consumer_that_cannot_be_used(documents: list[Any], words: str) -> None:
     with pytest.raises(OptionsError, match=words):
         parse_account([(str(number), one) for number, one in enumerate(documents)])
+
+
+def test_a_wrong_consumer_field_is_reported_once():
+    with pytest.raises(OptionsError) as caught:
+        consumer(inactive_threshold=SECOND)
+    assert caught.value.message.count("inactive_threshold") == 1

@@ -221,7 +221,12 @@ def add_to_report(
     if not claims:
         planned = {one["object"] for one in report.get("plan") or ()}
         beside = [one for one in found if one["id"] in _RESTORABLE or one["objects"][0] not in planned]
-        warnings = [verdict.as_warning(one) for one in beside]
+        created = {one["object"] for one in report.get("plan") or () if one["step"] == "create"}
+        warnings = [
+            verdict.as_warning(one)
+            for one in beside
+            if not (one["id"] == "stream_lost" and one["objects"][0] in created)
+        ]
         report["warnings"] = [*report.get("warnings", []), *warnings]
         return verdict.close(
             report, (one for one in left if not (one["id"] in LOSSES and one["objects"][0] in planned))
