@@ -177,14 +177,14 @@ async def check_replicas(config: Json, js: JetStream) -> None:
     info, options = js.connection.info, js.connection.options
     if not 1 <= replicas <= 5:
         raise RestoreError(
-            f"Cannot restore stream {name} with {replicas} replicas. Set replicas to a number from 1 to 5.",
+            f"stream {name} cannot have {replicas} replicas. Set replicas to a number from 1 to 5.",
             error="replicas_unsupported",
         )
     if options.domain or options.api_prefix:
         return  # other servers hold the stream than those we are connected to
     if replicas > 1 and not js.clustered:
         raise RestoreError(
-            f"Cannot restore stream {name} with {replicas} replicas on a standalone server. Set replicas to 1.",
+            f"stream {name} cannot have {replicas} replicas on a standalone server. Set replicas to 1.",
             error="replicas_unsupported",
         )
     placement = (config.get("placement") or {}).get("cluster")
@@ -194,7 +194,7 @@ async def check_replicas(config: Json, js: JetStream) -> None:
     servers = await fitting({"cluster": info.get("cluster")}, replicas, js)
     if servers and servers < replicas:
         raise RestoreError(
-            f"Cannot restore stream {name} with {replicas} replicas: cluster {info.get('cluster')} has only "
+            f"stream {name} cannot have {replicas} replicas: cluster {info.get('cluster')} has only "
             f"{count(servers, 'responding server')}. Set replicas to at most {servers}, or start more servers.",
             error="replicas_unsupported",
         )
@@ -214,7 +214,7 @@ def check_subjects(config: Json, others: t.Iterable[StreamInfo]) -> None:
             for other in info.config.get("subjects") or []:
                 if overlaps(one, other):
                     raise RestoreError(
-                        f"Cannot restore stream {config['name']}: its subject {one} overlaps with subject {other} of "
+                        f"stream {config['name']}: its subject {one} overlaps with subject {other} of "
                         f"stream {info.name}. Change the subjects of either stream, or delete stream {info.name}.",
                         error="subject_overlap",
                     )

@@ -122,8 +122,7 @@ class ConsumerCheck:
 
     def _refuse(self, name: str, reason: str, code: int) -> None:
         raise RestoreError(
-            f"Cannot restore stream {self._stream}: the server would reject consumer {name}, because {reason}. Raise "
-            "the limit.",
+            f"stream {self._stream}: the server would reject consumer {name}, because {reason}. Raise the limit.",
             error="consumer_refused",
             err_code=code,
         )
