@@ -262,9 +262,9 @@ def until_on_disk(cluster: Cluster, stream: str, last: int) -> None:
     wait_for(lambda: min(map(written, cluster.nodes)) >= last, 30, "the disks")
 
 
-def warned(result: dict[str, Any]) -> str:
-    """All warnings of a result as one text."""
-    return json.dumps(result.get("warnings") or [])
+def warned(result: dict[str, Any], **fields: Any) -> str:
+    """The messages of the warnings that have these values in `warning_details`; empty if there are none."""
+    return "\n".join(one["msg"] for one in result["warning_details"] if all(one[key] == fields[key] for key in fields))
 
 
 def refused(result: dict[str, Any], *words: str) -> None:

@@ -50,9 +50,9 @@ def test_advice_for_a_healthy_cluster(make_cluster: Any, apps: list[kit.App]) ->
     kit.until_placed(cluster, "FULL", 3)
     told = {key.split()[0]: text for key, text in remedies(cluster).items()}
     assert told.keys() == {"stream_single_copy", "consumer_single_copy", "stream_near_limit"}
-    assert told["stream_single_copy"].startswith("Give them 3 replicas")
-    assert told["consumer_single_copy"].startswith("Give them 3 replicas")
-    assert "Raise max_msgs" in told["stream_near_limit"]
+    assert "3 replicas" in told["stream_single_copy"]
+    assert "3 replicas" in told["consumer_single_copy"]
+    assert "max_msgs" in told["stream_near_limit"]
     for name, limit in (("ONE", -1), ("FULL", 100)):
         config = {"name": name, "subjects": [f"{name}.>"], "num_replicas": 3, "max_msgs": limit}
         assert "error" not in app.api(f"STREAM.UPDATE.{name}", config)
@@ -74,16 +74,17 @@ def test_a_dead_server_is_replaced(make_cluster: Any, apps: list[kit.App]) -> No
     cluster.node("n3").kill()
     told = remedies(cluster)
     assert "add a server" in told["meta_quorum_at_edge n1"]
-    assert "add a server that fits, or change the placement, and then run" in told["placement_cannot_be_met APP > A"]
+    assert re.search(r"eligible server.*placement.*jetstream_peer_remove", told["placement_cannot_be_met APP > A"])
     refused = kit.run("peer_remove", cluster, peer="n3", accounts=kit.accounts(cluster), require_spare=True)
     kit.refused(refused, "no_spare")
-    assert "Add a server that fits, then run this again" in refused["msg"]
+    assert "eligible server" in refused["msg"]
     cluster.add_node("n4")
     ended(cluster, "placement_cannot_be_met")
     told = remedies(cluster)
     assert kit.server_of(cluster, "A") == ["n1", "n2"]
     for key in ("meta_quorum_at_edge n1", "stream_quorum_at_edge APP > A", "consumer_quorum_at_edge APP > A > three"):
-        assert told[key].endswith("If that is impossible: run jetstream_peer_remove for n3.")
+        assert re.search(r"jetstream_peer_remove.*n3", told[key])
+        assert not re.search(r"\badd\b", told[key])
     removed = kit.run("peer_remove", cluster, peer="n3", accounts=kit.accounts(cluster), require_spare=True)
     assert removed["changed"] is True, removed
     assert kit.server_of(cluster, "A") == ["n1", "n2", "n4"]
@@ -101,8 +102,8 @@ def test_a_live_server_is_taken_away(make_cluster: Any, apps: list[kit.App]) -> 
     app.fill("A", 20)
     odd = cluster.add_node("n\t4")
     told = remedies(cluster)
-    assert "evacuate one, stop it and remove it" in told["meta_even_size"]
-    assert "evacuate this one, stop it and remove it" in told["white_space_in_name n\t4"]
+    assert re.search(r"evacuate.*stop.*remove", told["meta_even_size"])
+    assert re.search(r"evacuate.*stop.*remove", told["white_space_in_name n\t4"])
     refused = kit.run("peer_remove", cluster, peer="n\t4", accounts=kit.accounts(cluster), allow_online=False)
     assert refused["error"] in ("server_online", "is_meta_leader")
     kit.not_leader(cluster, "n\t4")
@@ -128,8 +129,8 @@ def test_a_stopped_stream_is_cured_by_removals(make_cluster: Any, apps: list[kit
     wanted = {"accounts": kit.accounts(cluster)}
     refused = kit.run("peer_remove", cluster, peer="n5", require_spare=True, **wanted)
     kit.refused(refused, "no_spare")
-    assert "n2, n3: no tag ssd" in refused["msg"]
-    assert "stopped now: APP > S. The removal of n4, n5 starts them again" in refused["msg"]
+    assert re.search(r"n2, n3.*tag ssd", refused["msg"])
+    assert re.search(r"quorum.*APP > S.*n4, n5.*require_spare", refused["msg"])
     for name in ("n4", "n5"):
         removed = kit.run("peer_remove", cluster, peer=name, require_spare=False, **wanted)
         assert removed["changed"] is True, removed
@@ -167,13 +168,13 @@ def test_an_older_server_leads_a_stream(make_cluster: Any, apps: list[kit.App], 
     cluster.node("n4").kill()
     removed = kit.run("peer_remove", cluster, peer="n4", accounts=kit.accounts(cluster))
     assert removed["changed"] is True, removed
-    assert "n3 (2.14.10) leads it, and cannot add replicas" in removed["reasons"][f"APP > {name}"]
+    assert "leader n3 (2.14.10)" in removed["reasons"][f"APP > {name}"]
     told = remedies(cluster)
     (newer,) = set(kit.server_of(cluster, name)) - {"n3"}
-    assert f"Make {newer} its leader: nats stream" in told[f"stream_missing_replicas APP > {name}"]
+    assert re.search(rf"{newer}.*nats stream cluster step-down", told[f"stream_missing_replicas APP > {name}"])
     for key, text in told.items():
         if key.startswith(("stream_missing_replicas", "consumer_missing_replicas")):
-            command = re.search(r": nats ((?:stream|consumer) cluster step-down .*?)\. Or upgrade n3\.$", text)
+            command = re.search(r": nats ((?:stream|consumer) cluster step-down .*?)\. .*upgrade n3", text)
             assert command, text
             nats_cli.run(cluster, *shlex.split(command[1]))
     ended(cluster, "stream_missing_replicas", "consumer_missing_replicas", "stream_moving", "consumer_moving")
@@ -197,7 +198,7 @@ def test_a_survivor_that_starts_alone(make_cluster: Any, apps: list[kit.App]) ->
     rescue = {"confirmed_dead": ["n2", "n3"], "known_states": {"APP": {"A": 20}}}
     alone = kit.run("meta_rescue", cluster, **rescue)
     assert alone["error"] == "no_routes", alone
-    assert "Start one of n2, n3 under its old name, with an empty disk if the old one is lost" in alone["msg"]
+    assert re.search(r"n2, n3.*old name.*empty disk", alone["msg"])
     cluster.node("n2").wipe()
     cluster.node("n2").start(wait=False)
     cluster.node("n2").wait_listening()

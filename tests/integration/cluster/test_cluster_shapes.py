@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import signal
 from collections.abc import Callable
 from pathlib import Path
@@ -64,7 +65,7 @@ def test_two_clusters_joined_by_gateways(make_cluster: Any, apps: list[kit.App])
     removed = kit.run("peer_remove", cluster, peer="n5", accounts=kit.accounts(cluster))
     assert removed["changed"] is True, removed
     assert removed["degraded"] == ["APP > B"]
-    assert "cluster C2" in kit.warned(removed)
+    assert "cluster C2" in kit.warned(removed, code="replicas_missing", stream="B")
     assert kit.members(cluster) == ["n1", "n2", "n3", "n4", "n6"]
     for name in ("A", "B"):
         app.fill(name, 5)
@@ -114,10 +115,11 @@ def test_an_older_meta_leader_among_newer_servers(make_cluster: Any, apps: list[
     wait_for(lambda: cluster.wait_meta_leader().name == "n3", 20, "n3 to lead")
     info = kit.run("cluster_info", cluster, sample_interval=0)
     (mixed,) = [one for one in info["findings"] if one["id"] == "mixed_lines"]
-    assert "jetstream_leader_stepdown with preferred n1" in mixed["remedy"]
+    assert re.search(r"jetstream_leader_stepdown.*preferred n1", mixed["remedy"])
     kit.found_by_each(cluster, "mixed_lines", "line_with_data_loss_bugs", sample_interval=0)
     removed = kit.run("peer_remove", cluster, peer="n4", accounts=kit.accounts(cluster), wait_timeout=15)
-    assert "get no new replicas until one of them leads the meta group" in kit.warned(removed) + removed.get("msg", "")
+    advice = kit.warned(removed, cause="old_meta_leader") + removed.get("msg", "")
+    assert re.search(r"jetstream_leader_stepdown.*preferred n1", advice)
     assert kit.run("leader_stepdown", cluster, preferred="n1")["leader"] == "n1"
     whole = kit.run("peer_remove", cluster, peer="n4", accounts=kit.accounts(cluster), wait_timeout=60)
     assert not whole.get("failed"), whole
@@ -203,7 +205,7 @@ def test_consumers_of_a_dead_server_hold_up_its_evacuation(make_cluster: Any, ap
     assert not first.get("failed"), first
     assert first["changed"] is True
     assert first["degraded"] == ["APP > A"]
-    assert "has the only copy of its consumer" in first["reasons"]["APP > A"]
+    assert re.search(rf"{home}.*only replica.*consumer", first["reasons"]["APP > A"])
     assert kit.run("peer_evacuate", cluster, check=True, **wanted)["changed"] is False
     assert kit.run("peer_evacuate", cluster, **wanted)["changed"] is False
     kit.refused(kit.run("peer_remove", cluster, peer=home, accounts=kit.accounts(cluster)), "data_loss")
@@ -233,7 +235,7 @@ def test_a_server_that_runs_without_jetstream(make_cluster: Any, apps: list[kit.
     assert (info["meta"]["live_voters"], info["status"]) == (3, "critical")
     assert [one["name"] for one in info["only_on_dead"]] == ["APP > ONE"]
     (only,) = [one["detail"] for one in info["findings"] if one["id"] == "stream_only_on_dead_server"]
-    assert f"Its only copy is on {home} (it runs, and its JetStream is off)" in only
+    assert re.search(rf"{home}.*online.*JetStream disabled", only)
     kit.refused(kit.run("peer_remove", cluster, peer=home, **wanted), "server_online", "data_loss")
     kit.refused(kit.run("peer_remove", cluster, peer=home, allow_online=True, **wanted), "data_loss")
     cluster.node(home).stop()

@@ -5,6 +5,8 @@
 
 from __future__ import annotations
 
+import re
+
 from integration.cluster import kit
 from servers.fixtures import MakeCluster
 from servers.process import free_ports
@@ -25,7 +27,7 @@ def test_a_server_that_this_host_reaches_is_not_dead(make_cluster: MakeCluster) 
     assert (rescue["error"], rescue["changed"]) == ("server_cut_off", False)
     refused = kit.finish(removal)
     kit.refused(refused, "server_cut_off")
-    assert f"n3 answers at {alone.url}, but not to n1, n2" in refused["msg"]
+    assert re.search(rf"n3.*{alone.url}.*n1, n2", refused["msg"])
     assert kit.finish(forced)["changed"]
     assert not alone.monitor("/jsz")["meta_cluster"].get("rescue")
     alone.kill()

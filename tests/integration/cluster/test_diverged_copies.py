@@ -98,13 +98,13 @@ def test_a_copy_with_a_hole_is_found_and_healed(make_cluster: Any, nats_cli: Any
     (found,) = differing(cluster)
     assert found["severity"] == "critical"
     assert found["objects"] == ["APP > HOLE"]
-    assert all(f"{name} {number}" in found["detail"] for name, number in left.items())
+    assert all(re.search(rf"{name}\D+{number}\b", found["detail"]) for name, number in left.items())
 
     told = books.run("assess", assess_sample_interval=1).report
     assert WORD in [one["id"] for one in told["details"]["findings"] if one["severity"] == "critical"], told["sentence"]
 
     # What the finding says, word for word.
-    commands = re.findall(r"nats (stream .*?)(?=\.(?: |$)| && |\. Between)", found["remedy"])
+    commands = re.findall(r"nats (stream .*?)(?=\.(?: |$)| && )", found["remedy"])
     assert len(commands) == 3, found["remedy"]
     for command in commands:
         ran = nats_cli.run(cluster, *shlex.split(command))

@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import re
 from pathlib import Path
 from typing import Any
 
@@ -37,23 +38,23 @@ def test_jetstream_is_off_where_the_only_copy_is(make_cluster: Any, apps: list[k
 
     blind = kit.run("cluster_info", cluster, simulate_loss=[home])["simulation"]
     assert blind["safe"] is False
-    assert "it is not known what only it has" in blind["unproven"][0]
+    assert re.search(rf"{home}.*Cannot determine", blind["unproven"][0])
     known = kit.run("cluster_info", cluster, simulate_loss=[home], accounts=kit.accounts(cluster))["simulation"]
     assert known["safe"] is False
-    assert "only it has APP > ONE" in known["unproven"][0]
+    assert "APP > ONE" in known["unproven"][0]
 
     guess = kit.run("peer_evacuate", cluster, peer=home, wait_timeout=20)
     assert (guess["error"], guess["left"]) == ("not_whole", None), guess
-    assert "What only it has: not known" in guess["msg"]
+    assert "unknown" in guess["msg"]
     counted = kit.run("peer_evacuate", cluster, peer=home, wait_timeout=20, accounts=kit.accounts(cluster))
     assert (counted["error"], counted["left"]) == ("not_whole", 1), counted
-    assert "What only it has: APP > ONE" in counted["msg"]
+    assert "APP > ONE" in counted["msg"]
 
     runbooks = Runbooks(cluster, tmp_path, assess_sample_interval=1.0)
     ran = runbooks.run("evacuate", evacuate_server=home, evacuate_confirm=home)
     assert ran.code != 0, ran.output
-    assert ": safe to stop" not in ran.output
-    assert f"It is not proven that {home} is safe to stop" in ran.output, ran.output
+    assert ran.report["outcome"] == "refused", ran.output
+    assert re.search(rf"Cannot verify.*{home}.*safe to stop", ran.report["sentence"]), ran.output
     # Its disk has all that was acknowledged: with JetStream on again it is moved off, and this is seen.
     cluster.node(home).stop()
     del cluster.setup.options.node_extra[home]
@@ -62,7 +63,8 @@ def test_jetstream_is_off_where_the_only_copy_is(make_cluster: Any, apps: list[k
     wait_for(lambda: app.lost("ONE") == [], 60, "the messages")
     done = runbooks.run("evacuate", evacuate_server=home, evacuate_confirm=home)
     assert done.code == 0, done.output
-    assert f"{home} is empty" in done.output
+    assert done.report["outcome"] in ("done", "nothing_to_do"), done.output
+    assert re.search(rf"{home}.*safe to stop", done.report["sentence"])
     assert cluster.node(home).monitor("/jsz")["streams"] == 0
     assert app.lost("ONE") == []
 
@@ -81,5 +83,5 @@ def test_before_evacuation_was_known(make_cluster: Any, apps: list[kit.App], tmp
     for confirm in ("", home):
         ran = runbooks.run("evacuate", evacuate_server=home, evacuate_confirm=confirm)
         assert ran.code != 0, ran.output
-        assert f"JetStream does not run on {home}" in ran.output
+        assert re.search(rf"JetStream.*not running.*{home}", ran.report["sentence"])
         assert "safe to stop" not in ran.output

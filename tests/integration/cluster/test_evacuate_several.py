@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import re
 from typing import Any
 
 import pytest
@@ -69,7 +70,7 @@ def test_two_of_five_end_empty(make_supervised: Any, apps: list[kit.App], versio
     own = {"peers": LEAVING, "accounts": kit.accounts(cluster, "APP")}
     three = kit.run("peer_evacuate", cluster, check=True, **{**own, "peers": ["n3", *LEAVING]})
     kit.refused(three, "no_spare", "no_suitable_peers")
-    assert "Without n3, n4, n5: 2 live servers; the highest num_replicas on them is 3." in three["arithmetic"]
+    assert re.search(r"n3, n4, n5: 2 live servers.*num_replicas\D+3\b", three["arithmetic"])
     check = kit.run("peer_evacuate", cluster, check=True, **own)
     assert (check["changed"], check["needed"], check["servers"]) == (True, True, LEAVING), check
     assert check["streams"] == [f"APP > {name}" for name in sorted(HOMES) if name != "STAYS"]
@@ -145,7 +146,7 @@ def test_a_dead_server_and_a_live_one_need_no_accounts(make_supervised: Any, app
     cluster.hold("n5")
     done = kit.run("peer_evacuate", cluster, peers=[*LEAVING, "n9"])
     assert (done.get("failed"), done["changed"]) == (None, True), done
-    assert "'n9' is not a member" in kit.warned(done)
+    assert "'n9'" in kit.warned(done, cause="not_a_member")
     assert held(cluster, "n4") == 0
     assert kit.server_of(cluster, "FIFTH") == ["n1", "n2", "n3"]
     unchanged(reconnected(app, apps, cluster), "WORK", "FIFTH")
@@ -183,7 +184,7 @@ def test_three_of_six_with_streams_of_every_kind(make_supervised: Any, apps: lis
     assert app.call(bucket.get("key")).value == b"value"
 
     at_risk = version != "2.15.3" and "APP > SOURCED" in done["streams"]
-    assert ("the sources of APP > SOURCED" in kit.warned(done)) == at_risk
+    assert bool(kit.warned(done, code="source_may_skip", account="APP", stream="SOURCED")) == at_risk
     promised = ["ORIGIN", "MIRROR", *([] if at_risk else ["SOURCED"])]
 
     def counts() -> set[int]:

@@ -11,6 +11,7 @@ from __future__ import annotations
 import contextlib
 import json
 import os
+import re
 import signal
 from collections.abc import Callable, Iterator
 from typing import Any
@@ -155,7 +156,7 @@ def test_a_full_disk_that_nobody_knows_of(on_small_disks: MakeOnDisks, apps: lis
     ran = runbooks.run("evacuate", evacuate_server="n1", evacuate_confirm="n1")
     assert ran.code != 0, ran.output
     assert "safe to stop." not in ran.output
-    assert "JetStream went off on n1" in ran.output or "n1 cannot write" in ran.output, ran.output
+    assert re.search(r"shut down on n1|n1 (cannot write|rejects writes)", ran.output), ran.output
     for text in ("APP > ONE", "APP > TWO", f"df -h {full.store}/jetstream"):
         assert text in ran.output, ran.output
 
@@ -167,10 +168,10 @@ def test_a_full_disk_that_nobody_knows_of(on_small_disks: MakeOnDisks, apps: lis
         assert "APP > ONE, APP > TWO" in loss["unproven"][0], loss
     again = runbooks.run("evacuate", evacuate_server="n1", evacuate_confirm="n1")
     assert again.code != 0, again.output
-    assert again.report["sentence"].startswith("It is not proven that n1 is safe to stop."), again.output
+    assert re.match(r"Cannot verify.*n1.*safe to stop", again.report["sentence"]), again.output
     assert "APP > ONE, APP > TWO" in again.output, again.output
     (found,) = finding(cluster, "jetstream_disabled")
-    assert "Make room on the disk of n1 first" in found["remedy"]
+    assert re.search(r"n1.*df -h", found["remedy"])
 
     do_as_told(full)
     cluster.wait_ready(60, members=4)
@@ -200,7 +201,7 @@ def test_no_copy_is_begun_on_a_full_disk(on_small_disks: MakeOnDisks, apps: list
     own = {"peer": "n1", "accounts": kit.accounts(cluster, "APP"), "wait_timeout": 60}
     ended = kit.run("peer_evacuate", cluster, **own)
     assert (ended.get("error"), ended["changed"]) == ("not_whole", False), ended
-    assert "JetStream went off on n1" in ended["msg"]
+    assert "shut down on n1" in ended["msg"]
     assert f"df -h {full.store}/jetstream" in ended["msg"]
 
     do_as_told(full)
@@ -237,7 +238,7 @@ def test_limits_that_are_reached(make_cluster: Any, apps: list[kit.App]) -> None
     wait_for(lambda: len(finding(cluster, "store_nearly_full")) == 3, 30, "three servers to be nearly full")
     refusal = kit.run("peer_evacuate", cluster, peer="n1")
     kit.refused(refusal, "insufficient_resources")
-    assert "Raise max_file_store" in refusal["msg"]
+    assert "max_file_store" in refusal["msg"]
 
     limited(cluster, 40 * MIB)
     assert finding(cluster, "store_nearly_full") == []

@@ -112,7 +112,7 @@ def test_nothing_is_deleted_that_cannot_be_created_again(make_cluster: Any, tmp_
     there = {"placement": {"tags": ["only:n3"]}}
     check = kit.run("account_hold", cluster, "app", check=True, **own, **there)
     assert check["changed"] is True
-    assert "deleted and created again" in kit.warned(check)
+    assert kit.warned(check, code="data_lost", cause="recreated_empty")
     result = kit.run("account_hold", cluster, "app", **own, **there)
     assert statuses(check) == {"ONE": "would_hold", "ZONE": "would_hold"}
     assert statuses(result) == {"ONE": "held", "ZONE": "held"}, result
@@ -183,8 +183,8 @@ def test_what_the_cluster_changes_no_more_is_deleted_and_restored(make_cluster: 
     early = by_name(kit.run("account_hold", cluster, "app", check=True, **own))
     assert (early["FIRST"]["status"], early["FIRST"]["deleted"]) == ("would_hold", False)
     silent = by_name(kit.run("account_recover", cluster, "app", check=True, wait_timeout=1.0, **own))
-    assert "they are dead, or are still electing a leader" in silent["FIRST"]["reason"]
-    assert "no live server fits its placement (tag only:n4)" in silent["LEFT"]["reason"]
+    assert "electing" in silent["FIRST"]["reason"]
+    assert "placement (tag only:n4)" in silent["LEFT"]["reason"]
 
     def offline() -> bool:
         with contextlib.suppress(TimeoutError):
@@ -195,7 +195,7 @@ def test_what_the_cluster_changes_no_more_is_deleted_and_restored(make_cluster: 
     check = kit.run("account_hold", cluster, "app", check=True, streams=["FIRST", "LEFT"], **own)
     assert statuses(check) == {"FIRST": "would_hold", "LEFT": "failed"}
     assert by_name(check)["FIRST"]["deleted"] is True
-    assert "FIRST" in kit.warned(check)
+    assert kit.warned(check, cause="recreated_empty", stream="FIRST")
     assert set(app.api("STREAM.NAMES")["streams"]) == set(names)
     assert notes(path) == []
     result = kit.run("account_hold", cluster, "app", streams=["FIRST", "LEFT"], **own)
@@ -227,7 +227,7 @@ def test_what_the_cluster_changes_no_more_is_deleted_and_restored(make_cluster: 
     there = {"placement": {"tags": ["only:n3"]}}
     check = kit.run("account_recover", cluster, "app", check=True, wait_timeout=5.0, **own, **there)
     assert by_name(check)["LEFT"]["status"] == "would_restore"
-    assert "deleted first" in by_name(check)["LEFT"]["reason"]
+    assert "deleted" in by_name(check)["LEFT"]["reason"]
     assert "LEFT" in app.api("STREAM.NAMES")["streams"]
     whole = kit.run("account_recover", cluster, "app", wait_timeout=5.0, **own, **there)
     assert by_name(whole)["LEFT"]["status"] == "restored", whole

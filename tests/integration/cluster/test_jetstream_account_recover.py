@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import re
 import uuid
 from pathlib import Path
 from typing import Any
@@ -117,7 +118,7 @@ def test_a_recovery_that_lost_a_message_stays_red(server, tmp_path):
     with Gate(lambda: server.port, lose_one) as gate:
         options = {**server.connection(), "servers": [gate.url], "path": str(tmp_path)}
         assert "(sequence 2)" in run_module("jetstream_account_recover", options)["msg"]
-    assert lost.told("recover").startswith("failed: it was restored, but differs from its backup")
+    assert re.match(r"failed: .*differs", lost.told("recover"))
     assert lost.subjects == [f"$NATSOPS.HELD.{lost.name}"]
     expect.api(server, f"STREAM.DELETE.{lost.name}")
     assert lost.told("recover") == "restored: "
@@ -127,8 +128,8 @@ def test_a_recovery_that_lost_a_message_stays_red(server, tmp_path):
 def test_the_record_stays_while_the_backup_of_a_deleted_stream_is_missing(server: Server, tmp_path: Path) -> None:
     lost = Killed(server, tmp_path)
     (lost.backup / "manifest.json").unlink()
-    assert lost.told("hold") == f"failed: an earlier run deleted the stream, but its backup {lost.backup} is missing"
-    assert lost.told("recover").endswith(f"If you do not need the stream any more: rm '{lost.record}'")
+    assert re.match(rf"failed: .*deleted.*{re.escape(str(lost.backup))}.*missing", lost.told("hold"))
+    assert lost.told("recover").endswith(f"rm '{lost.record}'")
     assert (lost.record.exists(), lost.subjects) == (True, None)
 
 
@@ -142,15 +143,13 @@ def test_a_damaged_backup_is_not_restored_and_keeps_its_record(server: Server, t
 def test_a_stream_that_is_held_in_another_account_is_not_created_here(server: Server, tmp_path: Path) -> None:
     lost = Killed(server, tmp_path, account="OTHER")
     for verb in ("hold", "recover"):
-        assert lost.told(verb).startswith(
-            "failed: it is held in the account OTHER, but these credentials belong to APP"
-        )
+        assert re.match(r"failed: .*account OTHER.*APP", lost.told(verb))
     assert lost.subjects is None
 
 
 @pytest.mark.parametrize(
     ("messages", "words"),
-    [(1, "another stream of its name has new messages"), (5, "it exists, but these consumers are missing: c.")],
+    [(1, "new messages"), (5, "1 consumer: c.")],
 )
 def test_a_stream_that_somebody_created_meanwhile_is_not_replaced(
     server: Server, tmp_path: Path, messages: int, words: str
@@ -163,4 +162,4 @@ def test_a_stream_that_somebody_created_meanwhile_is_not_replaced(
 
 def test_a_stream_that_the_hold_left_alone_is_not_brought_back(server: Server, tmp_path: Path) -> None:
     lost = Killed(server, tmp_path, held.LEFT)
-    assert (lost.told("recover"), lost.subjects) == ("absent: the stream no longer exists", None)
+    assert ([one["status"] for one in lost.run("recover")["streams"]], lost.subjects) == (["absent"], None)

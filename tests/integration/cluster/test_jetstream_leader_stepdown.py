@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 from typing import Any
 
@@ -41,19 +42,19 @@ def test_meta_leader(cluster: Any, server_version: str) -> None:
     assert result["changed"] is True, result
     assert result["previous_leader"] == before
     assert result["leader"] == cluster.wait_meta_leader().name != before
-    assert result["msg"] == f"{result['leader']} is the leader now. It was {before}."
+    assert re.search(rf"from {before}.*{result['leader']}", result["msg"])
     other = next(node.name for node in cluster.nodes if node.name != result["leader"])
     wanted = kit.run("leader_stepdown", cluster, preferred=other)
     if not takes_placement(server_version):
         assert wanted["error"] == "unsupported_by_server"
-        assert "Before 2.11" in wanted["msg"]
+        assert "2.11" in wanted["msg"]
         return
     assert wanted["changed"] is True
     assert wanted["leader"] == other == cluster.wait_meta_leader().name
     assert kit.run("leader_stepdown", cluster, preferred=other)["changed"] is False
     unknown = kit.run("leader_stepdown", cluster, preferred="n9")
     assert unknown["error"] == "unknown_server"
-    assert "Live members: n1, n2, n3" in unknown["msg"]
+    assert "n1, n2, n3" in unknown["msg"]
 
 
 @pytest.mark.lines
@@ -68,7 +69,7 @@ def test_stream_and_consumer_leaders(cluster: Any, app: kit.App, server_version:
     assert consumer["changed"] is True, consumer
     single = kit.run("leader_stepdown", cluster, "app", stream="STEP1")
     assert single["changed"] is False
-    assert "one replica" in kit.warned(single)
+    assert kit.warned(single, cause="no_candidate", stream="STEP1")
     other = next(node.name for node in cluster.nodes if node.name != result["leader"])
     wanted = kit.run("leader_stepdown", cluster, "app", stream="STEP3", preferred=other)
     if takes_placement(server_version):

@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import re
 from typing import Any
 
 import pytest
@@ -47,20 +48,21 @@ def test_two_of_three_dead_are_rescued_removed_and_writable(
     assert "no_quorum" in {reason["word"] for reason in evacuating["refusals"]}
     info = kit.finish(looking)
     assert "meta_quorum_lost" in kit.findings(info)
-    assert "1 of 3 members answer and 2 are needed; 1 of 1 live servers know no leader" in str(info["findings"])
+    (detail,) = [one["detail"] for one in info["findings"] if one["id"] == "meta_quorum_lost"]
+    assert re.search(r"1 of 3 voters\D+2\D+1 live server", detail)
     results = {name: kit.finish(process) for name, process in (("one", one), ("alive", alive), ("low", low))}
     stale, dry = kit.finish(ahead), kit.finish(check)
     if not server_version.startswith("2.15"):
         for result in (*results.values(), stale, dry):
             assert result["error"] == "unsupported_by_server"
-            assert f"On {server_version.rsplit('.', 1)[0]}: " in result["msg"]
+            assert f"nats-server {server_version.rsplit('.', 1)[0]}" in result["msg"]
         return
     kit.refused(results["one"], "not_confirmed_dead")
     kit.refused(results["alive"], "server_online")
     kit.refused(results["low"], "quorum_too_high")
     assert stale["error"] == "stale_survivor"
-    assert "APP > A (at 50, was at 51)" in stale["msg"]
-    assert "APP > NEW (was at 1)" in stale["msg"]
+    assert re.search(r"APP > A \(\D+50\D+51\)", stale["msg"])
+    assert re.search(r"APP > NEW \(\D+1\)", stale["msg"])
     assert dry["changed"] is True
     assert not cluster.node("n1").monitor("/jsz")["meta_cluster"].get("rescue")
 
@@ -68,7 +70,7 @@ def test_two_of_three_dead_are_rescued_removed_and_writable(
     assert not rescued.get("failed"), rescued
     assert rescued["changed"] is True
     assert rescued["leader"] == "n1"
-    assert rescued["msg"] == "Lowered the quorum of the meta group from 2 to 1. n1 is the leader."
+    assert re.search(r"from 2 to 1\b.*n1", rescued["msg"])
     assert {member["name"] for member in rescued["to_remove"]} == {"n2", "n3"}
     again = kit.start("meta_rescue", cluster, **every)
     for peer in ("n2", "n3"):

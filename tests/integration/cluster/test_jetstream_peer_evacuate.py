@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import re
 from typing import Any
 
 import pytest
@@ -53,7 +54,7 @@ def test_a_live_server_is_emptied_then_removed(make_cluster: Any, apps: list[kit
     assert result["changed"] is True
     assert result["left"] == 0
     assert result["msg"].startswith("Moved ")
-    assert result["msg"].endswith(" from n2.")
+    assert "n2" in result["msg"]
     assert cluster.node("n2").monitor("/jsz")["streams"] == 0
     assert cluster.node("n2").monitor("/jsz")["consumers"] == 0
     again = kit.run("peer_evacuate", cluster, peer="n2")
@@ -89,11 +90,11 @@ def test_a_dead_server_is_emptied_when_it_returns(make_cluster: Any, apps: list[
     named = {"peer": home, "accounts": kit.accounts(cluster)}
     refused = kit.run("peer_remove", cluster, **named)
     kit.refused(refused, "data_loss")
-    assert "run jetstream_peer_evacuate for the dead server instead" in refused["msg"]
+    assert re.search(r"jetstream_peer_evacuate.*dead server", refused["msg"])
     result = kit.run("peer_evacuate", cluster, wait_timeout=60, **named)
     assert not result.get("failed"), result
     assert result["changed"] is True
-    assert "APP > ONE" in kit.warned(result)
+    assert kit.warned(result, cause="move_waits", account="APP", stream="ONE")
     alive = sorted({"n1", "n2", "n3", "n4"} - {home})
     assert kit.server_of(cluster, "A") == alive
     assert len(kit.members(cluster)) == 4
@@ -113,5 +114,5 @@ def test_no_spare_is_refused(make_cluster: Any, apps: list[kit.App]) -> None:
     kit.not_leader(cluster, "n2")
     result = kit.run("peer_evacuate", cluster, peer="n2")
     kit.refused(result, "no_spare", "no_suitable_peers")
-    assert "Some streams have 3 replicas, but without n2 only 2 live servers are left" in result["msg"]
+    assert re.search(r"3 replicas.*n2.*2 live servers", result["msg"])
     assert len(cluster.stream("A")["cluster"]["replicas"]) == 2

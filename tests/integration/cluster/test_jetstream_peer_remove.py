@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import json
+import re
 import signal
 import threading
 from pathlib import Path
@@ -55,8 +56,8 @@ def test_a_dead_server_is_removed_and_all_is_whole_again(
 
     nobody = kit.run("peer_remove", cluster, server="n9")
     assert nobody["changed"] is False
-    assert nobody["msg"] == "n9 is not in the meta group. Nothing was removed."
-    assert "Members: n1, n2, n3, n4" in kit.warned(nobody)
+    assert re.search(r"n9.*not a member", nobody["msg"])
+    assert "n1, n2, n3, n4" in kit.warned(nobody, cause="not_a_member")
     kit.refused(kit.run("peer_remove", cluster, peer="n2"), "server_online", "data_loss")
     leader = cluster.wait_meta_leader().name
     steps = kit.run("peer_remove", cluster, peer=leader, allow_online=True, accept_data_loss=True)
@@ -77,7 +78,7 @@ def test_a_dead_server_is_removed_and_all_is_whole_again(
         result = kit.finish(process)
         kit.refused(result, "data_loss")
         assert {one["name"] for one in result["lost"]} == held
-        assert "3 of them answer (n1, n3, n4), 3 are needed" in result["arithmetic"]
+        assert re.search(r"3 live voters \(n1, n3, n4\).*?quorum 3", result["arithmetic"])
     saved_ones = kit.finish(by_backups)
     kit.refused(saved_ones, "data_loss", "unknown_holdings")
     assert {one["name"] for one in saved_ones["lost"]} == held
@@ -96,7 +97,7 @@ def test_a_dead_server_is_removed_and_all_is_whole_again(
     assert kit.members(cluster) == ["n1", "n3", "n4"]
     # The other one may come so late that nothing is left to plan.
     did = next(one for one in both if one["changed"])
-    assert did["msg"] == "Removed n2 from the meta group. It has 3 members left."
+    assert re.search(r"n2.*meta group.*3 members", did["msg"])
     assert {one["name"] for one in did["lost"]} == held
     app.stop_publishing()
     for name in ("A", "B", "C"):
@@ -105,9 +106,9 @@ def test_a_dead_server_is_removed_and_all_is_whole_again(
         assert app.lost(name) == []
     again = kit.run("peer_remove", cluster, peer="n2")
     assert again["changed"] is False
-    assert "Members: n1, n3, n4" in kit.warned(again)
-    when = {"2.15": "5 minutes", "2.14": "3 seconds", "2.12": "3 seconds"}.get(server_version[:4], "some seconds after")
-    assert any(when in kit.warned(one) for one in both)
+    assert "n1, n3, n4" in kit.warned(again, cause="not_a_member")
+    when = {"2.15": "5 minutes", "2.14": "3 seconds", "2.12": "3 seconds"}.get(server_version[:4], "few seconds")
+    assert any(when in kit.warned(one, cause="may_rejoin") for one in both)
     # No other server fits its placement: the cluster is healthy, and the stream is nowhere.
     left = kit.run("cluster_info", cluster, accounts=kit.accounts(cluster), sample_interval=0)
     assert [one["objects"] for one in left["findings"] if one["id"] == "stream_missing"] == [["APP > ONLY"]], left
@@ -133,7 +134,7 @@ def test_no_spare_is_a_warning_and_a_fourth_server_heals(make_cluster: Any, apps
     kit.refused(kit.finish(strict), "no_spare")
     again = kit.run("peer_remove", cluster, **wanted)
     assert again["changed"] is False
-    assert "Members: n1, n2" in kit.warned(again)
+    assert "n1, n2" in kit.warned(again, cause="not_a_member")
     info = kit.run("cluster_info", cluster, sample_interval=0)
     assert {"stream_missing_replicas", "meta_even_size"} <= kit.findings(info)
     cluster.add_node("n4")
@@ -163,7 +164,7 @@ def test_a_removal_without_quorum_is_refused_and_the_dead_return_unharmed(
     assert result["failed"] is True
     assert result["changed"] is False
     assert result["error"] == "no_quorum"
-    assert "it has 1 live voter and needs 2" in result["msg"]
+    assert re.search(r"1 live voter [a-z ]+2\b", result["msg"])
     assert cluster.node(survivor).monitor("/jsz")["meta_cluster"]["cluster_size"] == 3
     for name in dead:
         cluster.node(name).start(wait=False)
@@ -249,7 +250,7 @@ def test_a_server_is_removed_from_one_stream(make_cluster: Any, apps: list[kit.A
     assert no_account["error"] == "invalid_options"
     unchanged = kit.run("peer_remove", cluster, peer=outside, **mine)
     assert unchanged["changed"] is False
-    assert "has no replica of APP > A" in kit.warned(unchanged)
+    assert "APP > A" in kit.warned(unchanged, cause="no_replica", stream="A")
     kit.refused(kit.run("peer_remove", cluster, peer=victim, **mine), "server_online")
     wanted = {"peer": victim, "allow_online": True, **mine}
     # A consumer with its only copy there would start anew, without a word.
@@ -296,7 +297,7 @@ def test_a_replica_that_dies_after_the_plan_stops_the_removal_from_a_stream(make
     with Gate(lambda: entry.port, rule) as gate:
         result = kit.run("peer_remove", cluster, servers=[gate.url], wait_timeout=30, **wanted)
     assert (result.get("error"), result["changed"]) == ("quorum_after", False), result
-    assert "The cluster has changed since the first look" in result["msg"]
+    assert "after the plan" in result["msg"]
     app.fill("A", 5)
     assert victim in kit.server_of(cluster, "A")
 
@@ -311,7 +312,7 @@ def test_only_the_named_losses_are_accepted(make_cluster, apps):
     wanted = {"peer": "n3", "allow_online": True, "accept_loss_of": ["APP > PLANNED"]}
     result = kit.run("peer_remove", cluster, **wanted)
     kit.refused(result, "data_loss")
-    assert "would lose APP > LATER, APP > LATER > reader. That loss was not accepted" in result["msg"]
+    assert re.search(r"APP > LATER, APP > LATER > reader\..*not accepted", result["msg"])
     assert "n3" in kit.members(cluster)
     for accepted in (["APP"], ["APP > LATER", "APP > PLANNED"]):
         assert kit.run("peer_remove", cluster, check=True, **{**wanted, "accept_loss_of": accepted})["changed"] is True

@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import re
 from typing import Any
 
 import pytest
@@ -84,7 +85,7 @@ def test_nothing_is_lost_on_the_way(make_cluster: Any, apps: list[kit.App], vers
     own = {"peer": "n2", "only_copies": size == 3}
     without = kit.run("peer_evacuate", cluster, **own)
     kit.refused(without, "accounts_needed")
-    assert "credentials of APP in accounts" in without["msg"]
+    assert re.search(r"credentials.*APP.*accounts", without["msg"])
     own["accounts"] = kit.accounts(cluster, "APP")
     check = kit.run("peer_evacuate", cluster, check=True, **own)
     assert check["changed"] is True, check

@@ -35,12 +35,12 @@ def test_a_stale_survivor_is_refused(make_cluster: Any, apps: list[kit.App], tmp
     result = kit.run("meta_rescue", cluster, confirmed_dead=["n2", "n3"], backups=[str(tmp_path / "APP")])
     kit.refused(result, "stale_survivor")
     # A kill may cost the survivor the messages that were not on its disk yet.
-    assert re.search(r"APP > A \(at (1?\d|20), was at 40\)", result["msg"]), result
+    assert re.search(r"APP > A \(\D+(1?\d|20)\D+40\)", result["msg"]), result
     # With nothing known the rescue is accepted; alone without a route, nobody leads until one more server starts.
     alone = kit.run("meta_rescue", cluster, confirmed_dead=["n2", "n3"])
     assert alone["error"] == "no_routes", alone
     assert alone["changed"] is True
-    assert "Start one of n2, n3 under its old name" in alone["msg"]
+    assert re.search(r"n2, n3.*old name", alone["msg"])
     # What was refused did no harm: the others come back with all that was acknowledged.
     cluster.node("n2").start(wait=False)
     cluster.node("n3").start(wait=False)

@@ -242,8 +242,8 @@ def test_all_kinds_with_an_earlier_backup(cluster: Supervised, app: kit.App, boo
     (kept,) = (books.home.parent / "safety").glob("*/USED/replaced-*[!n]")
     assert saved(kept.parent, kept.name) == 3
 
-    (keeping,) = (one for one in told["next"] if "To keep them: " in one)
-    for command, counts in zip(keeping.split("To keep them: ")[1].split(" && "), ([50], [50] * 3)):
+    (keeping,) = (one for one in told["next"] if "nats stream edit" in one)
+    for command, counts in zip(keeping[keeping.index("nats stream edit") :].split(" && "), ([50], [50] * 3)):
         assert nats_cli.run(cluster, *shlex.split(command)[1:]).returncode == 0
         wait_for(lambda counts=counts: list(copies(cluster, "BUSY").values()) == counts, 60, command)
     assert strays(cluster) == {}

@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 from typing import Any
 
@@ -45,7 +46,7 @@ def test_a_name_that_two_servers_bear(twins: Any) -> None:
         look = kit.run("cluster_info", twins, servers=[node.url], sample_interval=0)
         assert "duplicate_server_name" in kit.findings(look), (node, look["findings"])
         assert (look["status"], look["trusted"]) == ("critical", False)
-        assert any("several servers are named n3" in one for one in look["missing"]), look["missing"]
+        assert any("share a name (n3)" in one for one in look["missing"]), look["missing"]
     # Each refusal looks for 12 s first: through one of the twins, where it was not seen, and through another server.
     for node, module, options in (
         (twins.nodes[3], "peer_remove", {"peer": "n2", "allow_online": True}),
@@ -56,7 +57,7 @@ def test_a_name_that_two_servers_bear(twins: Any) -> None:
         assert result.get("failed") is True, (node, module, result)
         assert result["changed"] is False
         assert "ambiguous_server" in {one["word"] for one in result["refusals"]}, result["refusals"]
-        assert "Stop the server that was started by mistake" in result["msg"]
+        assert re.search(r"named n3.*Stop", result["msg"])
     for node in twins.nodes:
         stepdown = kit.run("leader_stepdown", twins, servers=[node.url])
         assert (stepdown["error"], stepdown["changed"]) == ("ambiguous_server", False), stepdown
@@ -81,5 +82,5 @@ def test_runbooks_see_it(twins: Any, tmp_path: Any) -> None:
     assert ran.report["details"]["status"] == "critical"
     refused = runbooks.run("evacuate", evacuate_server="n1", evacuate_confirm="n1")
     assert refused.code != 0
-    assert "More than one live server is named n3" in refused.output
+    assert "named n3" in refused.report["sentence"]
     assert twins.nodes[0].monitor("/jsz")["meta_cluster"]["cluster_size"] == 3

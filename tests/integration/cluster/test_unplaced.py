@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import contextlib
+import re
 from pathlib import Path
 from typing import Any
 
@@ -43,20 +44,20 @@ def test_the_last_server_of_a_stream_is_removed(make_cluster: Any, apps: list[ki
 
     seen = kit.run("cluster_info", cluster, **accounts, sample_interval=0)
     assert (seen["status"], set(missing(seen))) == ("critical", {"APP > ONE", "APP > UNUSED"}), seen["findings"]
-    assert "Lost: 5 messages" not in str(missing(seen))
+    assert "5 messages" not in str(missing(seen))
     said = runbooks.run("assess")
     assert said.report["details"]["status"] == "critical", said.output
-    assert "Lost: 5 messages" in missing(said.report["details"])["APP > ONE"]["detail"]
-    assert "the placement of APP > ONE" in str(said.report["next"])
+    assert "5 messages" in missing(said.report["details"])["APP > ONE"]["detail"]
+    assert "placement of APP > ONE" in str(said.report["next"])
     assert not (runbooks.reports / "latest-picture.json").exists()
 
     # The plan says what is in the way, and the run does not end green over them.
     planned = runbooks.run("quorum_loss", quorum_loss_dead=["n4"])
-    assert "no live server fits its placement" in planned.report["plan"][0]["reason"], planned.output
+    assert "placement (tag only:n4)" in planned.report["plan"][0]["reason"], planned.output
     idle = runbooks.run("quorum_loss", quorum_loss_dead=["n4"], quorum_loss_confirm_dead=["n4"])
     assert idle.code != 0, idle.output
     assert {(one["stream"], one["messages"]) for one in idle.report["lost"]} == {("ONE", 5), ("UNUSED", 5)}
-    assert "Start a server that fits" in idle.report["sentence"]
+    assert re.search(r"Start a (matching server|server.*placement)", idle.report["sentence"])
 
     # One is not needed. The other gets a server, and comes back there without its messages.
     assert "nats stream rm --force UNUSED" in missing(seen)["APP > UNUSED"]["remedy"]

@@ -8,6 +8,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import random
+import re
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -170,9 +171,9 @@ def test_buckets_without_a_consumer(
 @pytest.mark.parametrize(
     ("options", "left", "module", "more", "error", "said"),
     [
-        (few(1), 1, "account_backup", {}, "maximum_subscriptions_limit", "needs 2 subscriptions"),
-        (few(2), 1, "account_restore", {"on_conflict": "replace"}, "maximum_subscriptions_limit", "allows 2"),
-        (few(3), 1, "account_backup", {"lock": "kv"}, "connection_failed", "one run needs two"),
+        (few(1), 1, "account_backup", {}, "maximum_subscriptions_limit", "2 subscriptions"),
+        (few(2), 1, "account_restore", {"on_conflict": "replace"}, "maximum_subscriptions_limit", "only 2"),
+        (few(3), 1, "account_backup", {"lock": "kv"}, "connection_failed", "two connections"),
         (
             tiers(R1={**LARGE, "streams": 1}),
             0,
@@ -210,9 +211,7 @@ def test_refused_before_any_change(
 
 async def test_advisories_name_their_need(make_server: MakeServer) -> None:
     server = make_server(**few(5))
-    with pytest.raises(
-        SubscriptionLimitError, match="needs 9 subscriptions on its connection, and the server allows 5"
-    ):
+    with pytest.raises(SubscriptionLimitError, match=r"9 subscriptions\D+5\b"):
         await advisories.run(asyncio.Queue(), server.connection("few"))
 
 
@@ -238,7 +237,7 @@ def test_a_mirror_beyond_the_limit(server_version: str, check: bool) -> None:
         ran("site_mirror", sites.options())
         mirror_kit.create(sites.origin, "B")
         result = run_module("jetstream_site_mirror", sites.options(), check=check)
-        assert (result.get("error"), "Raise " in result["msg"]) == ("maximum_streams_limit", True), result
+        assert (result.get("error"), "max_streams" in result["msg"]) == ("maximum_streams_limit", True), result
         assert "B" not in oracle.stream_names(sites.standby)
 
 
@@ -251,7 +250,7 @@ def test_a_site_without_a_free_connection_is_alive(server_version: str, tmp_path
         options = promotion_kit.arguments(sites.standby, sites.origin, tmp_path, wait=1, confirm="A")
         with connections_left(sites.origin, 0):
             result = run_module("jetstream_site_failover", options)
-        assert (result.get("error"), "as many connections" in result["msg"]) == ("origin_not_fenced", True), result
+        assert (result.get("error"), "connection limit" in result["msg"]) == ("origin_not_fenced", True), result
         assert promotion_kit.state(sites.standby, "A")[2]
 
 
@@ -261,7 +260,7 @@ def test_no_mirror_without_the_tier_r1(make_cluster: MakeCluster) -> None:
     rounds.create_stream(cluster, "A", num_replicas=3)
     options = {**cluster.connection(), "origin": cluster.connection(), "name_format": "{stream}_COPY"}
     (refused,) = ran("site_mirror", options)["refused"]
-    assert "Give the account a tier R1" in refused["reason"]
+    assert "R1 tier" in refused["reason"]
     assert "A_COPY" not in oracle.stream_names(cluster)
     # The reason for the refusal: the servers accept such a mirror, and it never copies.
     rounds.create_stream(cluster, "PLAIN", num_replicas=3, mirror={"name": "A"})
@@ -292,6 +291,6 @@ def test_an_evacuation_with_one_tier(make_cluster: MakeCluster, replicas: int) -
     options = {**cluster.connection("sys"), "peer": peer, "accounts": [{"name": "APP", **login}], "wait_timeout": 60}
     result = run_module("jetstream_peer_evacuate", options)
     stuck = replicas == 1 and cluster.setup.options.line < (2, 15)
-    assert ("Give the account APP a tier" in result["msg"]) if stuck else not result.get("failed"), result["msg"]
+    assert re.search(r"Add a tier.*APP", result["msg"]) if stuck else not result.get("failed"), result["msg"]
     assert cluster.node(peer).monitor("/jsz")["streams"] == int(stuck)
     assert oracle.fetch(cluster, "S") == before

@@ -58,10 +58,10 @@ def test_credentials_with_a_token_or_a_password(callout: Callout, tmp_path: Path
 
 
 def test_a_refusal_names_the_callout(callout: Callout, tmp_path: Path) -> None:
-    fails(INFO, login(callout), "authentication_failed", "auth callout", "also give token, or user and password")
+    fails(INFO, login(callout), "authentication_failed", "auth callout", "set token", "user and password")
     context = tmp_path / "wrong.json"
     context.write_text(json.dumps({"url": callout.server.url, "creds": callout.sentinel, "token": "wrong-s3cret"}))
-    refused = fails(INFO, {"context": str(context)}, "authentication_failed", "auth callout, check token")
+    refused = fails(INFO, {"context": str(context)}, "authentication_failed", "auth callout", "check token")
     assert "s3cret" not in json.dumps(refused)
 
 

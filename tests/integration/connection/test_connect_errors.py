@@ -78,14 +78,14 @@ ADDRESSES: dict[str, tuple[str, str, str, list[str]]] = {
         "wss://127.0.0.1:{wss}",
         "",
         "tls_failed",
-        ["does not know the authority", "ca_cert"],
+        ["unknown CA", "ca_cert"],
     ),
     "wss with another authority": ("wss://127.0.0.1:{wss}", "wrong", "tls_failed", ["not signed by", "wrong-ca.pem"]),
     "tls with an unknown authority": (
         "tls://127.0.0.1:{secure}",
         "",
         "tls_failed",
-        ["does not know the authority", "ca_cert"],
+        ["unknown CA", "ca_cert"],
     ),
     "tls with another authority": (
         "tls://127.0.0.1:{secure}",
@@ -93,109 +93,114 @@ ADDRESSES: dict[str, tuple[str, str, str, list[str]]] = {
         "tls_failed",
         ["not signed by", "wrong-ca.pem"],
     ),
-    "tls with another name": ("tls://127.1:{secure}", "secure", "tls_failed", ["for another name", "Use a name"]),
+    "tls with another name": ("tls://127.1:{secure}", "secure", "tls_failed", ["not match", "Use a host name"]),
     "a server that wants TLS first": (
         "nats://127.0.0.1:{first}",
         "first",
         "tls_failed",
-        ["from the first byte", "Set tls_first"],
+        ["TLS-first", "Set tls_first"],
     ),
     "and without its authority": (
         "nats://127.0.0.1:{first}",
         "",
         "tls_failed",
-        ["from the first byte", "Set tls_first"],
+        ["TLS-first", "Set tls_first"],
     ),
     "and with tls in the address": ("tls://127.0.0.1:{first}", "first", "tls_failed", ["Set tls_first"]),
     "tls_first to a plain server": (
         "nats://127.0.0.1:{plain}",
         "set",
         "tls_failed",
-        ["does not begin with TLS", "Leave tls_first out"],
+        ["TLS-first", "Remove tls_first"],
     ),
     "tls_first to one that begins plain": (
         "tls://127.0.0.1:{secure}",
         "set secure",
         "tls_failed",
-        ["Leave tls_first out"],
+        ["Remove tls_first"],
     ),
-    "tls to a plain server": ("tls://127.0.0.1:{plain}", "", "tls_failed", ["does not use TLS", "nats://"]),
+    "tls to a plain server": ("tls://127.0.0.1:{plain}", "", "tls_failed", ["not offer TLS", "nats://"]),
     "ws to the clients' port": (
         "ws://127.0.0.1:{plain}",
         "",
         "connection_failed",
-        ["port for plain clients", "nats://127"],
+        ["client port", "nats://127"],
     ),
     "wss to the clients' port": (
         "wss://127.0.0.1:{plain}",
         "",
         "connection_failed",
-        ["port for plain clients", "nats://127"],
+        ["client port", "nats://127"],
     ),
     "ws to the clients' port with TLS": (
         "ws://127.0.0.1:{secure}",
         "",
         "connection_failed",
-        ["port for plain clients"],
+        ["client port"],
     ),
-    "ws to wss": ("ws://127.0.0.1:{wss}", "", "connection_failed", ["begins with TLS", "wss://127"]),
+    "ws to wss": ("ws://127.0.0.1:{wss}", "", "connection_failed", ["TLS handshake", "wss://127"]),
     "wss to ws": ("wss://127.0.0.1:{ws}", "", "tls_failed", ["HTTP without TLS", "ws://127"]),
     "a client to ws": ("nats://127.0.0.1:{ws}", "", "connection_failed", ["HTTP without TLS", "ws://127"]),
-    "a client to wss": ("nats://127.0.0.1:{wss}", "", "tls_failed", ["begins with TLS", "wss://127"]),
+    "a client to wss": ("nats://127.0.0.1:{wss}", "", "tls_failed", ["TLS handshake", "wss://127"]),
     "a client to the monitoring port": (
         "nats://127.0.0.1:{monitor}",
         "",
         "connection_failed",
-        ["HTTP", "port for clients"],
+        ["HTTP", "client port"],
     ),
-    "ws to the monitoring port": ("ws://127.0.0.1:{monitor}", "", "connection_failed", ["takes no WebSockets"]),
+    "ws to the monitoring port": (
+        "ws://127.0.0.1:{monitor}",
+        "",
+        "connection_failed",
+        ["serves HTTP", "WebSocket connections"],
+    ),
     "a client to the leaf nodes' port": (
         "nats://127.0.0.1:{leaf}",
         "",
         "connection_failed",
-        ["leaf nodes", "port for clients"],
+        ["leafnode port", "client port"],
     ),
     "no client certificate": (
         "tls://127.0.0.1:{mutual}",
         "mutual",
         "tls_failed",
-        ["wants a client certificate", "client_cert"],
+        ["client certificate", "Set client_cert"],
     ),
     "a client certificate of others": (
         "tls://127.0.0.1:{mutual}",
         "mutual foreign",
         "tls_failed",
-        ["refused the client certificate"],
+        ["rejected", "client certificate"],
     ),
-    "nobody listens": ("nats://127.0.0.1:1", "", "connection_failed", ["connection refused", "nats-server runs"]),
+    "nobody listens": ("nats://127.0.0.1:1", "", "connection_failed", ["connection refused", "listening"]),
     "nobody listens for wss": (
         "wss://127.0.0.1:1",
         "",
         "connection_failed",
-        ["connection refused", "nats-server runs"],
+        ["connection refused", "listening"],
     ),
-    "a name that is none": ("nats://nobody.invalid:4222", "", "connection_failed", ["cannot resolve the name", "DNS"]),
+    "a name that is none": ("nats://nobody.invalid:4222", "", "connection_failed", ["resolve", "DNS"]),
     "a name that is none, ws": (
         "ws://nobody.invalid:8080",
         "",
         "connection_failed",
-        ["cannot resolve the name", "DNS"],
+        ["resolve", "DNS"],
     ),
     "no way there": ("nats://255.255.255.255:4222", "", "connection_failed", ["unreachable", "network"]),
     "a wrong password": (
         "nats://127.0.0.1:{plain}",
         "password",
         "authentication_failed",
-        ["refused", "Check user and password"],
+        ["rejected", "user and password"],
     ),
     "a wrong password over wss": (
         "wss://127.0.0.1:{wss}",
         "secure password",
         "authentication_failed",
-        ["refused", "Check user"],
+        ["rejected", "user and password"],
     ),
-    "a token": ("nats://127.0.0.1:{plain}", "token", "authentication_failed", ["refused", "Check token"]),
-    "nobody logs in": ("nats://127.0.0.1:{plain}", "nobody", "authentication_failed", ["none were given"]),
+    "a token": ("nats://127.0.0.1:{plain}", "token", "authentication_failed", ["rejected", "token"]),
+    "nobody logs in": ("nats://127.0.0.1:{plain}", "nobody", "authentication_failed", ["requires credentials"]),
 }
 
 
@@ -246,7 +251,7 @@ def one_sentence(result: dict[str, Any]) -> None:
 def test_a_program_that_says_nothing(tmp_path: Path) -> None:
     with silent_port() as port:
         args = {"servers": [f"nats://127.0.0.1:{port}"], "connect_timeout": 1, "stream": "ONE", "path": str(tmp_path)}
-        one_sentence(fails(BACKUP, args, "connection_failed", "no answer within 1 s", "says nothing"))
+        one_sentence(fails(BACKUP, args, "connection_failed", "within 1 s", "frozen"))
 
 
 def test_an_expired_certificate(place: Place, server_version: str, tmp_path: Path) -> None:
@@ -261,7 +266,7 @@ def test_an_expired_certificate(place: Place, server_version: str, tmp_path: Pat
             "stream": "ONE",
             "path": str(tmp_path),
         }
-        one_sentence(fails(BACKUP, args, "tls_failed", "its certificate has expired", "renewed"))
+        one_sentence(fails(BACKUP, args, "tls_failed", "certificate", "expired", "Renew"))
 
 
 def expired_certificate(files: credentials.TlsFiles, folder: Path) -> str:
@@ -357,57 +362,55 @@ def test_user_jwts(operator: Operator, tmp_path: Path) -> None:
         operator.jwt(stranger, operator.users["good"]), operator.users["good"].seed,
     )  # fmt: skip
     cases: dict[str, tuple[str, list[str]]] = {
-        "expired": (operator.creds("expired", exp=yesterday), [f"expired at {when}", "expired.creds", "renewed"]),
-        "early": (operator.creds("early", nbf=operator.now + DAY), ["holds only from", "clock"]),
-        "elsewhere": (operator.creds("src", claims={"src": ["10.1.2.0/24"]}), ["10.1.2.0/24 only"]),
+        "expired": (operator.creds("expired", exp=yesterday), [f"expired at {when}", "expired.creds", "Renew"]),
+        "early": (operator.creds("early", nbf=operator.now + DAY), ["not valid before", "clock"]),
+        "elsewhere": (operator.creds("src", claims={"src": ["10.1.2.0/24"]}), ["10.1.2.0/24"]),
         "later": (
             operator.creds("times", claims={"times": [{"start": "03:00:00", "end": "03:00:01"}]}),
-            ["at some hours"],
+            ["times of day"],
         ),
-        "way": (operator.creds("way", claims={"allowed_connection_types": ["WEBSOCKET"]}), ["WEBSOCKET only"]),
-        "revoked": (operator.creds("revoked", user="revoked"), ["refused", "revoked", "server's log"]),
-        "unknown account": (str(unknown), ["refused", "not known there", "server's log"]),
+        "way": (operator.creds("way", claims={"allowed_connection_types": ["WEBSOCKET"]}), ["WEBSOCKET"]),
+        "revoked": (operator.creds("revoked", user="revoked"), ["rejected", "revoked", "server log"]),
+        "unknown account": (str(unknown), ["rejected", "or unknown", "server log"]),
         "two users": (
             operator.creds("two", seed=operator.users["other"].seed),
-            ["JWT of one user and the seed of another"],
+            ["different users"],
         ),
     }
     for path, said in cases.values():
         refused(operator, tmp_path, {"credentials": path}, "authentication_failed", *said)
     full = operator.creds("full", account="FULL")
-    refused(operator, tmp_path, {"credentials": full}, "connection_failed", "as many connections as it may have")
+    refused(operator, tmp_path, {"credentials": full}, "connection_failed", "account", "connection limit")
     while time.time() < operator.now + 4:
         time.sleep(0.2)
     old = operator.creds("old", account="OLD")
-    refused(operator, tmp_path, {"credentials": old}, "authentication_failed", "its account expired")
-    refused(operator, tmp_path, LOGIN, "authentication_failed", "may want credentials or nkey_seed")
+    refused(operator, tmp_path, {"credentials": old}, "authentication_failed", "account", "expired")
+    refused(operator, tmp_path, LOGIN, "authentication_failed", "credentials or nkey_seed")
 
 
 def test_files_of_another_kind(operator: Operator, tmp_path: Path) -> None:
     good = Path(operator.creds("good")).read_text()
     jwt, user, account = good.splitlines()[1], operator.users["good"], operator.accounts["APP"]
     contents: dict[str, tuple[bytes, list[str]]] = {
-        "binary": (bytes(range(256)), ["does not hold a JWT and a seed"]),
+        "binary": (bytes(range(256)), ["not contain a JWT"]),
         "empty": (b"", ["is empty"]),
-        "jwt": (jwt.encode(), ["a JWT alone"]),
-        "seed": (user.seed.encode(), ["a key alone", "nkey_seed"]),
-        "certificate": (b"-----BEGIN CERTIFICATE-----\nMIIB\n-----END CERTIFICATE-----\n", ["of TLS", "ca_cert"]),
+        "jwt": (jwt.encode(), ["no seed"]),
+        "seed": (user.seed.encode(), ["NKey", "nkey_seed"]),
+        "certificate": (b"-----BEGIN CERTIFICATE-----\nMIIB\n-----END CERTIFICATE-----\n", ["TLS", "ca_cert"]),
         "context": (json.dumps({"url": "nats://x"}).encode(), ["JSON", "context"]),
         "account": (
             good.replace(jwt, operator.jwts["APP"]).replace(user.seed, account.seed).encode(),
-            ["of an account"],
+            ["an account"],
         ),
-        "account seed": (good.replace(user.seed, account.seed).encode(), ["seed of an account"]),
+        "account seed": (good.replace(user.seed, account.seed).encode(), ["an account seed"]),
     }
     for name, (content, said) in contents.items():
         (tmp_path / name).write_bytes(content)
         refused(operator, tmp_path, {"credentials": str(tmp_path / name)}, "authentication_failed", name, *said)
     (tmp_path / "whole").write_text(good)
-    refused(
-        operator, tmp_path, {"nkey_seed": str(tmp_path / "whole")}, "authentication_failed", "Give it as credentials"
-    )
+    refused(operator, tmp_path, {"nkey_seed": str(tmp_path / "whole")}, "authentication_failed", "credentials option")
     (tmp_path / "nkey").write_text(account.seed)
-    refused(operator, tmp_path, {"nkey_seed": str(tmp_path / "nkey")}, "authentication_failed", "seed of an account")
+    refused(operator, tmp_path, {"nkey_seed": str(tmp_path / "nkey")}, "authentication_failed", "an account seed")
     for option in ("credentials", "nkey_seed", "ca_cert"):
         refused(operator, tmp_path, {option: str(tmp_path)}, "invalid_options", option, "is a directory")
     refused(operator, tmp_path, {"context": str(tmp_path)}, "invalid_context", "is a directory")

@@ -68,7 +68,7 @@ def test_reserved_characters_in_the_address(plain: Server, tmp_path: Path) -> No
     place = plain.url.partition("//")[2]
     there_and_back(plain, tmp_path, {"servers": [f"nats://{quote('sp@c:ial/x', safe='')}:{PASSWORD}@{place}"]})
     args = {"servers": [f"nats://app:no/good@{place}"], "stream": "ONE", "path": str(tmp_path / "x")}
-    result = fails(BACKUP, args, "invalid_options", place, "percent-encoded")
+    result = fails(BACKUP, args, "invalid_options", place, "Percent-encode")
     assert "no/good" not in json.dumps(result)
 
 
@@ -103,7 +103,7 @@ def test_credentials(server_version: str, tmp_path: Path) -> None:
         # Another server's, and files that are none.
         with Server(Options(version=server_version, auth="jwt"), root=tmp_path / "other") as other:
             fails(BACKUP, {**other.connection("app"), **args, "credentials": other.connection("app")["credentials"]},
-                  "authentication_failed", "refused the credentials")  # fmt: skip
+                  "authentication_failed", "rejected")  # fmt: skip
         whole = Path(connection["credentials"]).read_text()
         damaged = {
             "empty": "",
@@ -176,7 +176,7 @@ def test_client_certificates(server_version: str, tmp_path: Path) -> None:
         connection = server.connection()
         there_and_back(server, tmp_path, connection)
         args = {**connection, "stream": "ONE", "path": str(tmp_path / "x")}
-        fails(BACKUP, {**args, "client_key": None}, "invalid_options", "client_cert", "client_key", "both")
+        fails(BACKUP, {**args, "client_key": None}, "invalid_options", "client_cert", "client_key", "together")
         fails(BACKUP, {**args, "client_cert": None, "client_key": None}, "tls_failed", server.url, "certificate")
         other = str(tls_of(server).server_key)
         fails(BACKUP, {**args, "client_key": other}, "tls_failed", "client_key")
@@ -213,7 +213,7 @@ def test_no_password_without_tls_where_tls_is_wanted(way: str, secure: Server, t
             "stream": "ONE",
             **ways[way],
         }
-        fails(BACKUP, {**args, "path": str(tmp_path / "x")}, "tls_failed", "does not use TLS")
+        fails(BACKUP, {**args, "path": str(tmp_path / "x")}, "tls_failed", "not offer TLS")
     assert b"s3cret" not in b"".join(heard)
     assert b"CONNECT" not in b"".join(heard)
 
@@ -221,7 +221,7 @@ def test_no_password_without_tls_where_tls_is_wanted(way: str, secure: Server, t
 def test_tls_address_of_a_plain_server(plain: Server, tmp_path: Path) -> None:
     for validate in (True, False):
         args = {**plain.connection(), "servers": [plain.url.replace("nats://", "tls://")], "validate_certs": validate}
-        fails(BACKUP, {**args, "stream": "ONE", "path": str(tmp_path / "x")}, "tls_failed", "does not use TLS")
+        fails(BACKUP, {**args, "stream": "ONE", "path": str(tmp_path / "x")}, "tls_failed", "not offer TLS")
 
 
 def test_tls_where_a_server_has_both(server_version: str, tmp_path: Path) -> None:
@@ -270,17 +270,17 @@ def test_contexts_by_name_and_by_file(plain: Server, secure: Server, tmp_path: P
 @pytest.mark.parametrize(
     ("content", "words"),
     [
-        ("", ["not JSON"]),
-        ('{"password": "s3cret', ["not JSON"]),
-        ('["s3cret"]', ["not a JSON object"]),
-        ('{"url": 5, "token": "s3cret"}', ["'url'", "right type"]),
-        ('{"user": "app", "password": ["s3cret"]}', ["'password'", "right type"]),
-        ('{"tls_first": "s3cret"}', ["'tls_first'", "right type"]),
+        ("", ["not valid JSON"]),
+        ('{"password": "s3cret', ["not valid JSON"]),
+        ('["s3cret"]', ["JSON object"]),
+        ('{"url": 5, "token": "s3cret"}', ["'url'", "string"]),
+        ('{"user": "app", "password": ["s3cret"]}', ["'password'", "string"]),
+        ('{"tls_first": "s3cret"}', ["'tls_first'", "true, false, auto"]),
         ('{"nsc": "nsc://s3cret"}', ["'nsc'", "not supported", "nsc"]),
         ('{"socks_proxy": "s3cret:1"}', ["'socks_proxy'", "not supported"]),
-        ('{"token": "op://s3cret"}', ["'token'", "op://", "not supported"]),
+        ('{"token": "op://s3cret"}', ["'token'", "op://", "unsupported"]),
         ('{"token": "env://NOT_SET"}', ["'token'", "NOT_SET", "not set"]),
-        ("[" * 100_000, ["not JSON"]),
+        ("[" * 100_000, ["not valid JSON"]),
     ],
 )
 def test_contexts_that_cannot_be_used(content: str, words: list[str], tmp_path: Path) -> None:
@@ -319,9 +319,9 @@ def test_environment_for_tls(server_version: str, tmp_path: Path) -> None:
 
 def test_more_than_one_way_to_log_in(plain: Server, tmp_path: Path) -> None:
     args = {**plain.connection(), "stream": "ONE", "path": str(tmp_path / "x")}
-    fails(BACKUP, {**args, "nkey_seed": __file__}, "invalid_options", "user", "nkey_seed", "keep one")
+    fails(BACKUP, {**args, "nkey_seed": __file__}, "invalid_options", "user", "nkey_seed", "only one")
     place = plain.url.partition("//")[2]
-    fails(BACKUP, {**args, "servers": [f"nats://app:pw@{place}"]}, "invalid_options", "user", "Keep one")
+    fails(BACKUP, {**args, "servers": [f"nats://app:pw@{place}"]}, "invalid_options", "user", "URL", "only one")
     fails(
         BACKUP,
         {**args, "servers": [f"nats://one:first-pw@{place}", f"nats://two:other-pw@{place}"]},

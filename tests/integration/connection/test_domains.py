@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import asyncio
+import re
 from collections.abc import Iterator
 from contextlib import ExitStack
 from typing import Any
@@ -46,7 +47,7 @@ def test_a_change_is_never_made_in_another_domain(stack: ExitStack, server_versi
     for module, words in (("peer_remove", {"peer": "far"}), ("meta_rescue", {"confirmed_dead": ["far"]})):
         refused = kit.run(module, hub, domain="leaf", check=True, **words)
         assert refused["error"] == "wrong_domain", refused
-        assert "Give addresses of servers of that domain" in refused["msg"]
+        assert re.search(r"domain 'hub'.*domain 'leaf'.*Connect", refused["msg"])
 
 
 def test_whose_user_it_is_tells_the_own_server(stack: ExitStack, server_version: str) -> None:

@@ -29,7 +29,7 @@ def test_no_data_goes_through(make_server: MakeServer, tmp_path: Path, renamed: 
     context |= {"jetstream_api_prefix": "JS.other.API"} if renamed else {}
     (tmp_path / "context.json").write_text(json.dumps(context))
     base = {"context": str(tmp_path / "context.json"), "stall_timeout": NEVER if renamed else 4}
-    said = ("imported from another account", "account that owns the stream")
+    said = ("imported", "credentials")
     back = {**base, "path": str(tmp_path / "bad")}
     fails("jetstream_account_backup", back, "api_imported" if renamed else "stalled", *said)
     assert not (tmp_path / "bad" / "ORDERS").exists()

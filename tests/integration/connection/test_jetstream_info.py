@@ -38,7 +38,7 @@ def test_the_account_has_a_name_and_an_id(server_version: str) -> None:
 def test_credentials_of_the_system_account(server: Server) -> None:
     seen = run_here("jetstream_info", server.connection("sys"))
     assert seen["error"] == "system_account"
-    assert "Use those of the account" in seen["msg"]
+    assert "Use credentials" in seen["msg"]
 
 
 def own(config: dict[str, Any]) -> dict[str, Any]:
@@ -97,5 +97,5 @@ def test_what_does_not_answer_is_named(server_version: str, apps: list[kit.App])
         seen = works("jetstream_info", cluster.connection())
         assert [one["name"] for one in seen["streams"]] == ["ALL"]
         assert [(one["stream"], one["consumer"]) for one in seen["unanswered"]] == [("ONE", None)]
-        assert "No server that has it answers for ONE" in str(seen["warnings"])
+        assert kit.warned(seen, cause="no_answer", stream="ONE")
         assert works("jetstream_info", {**cluster.connection(), "streams": ["ALL"]})["unanswered"] == []

@@ -1,13 +1,14 @@
 # Copyright (c) 2026, The natsops.jetstream authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The lock across hosts: one at a time, a dead holder's lock is free after its expiry and not before."""
+"""Distributed lock: one at a time, a dead holder's lock is free after its expiry and not before."""
 
 from __future__ import annotations
 
 import asyncio
 import functools
 import os
+import re
 import subprocess
 import sys
 import time
@@ -166,7 +167,7 @@ async def test_a_holder_that_loses_its_connection_stops_before_another_may_begin
             begin = time.monotonic()
 
         second = asyncio.ensure_future(lock_on(stocked.url, "cut", "the next one", wait=NEVER).guard(next_work))
-        with pytest.raises(LockLostError, match="could not be refreshed"):
+        with pytest.raises(LockLostError, match="refreshed"):
             await first
         await second
     assert 0 < stopped < begin
@@ -184,7 +185,7 @@ async def test_a_lock_taken_away_stops_the_work(stocked: Server) -> None:
         await thief._close()
         await asyncio.sleep(60)
 
-    with pytest.raises(LockLostError, match="held by the thief now"):
+    with pytest.raises(LockLostError, match="the thief"):
         await first.guard(work)
 
 
@@ -247,22 +248,22 @@ def test_check_mode_takes_no_lock_and_makes_no_bucket(make_server: MakeServer, t
 @pytest.mark.parametrize(
     ("option", "value", "text"),
     [
-        ("lock_expiry", 1, "lock_expiry must be 3 or more"),
-        ("lock_wait", -1, "lock_wait must be 0 or more"),
-        ("lock_bucket", "a b", "cannot be the name of a bucket"),
-        ("lock_key", "a b", "cannot be the key of a lock"),
+        ("lock_expiry", 1, "lock_expiry.*least 3"),
+        ("lock_wait", -1, "lock_wait.*least 0"),
+        ("lock_bucket", "a b", "a b.*bucket name"),
+        ("lock_key", "a b", "lock_key.*a b"),
     ],
 )
 def test_wrong_options_are_refused(stocked: Server, tmp_path: Path, option: str, value: Any, text: str) -> None:
     result = run_module("jetstream_account_backup", backup(stocked, tmp_path / "APP", **{option: value}))
     assert (result["failed"], result["error"]) == (True, "invalid_options")
-    assert text in result["msg"]
+    assert re.search(text, result["msg"])
     assert not (tmp_path / "APP").exists()
 
 
 def test_the_documented_permissions_are_enough(make_server: MakeServer, tmp_path: Path) -> None:
     page = (CHECKOUT / "docs" / "permissions.md").read_text(encoding="utf-8")
-    own, _heading, rest = page.partition("## The lock across hosts")
+    own, _heading, rest = page.partition("## Distributed lock")
     lock = rest.partition("\n#")[0]
     subjects = [
         *(row.split("`")[1] for row in own.splitlines() if row.startswith("| `$JS") and row.split("|")[3] == " yes "),

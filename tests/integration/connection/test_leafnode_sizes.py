@@ -125,7 +125,7 @@ def test_a_queue_is_read_only_if_its_messages_are_known_to_be_small(sites, reten
     async def read(js):
         for name in ("FEW", "BOUND"):
             assert (await js.message(name, last_of=f"{name}.1")).data == b"1" * 30_000
-        with pytest.raises(TooLargeError, match="would change a work queue"):
+        with pytest.raises(TooLargeError, match="work queue"):
             await js.message("ANY", before["first_seq"], payload=False)
 
     asked(sites, read)

@@ -236,7 +236,7 @@ async def test_the_account_of_servers_that_name_none(binary: str, tmp_path: Path
         answer = await client.request("$SYS.REQ.SERVER.PING", b"", timeout=2)
         assert b'"server"' in answer.data
         await client.close()
-    with pytest.raises(ValueError, match="alone"):
+    with pytest.raises(ValueError, match=r"\$G.*APP"):
         LocalServer(binary, accounts=["$G", "APP"])
 
 
@@ -250,8 +250,8 @@ def script(folder: Path, text: str) -> str:
 @pytest.mark.parametrize(
     ("program", "error", "text"),
     [
-        (None, "server_binary", "was not found"),
-        ("echo something else", "server_binary", "is not a nats-server"),
+        (None, "server_binary", "absent.*not found"),
+        ("echo something else", "server_binary", "--version.*something else"),
         ("[ $1 = --version ] && echo nats-server: v2.15.3 || { echo broken disk; exit 3; }", "server_failed", "broken"),
         ("[ $1 = --version ] && echo nats-server: v2.15.3 || exec sleep 60", "server_failed", "not ready"),
     ],
@@ -282,5 +282,5 @@ async def test_the_end_of_a_server_is_told_with_its_log(binary: str, tmp_path: P
         server.check()
         os.kill(server.pid, signal.SIGTERM)
         await asyncio.to_thread(os.waitid, os.P_PID, server.pid, os.WEXITED | os.WNOWAIT)
-        with pytest.raises(ServerError, match=r"ended by itself \(.*Its log: .*Server Exiting"):
+        with pytest.raises(ServerError, match=r"exit code.*Server Exiting"):
             server.check()

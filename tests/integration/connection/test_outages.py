@@ -58,7 +58,7 @@ def test_the_first_connection_waits(server: Any, closes: bool) -> None:
 
 
 @slow
-@pytest.mark.parametrize(("closes", "words"), [(False, "connection refused"), (True, "closes them at once")])
+@pytest.mark.parametrize(("closes", "words"), [(False, "connection refused"), (True, "load balancer")])
 def test_an_address_that_stays_away(make_server: MakeServer, tmp_path: Path, closes: bool, words: str) -> None:
     server = make_server()
     for name in "ABC":
@@ -66,7 +66,7 @@ def test_an_address_that_stays_away(make_server: MakeServer, tmp_path: Path, clo
     with Outage(server, None, closes=closes).at(r"STREAM\.SNAPSHOT") as outage:
         args = {**server.connection(), "servers": outage.urls, "path": str(tmp_path / "APP"), "connect_timeout": 1}
         lost, refused = (run_module("jetstream_account_backup", args) for _run in range(2))
-    assert "did not come back within 1 s (connect_timeout)" in lost["msg"], lost
+    assert "1 s (connect_timeout)" in lost["msg"], lost
     assert words in lost["msg"]
     assert refused["error"] == "connection_failed"
     assert words in refused["msg"]

@@ -151,7 +151,7 @@ def test_one_that_is_missing(module: str, subject: str, server: Server, tmp_path
 
 def looked_at() -> dict[str, list[str]]:
     """The subjects of assess by the account that needs them, from the document."""
-    section = DOCUMENT.partition("## The runbooks about backups\n")[2].partition("\n#")[0]
+    section = DOCUMENT.partition("## Backup runbooks and assess\n")[2].partition("\n#")[0]
     found: dict[str, list[str]] = {"system": [], "each": []}
     for subject, account in re.findall(r"^\| `(\$[^`]+)` \| (\w+)", section, re.MULTILINE):
         found[account].append(subject)

@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import contextlib
+import re
 
 import pytest
 
@@ -37,15 +38,18 @@ def test_a_stall_is_reported_until_a_new_leader_resumes(make_cluster, apps, tmp_
 
         stalled = reported(runbooks.run("assess").report["details"]["findings"], "stream_sourcing_stalled")
         assert set(stalled) == {"APP > MIRROR", "APP > SOURCING"}
-        assert "from ORDERS, although" in stalled["APP > SOURCING"]["detail"]
+        assert re.findall(r"IDLE|ORDERS", stalled["APP > SOURCING"]["detail"]) == ["ORDERS"]
         failed = runbooks.run("quorum_loss")
         assert (failed.code, failed.report["outcome"]) == (2, "failed"), failed.output
-        assert "stalled in APP > MIRROR, APP > SOURCING" in failed.report["sentence"]
-        assert "nothing is left to do" not in failed.report["sentence"]
+        assert re.search(r"stalled.*APP > MIRROR, APP > SOURCING", failed.report["sentence"])
+        assert "no repair steps" not in failed.report["sentence"]
 
         wires.heal()
         for name in ("MIRROR", "SOURCING"):
-            assert f"# APP > {name}: Elect a new leader: nats stream cluster step-down {name}." in failed.report["next"]
+            assert any(
+                re.match(rf"# APP > {name}:.*nats stream cluster step-down {name}", one)
+                for one in failed.report["next"]
+            )
             oracle.ask(cluster, f"STREAM.LEADER.STEPDOWN.{name}")
             rounds.wait_messages(cluster, name, 5)
         healed = runbooks.run("quorum_loss")
@@ -61,8 +65,8 @@ def test_unreachable_origins(make_server):
     rounds.create_stream(server, "ORPHAN", mirror={"name": "GONE"})
     wait_for(lambda: oracle.stream_info(server, "ORPHAN")["mirror"].get("error"), 60, "the server's error")
     findings = kit.run("cluster_info", server, sample_interval=1)["findings"]
-    assert {name: one["detail"] for name, one in reported(findings, "stream_origin_unreachable").items()} == {
-        "APP > ORPHAN": "It receives nothing from GONE (stream not found).",
-        "APP > REMOTE": "It receives nothing from IDLE (no response through $JS.away.API).",
-    }
+    unreachable = reported(findings, "stream_origin_unreachable")
+    assert set(unreachable) == {"APP > ORPHAN", "APP > REMOTE"}
+    assert "GONE (stream not found)" in unreachable["APP > ORPHAN"]["detail"]
+    assert re.search(r"IDLE.*\$JS\.away\.API", unreachable["APP > REMOTE"]["detail"])
     assert not reported(findings, "stream_sourcing_stalled")

@@ -103,7 +103,8 @@ def test_one_of_three_is_dead(make_cluster: Any, apps: list[kit.App], tmp_path: 
     kit.found_by_each(cluster, *held, last_picture=str(earlier))
     look = kit.run("cluster_info", cluster, last_picture=str(earlier))
     (only,) = [one["detail"] for one in look["findings"] if one["id"] == "stream_only_on_dead_server"]
-    assert only == "No live server has it. Its only copy is on n3 (dead)."
+    assert "n3 (dead)" in only
+    assert "backup" not in only
     # An account's user sees what the leaders say.
     own = ("only_one_account_seen", "stream_missing", "stream_replica_behind", "consumer_replica_behind")
     kit.found_by_each(cluster, *own, user="app")

@@ -85,8 +85,3 @@ def synced(sites: Any, *names: str) -> None:
     mirror_kit.wait_copied(sites, *names)
     result = mirror_kit.run("sync", sites, streams=list(names))
     assert not result.get("failed"), result
-
-
-def said(result: dict[str, Any]) -> str:
-    """All warnings of a module."""
-    return "\n".join(mirror_kit.warnings(result))

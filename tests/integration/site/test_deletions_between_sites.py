@@ -9,6 +9,7 @@ import re
 
 import pytest
 
+from integration.cluster.kit import warned
 from integration.site import application_kit as app
 from integration.site import mirror_kit
 from integration.site import promotion_kit as kit
@@ -37,7 +38,7 @@ def test_keys_that_were_created_with_conditions_are_the_same_on_both_sites(sites
     assert mirror_kit.info(sites, "KV_made")["state"] == "current"
     done = kit.run("switch", b, a, tmp_path, streams=["KV_made"])
     assert app.kv(b, "made", "get", "key") == b"second"
-    assert "cannot write to the buckets KV_made any more. Connect them to this site" in app.said(done)
+    assert "KV_made" in warned(done, code="clients_must_move", cause="buckets")
 
 
 def test_deletions_go_there_and_back(sites, tmp_path):
@@ -51,7 +52,7 @@ def test_deletions_go_there_and_back(sites, tmp_path):
     erase(a, "LOG", 2)
     assert [one["deleted"] for one in kit.run("switch", b, a, tmp_path, streams=names, check=True)["streams"]] == [0, 1]
     assert len(app.held(b, "LOG")) == 6
-    assert "1 message that the other site had deleted went" in kit.run("switch", b, a, tmp_path, streams=names)["msg"]
+    assert "Deleted 1 message" in kit.run("switch", b, a, tmp_path, streams=names)["msg"]
 
     erase(b, "LOG", 1)
     erase(b, "LOG", 4)
@@ -69,7 +70,7 @@ def test_a_purge_that_may_be_a_mistake_is_saved_first(sites, tmp_path):
     oracle.ask(a, "STREAM.PURGE.OOPS")
     done = kit.run("switch", b, a, tmp_path, streams=["OOPS"])
     assert kit.state(b, "OOPS")[:3] == (0, 100, False)
-    path = re.search(r"it was saved in (\S+)\.", app.said(done))[1]
+    path = re.search(rf"{re.escape(str(tmp_path))}\S+", warned(done, cause="origin_purged"))[0]
     back = {"path": path, "stream": "BACK", "config": {"mirror": None, "subjects": ["back"]}}
     assert not run_module("jetstream_stream_restore", {**b.connection(), **back}).get("failed")
     assert kit.state(b, "BACK")[0] == 100
@@ -93,14 +94,14 @@ def test_a_lost_site_and_its_return(server_version, tmp_path):
         a.stop()
         done = kit.run("failover", b, a, tmp_path, wait=2.5, confirm="A")
         assert [seq for seq, _subject in app.held(b, "LOG")] == [1, 3, 4, 5, 6]
-        assert "What it deleted after the last sync is still here." in done["msg"]
+        assert re.search(r"deleted.*last sync", done["msg"])
 
         erase(b, "LOG", 3)
         revoke(b, "one", "revoked")
         sites.link.resume()
         kit.restart(a, sites)
         rejoined = kit.run("rejoin", b, a, tmp_path)
-        assert "the site that returned had deleted or replaced 1 message" in app.said(rejoined)
+        assert warned(rejoined, code="deleted_messages_back", cause="not_deleted", messages=1)
         assert [one["not_deleted"] for one in rejoined["streams"]] == [[[2, 2]], [[5, 5]]]
         for name in names:
             app.wait_last(a, name, app.held(b, name)[-1][0])
@@ -121,7 +122,7 @@ def test_a_value_stays_if_the_one_that_replaced_it_never_came(sites, tmp_path):
     finally:
         mirror_kit.resume(sites)
     assert (done["lost"]["messages"], app.kv(b, "cut", "get", "key")) == (1, b"old")
-    assert "it keeps 1 message that its origin does not have: newer messages" in app.said(done)
+    assert "newer messages" in warned(done, code="deleted_messages_back", cause="not_deleted", messages=1)
 
 
 def test_an_origin_that_was_created_again_deletes_nothing_here(server_version, tmp_path):
@@ -137,7 +138,7 @@ def test_an_origin_that_was_created_again_deletes_nothing_here(server_version, t
         oracle.ask(a, "STREAM.PURGE.ANEW")
         done = kit.run("failover", b, a, tmp_path)
         assert app.subjects(b, "ANEW") == ["anew.old"] * 3
-        assert "the origin was created again, and may never have had them" in app.said(done)
+        assert "recreated" in warned(done, code="deleted_messages_back", cause="not_deleted")
 
 
 def test_without_the_right_to_delete_a_switch_refuses_and_a_failover_warns(server_version, tmp_path):
@@ -152,7 +153,7 @@ def test_without_the_right_to_delete_a_switch_refuses_and_a_failover_warns(serve
         assert (refused["error"], kit.state(a, "LOG")[3]) == ("permission_denied", ["log.>"])
         assert "$JS.API.STREAM.MSG.DELETE.LOG" in refused["msg"]
         done = kit.run("failover", b, a, tmp_path, **b.connection("limited"))
-        assert "it keeps 1 message that its origin does not have" in app.said(done)
+        assert warned(done, code="deleted_messages_back", cause="not_deleted", messages=1)
         assert (done["streams"][0]["deleted"], done["streams"][0]["not_deleted"]) == (0, [[2, 2]])
 
 

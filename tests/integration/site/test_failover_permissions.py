@@ -8,13 +8,14 @@ from __future__ import annotations
 import re
 from pathlib import Path
 
+from integration.cluster.kit import warned
 from integration.site import promotion_kit as kit
 from servers import User, oracle
 from servers.ansible import run_module
 from servers.sites import Sites
 
 DOCUMENT = (Path(__file__).resolve().parents[3] / "docs" / "permissions.md").read_text(encoding="utf-8")
-SECTION = DOCUMENT.partition("## To take over from a site\n")[2].partition("\n#")[0]
+SECTION = DOCUMENT.partition("## Failover\n")[2].partition("\n#")[0]
 ROWS = re.findall(r"^\| `([^`]+)` \| (.+) \| (.+) \|$", SECTION, re.MULTILINE)
 STANDBY, ORIGIN = ([row[0] for row in ROWS if row[side] != "-"] for side in (1, 2))
 
@@ -57,7 +58,7 @@ def test_a_failover_that_may_not_compare_does_not_say_that_nothing_is_lost(serve
         for check in (True, False, False):
             result = kit.run("failover", b, a, tmp_path, origin=a.connection("limited"), check=check)
             assert result["lost"] == {"exact": False, "messages": 0}
-            assert "The messages of 1 stream could not be compared, so some may be lost." in result["msg"]
-            assert "publish on $JS.API.STREAM.MSG.GET.AGAIN" in str(result["warnings"])
+            assert re.search(r"1 stream.*may be lost", result["msg"])
+            assert "$JS.API.STREAM.MSG.GET.AGAIN" in warned(result, code="not_compared", cause="messages")
         assert kit.state(b, "AGAIN") == (5, 5, False, ["again.>"])
         assert kit.run("failover", b, a, tmp_path)["lost"] == {"exact": True, "messages": 4}

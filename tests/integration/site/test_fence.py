@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import pytest
 
+from integration.cluster.kit import warned
 from integration.site import application_kit as app
 from integration.site import mirror_kit
 from integration.site import promotion_kit as kit
@@ -34,12 +35,12 @@ def test_a_worker_on_the_fenced_site_gets_no_job(sites, tmp_path):
         done = kit.run("failover", b, a, tmp_path, streams=["JOBS"], catch_up_timeout=0.2)
     finally:
         mirror_kit.resume(sites)
-    assert "Workers on the other site do not reach the consumers JOBS > worker" in app.said(done)
+    assert "JOBS > worker" in warned(done, code="clients_must_move", cause="workers")
     kit.publish(b, "jobs.new", 11, 12, 13)
     new = (b"11", b"12", b"13")
     assert app.take(b, "JOBS", "worker", 3, leave=new) == list(new)
     if a.line < (2, 11):
-        assert "its consumers worker still deliver on the other site" in app.said(done)
+        assert "worker" in warned(done, cause="not_paused", stream="JOBS")
         return
     assert app.take(a, "JOBS", "worker", 3) == []
     assert app.subjects(b, "JOBS") == ["jobs.new"] * 3

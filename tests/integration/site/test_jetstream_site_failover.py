@@ -13,6 +13,7 @@ from typing import Any
 
 import pytest
 
+from integration.cluster.kit import warned
 from integration.site import promotion_kit as kit
 from integration.traffic import Publisher, Worker
 from servers import oracle, wait_for
@@ -71,7 +72,7 @@ def test_an_origin_that_was_created_again_is_not_taken_for_copied(sites: Sites, 
     for check in (True, False):
         result = kit.run("failover", b, a, tmp_path, streams=["AGAIN"], check=check)
         assert result["streams"][0]["lost"]["ranges"] == [[1, 4]]
-        assert "from sequence 1 on, it has other messages" in str(result["warnings"])
+        assert warned(result, code="sites_diverged", cause="origin_recreated", first_seq=1)
     assert {message.subject for message in oracle.dump(b, "AGAIN")} == {"again.old"}
     assert kit.run("failover", b, a, tmp_path, streams=["AGAIN"])["streams"][0]["lost"]["messages"] == 4
 

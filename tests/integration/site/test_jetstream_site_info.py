@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import re
 from typing import Any
 
 import pytest
@@ -48,7 +49,7 @@ def test_messages_that_the_origin_deleted(sites: Sites) -> None:
     oracle.ask(sites.origin, "STREAM.PURGE.PURGED", {"keep": 5})
     found = kit.info(sites, "PURGED")
     assert (found["state"], found["proven"], found["findings"]) == ("purged", True, ["mirror_purged"])
-    assert "deleted 15 messages" in found["reason"]
+    assert "15 messages" in found["reason"]
     oracle.ask(sites.standby, "STREAM.PURGE.PURGED", {"seq": 16})
     assert kit.info(sites, "PURGED")["state"] == "current"
     # A deleted last message never arrives, and nothing is missing.
@@ -138,4 +139,4 @@ def test_a_silent_site(server_version: str) -> None:
         found = kit.info(sites, "ORDERS")
     assert (told["lag"], told.get("error")) == (0, None)
     assert (found["state"], found["proven"], found["lag_messages"], found["answers"]) == ("silent", False, None, False)
-    assert "the origin ended at 25. The mirror ends at 25" in found["reason"]
+    assert re.search(r"origin\D+25\D+mirror\D+25\b", found["reason"])

@@ -5,11 +5,13 @@
 
 from __future__ import annotations
 
+import re
 from pathlib import Path
 from typing import Any
 
 import pytest
 
+from integration.cluster.kit import warned
 from integration.site import mirror_kit as kit
 from servers import oracle
 from servers.ansible import run_module
@@ -116,20 +118,20 @@ def test_a_stream_in_the_way_is_left_alone(sites: Sites) -> None:
 def test_a_wrong_domain_is_named_before_anything_is_made(sites: Sites) -> None:
     kit.create(sites.origin, "NOWHERE")
     cases: list[tuple[dict[str, Any], str, str]] = [
-        ({"origin_domain": "NOPE"}, "wrong_domain", "the domain A, and the mirrors copy from the domain NOPE"),
-        ({"origin_domain": "B"}, "wrong_domain", "that is this site"),
-        ({"origin": sites.standby.connection()}, "wrong_domain", "leads to this site itself"),
-        ({"origin_domain": "NOPE", "direct": False}, "origin_silent", "nothing answers at $JS.NOPE.API"),
+        ({"origin_domain": "NOPE"}, "wrong_domain", "domain A.*domain NOPE"),
+        ({"origin_domain": "B"}, "wrong_domain", "domain B.*origin_domain"),
+        ({"origin": sites.standby.connection()}, "wrong_domain", "origin option.*this site.*domain B"),
+        ({"origin_domain": "NOPE", "direct": False}, "origin_silent", r"\$JS\.NOPE\.API"),
         ({"origin_domain": None}, "invalid_options", "set origin_domain"),
-        ({"origin_api_prefix": "X.API"}, "invalid_options", "exclude each other"),
+        ({"origin_api_prefix": "X.API"}, "invalid_options", "origin_domain.*origin_api_prefix.*exclusive"),
         ({"name_format": "x"}, "invalid_options", "{stream}"),
-        ({"config": {"subjects": ["x"]}}, "invalid_options", "config must not set subjects"),
+        ({"config": {"subjects": ["x"]}}, "invalid_options", "config.*subjects"),
         ({"streams": ["NOT_THERE"]}, "stream_not_found", "NOT_THERE"),
     ]
     for change, error, text in cases:
         result = kit.mirror(sites, **{"streams": ["NOWHERE"], **change})
         assert (result["error"], result["changed"]) == (error, False), result
-        assert text in result["msg"], result["msg"]
+        assert re.search(text, result["msg"]), result["msg"]
     assert "NOWHERE" not in names(sites.standby)
 
 
@@ -162,9 +164,8 @@ def test_a_backup_saves_the_copy_over_the_link(sites: Sites, tmp_path: Path) -> 
     result = kit.mirror(sites, **wanted)
     for one in (plan, result):
         assert {each["stream"]: each["seeded"] for each in one["mirrors"]} == {"REPLACED": 0, "SEEDED": 30, "YOUNG": 0}
-        text = " ".join(kit.warnings(one))
-        assert "another message than the backup at the sequence 30" in text
-        assert "no backup" in text
+        assert re.search(r"differs.*sequence 30", warned(one, code="seed_unused", stream="REPLACED"))
+        assert "no backup" in warned(one, code="seed_unused", stream="YOUNG")
     kit.wait_copied(sites, *wanted["streams"])
     for name in wanted["streams"]:
         assert oracle.compare(oracle.dump(sites.origin, name), oracle.dump(sites.standby, name)) == []

@@ -12,6 +12,7 @@ from pathlib import Path
 
 import pytest
 
+from integration.cluster.kit import warned
 from integration.site import application_kit as app
 from integration.site import mirror_kit
 from integration.site import promotion_kit as kit
@@ -103,8 +104,9 @@ def test_what_is_published_again_and_what_is_not(sites, tmp_path):
     assert app.held(b, "JOBS") == [(2, "jobs.tagged")]
     stored = base64.b64decode(oracle.ask(b, "STREAM.MSG.GET.JOBS", {"seq": 2})["message"]["hdrs"])
     assert b"Tag: one\r\nTag: two\r\n" in stored
-    for text in ("dropped them as duplicates", "may already have finished", "may already have stored and finished"):
-        assert text in app.said(done)
+    assert warned(done, cause="duplicate_ids", messages=1)
+    assert warned(done, code="messages_redelivered", cause="republished")
+    assert "processed" in warned(done, code="duplicates_possible", cause="republished")
 
 
 def test_only_a_site_that_took_over_lets_others_rejoin(sites: Sites, tmp_path: Path) -> None:
@@ -112,4 +114,4 @@ def test_only_a_site_that_took_over_lets_others_rejoin(sites: Sites, tmp_path: P
     arguments = kit.arguments(sites.standby, sites.origin, tmp_path, streams=["PLAIN"])
     assert run_module("jetstream_site_rejoin", arguments)["error"] == "nothing_promoted"
     wrong = run_module("jetstream_site_rejoin", {**arguments, "republish_to": "a b"})
-    assert "republish_to 'a b' is not a subject" in wrong["msg"]
+    assert (wrong["error"], "republish_to 'a b'" in wrong["msg"]) == ("invalid_options", True)

@@ -8,12 +8,14 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import json
+import re
 import time
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 
+from integration.cluster.kit import warned
 from integration.site import promotion_kit as kit
 from integration.traffic import Publisher, Worker
 from servers import Cluster, oracle, wait_for
@@ -117,7 +119,7 @@ def test_of_two_switches_at_once_one_gives_way(sites: Sites, tmp_path: Path) -> 
         results = [one.wait() for one in running]
         publisher.wait(20)
     assert any(not one.get("failed") for one in results), results
-    assert all("Another run works on the mirror BOTH" in one["msg"] for one in results if one.get("failed"))
+    assert all(re.search(r"Another run.*mirror BOTH", one["msg"]) for one in results if one.get("failed"))
     assert (kit.state(a, "BOTH")[2:], kit.state(b, "BOTH")[2:]) == ((True, []), (False, ["both.>"]))
     assert kit.wrong(publisher, kit.counted(b, ["BOTH"])) == {"missing": [], "twice": []}
 
@@ -125,7 +127,7 @@ def test_of_two_switches_at_once_one_gives_way(sites: Sites, tmp_path: Path) -> 
 def test_a_wrong_site_is_refused(sites: Sites, tmp_path: Path) -> None:
     result = run_module("jetstream_site_switch", kit.arguments(sites.standby, sites.standby, tmp_path))
     assert result["error"] == "wrong_domain"
-    assert "leads to this site itself" in result["msg"]
+    assert "this site (domain B)" in result["msg"]
 
 
 @pytest.mark.slow
@@ -153,7 +155,7 @@ def test_a_consumer_that_does_not_answer_is_not_forgotten(server_version: str, t
         assert (refused["error"], "WIDE > lone" in refused["msg"]) == ("stream_unreachable", True)
         assert kit.state(a, "WIDE")[3] == ["wide.>"]
         result = kit.run("failover", b, a, tmp_path)
-        assert "WIDE > lone: no server answers for it" in str(result["warnings"])
+        assert warned(result, cause="no_response", stream="WIDE", consumer="lone")
         assert sorted(oracle.consumers(b, "WIDE")) == ["lone", "worker"]
 
 

@@ -10,6 +10,7 @@ from typing import Any
 
 import pytest
 
+from integration.cluster.kit import warned
 from integration.site import mirror_kit as kit
 from servers import oracle, wait_for
 from servers.sites import Sites
@@ -89,7 +90,7 @@ def test_a_silent_or_recreated_origin_leaves_the_last_positions(sites: Sites) ->
     kit.create(sites.origin, "KEPT")
     again = kit.run("sync", sites, streams=["KEPT"])
     assert [one["action"] for one in again["streams"]] == ["skipped"]
-    assert "created again" in " ".join(kit.warnings(again))
+    assert warned(again, code="stream_skipped", cause="origin_recreated")
     assert record(sites, "stream.KEPT") == before
     assert [one["cause"] for one in again["streams"]] == ["origin_recreated"]
     oracle.ask(sites.origin, "STREAM.DELETE.KEPT")

@@ -71,7 +71,7 @@ def test_a_rejoin_in_the_wrong_direction_is_refused(sites: Sites, tmp_path: Path
     # So the second site is if it was dead during that failover.
     oracle.ask(b, "STREAM.UPDATE.TWICE", {**oracle.stream_info(b, "TWICE")["config"], "subjects": ["twice.>"]})
     result = run_module("jetstream_site_rejoin", kit.arguments(b, a, tmp_path, **chosen))
-    assert (result["error"], "Exchange the two sites" in result["msg"]) == ("sites_diverged", True)
+    assert (result["error"], "Swap" in result["msg"]) == ("sites_diverged", True)
     assert kit.state(a, "TWICE")[2:] == (False, ["twice.>"])
 
 

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import pytest
 
+from integration.cluster.kit import warned
 from integration.site import application_kit as app
 from integration.site import mirror_kit
 from integration.site import promotion_kit as kit
@@ -152,7 +153,7 @@ def test_jobs_that_only_a_copy_took_are_finished(version, retention, verb, tmp_p
         kit.publish(a, "orders.old", 1, 2, 3)
         app.wait_last(b, "COPY", 3)
         wait_for(lambda: not kit.state(a, "ORDERS")[0], 30, "the copied jobs to go")
-        assert "perhaps no worker got them" not in app.said(kit.run(verb, b, a, tmp_path))
+        assert not warned(kit.run(verb, b, a, tmp_path), cause="stranded_jobs")
         assert kit.state(b, "ORDERS")[0] == 0
         assert until_copied(b, "orders.new") == ["orders.old"] * 3 + ["orders.new"]
 
@@ -171,7 +172,7 @@ def test_jobs_that_neither_a_worker_nor_a_copy_took_stay(version, tmp_path):
         kit.publish(a, "orders.copied", 2)
         app.wait_last(b, "COPY", 1)
         wait_for(lambda: not kit.state(a, "ORDERS")[0], 30, "the jobs to go")
-        assert "it keeps 1 job (1) for its consumers" in app.said(kit.run("failover", b, a, tmp_path))
+        assert warned(kit.run("failover", b, a, tmp_path), cause="stranded_jobs", first_seq=1, messages=1)
         assert app.subjects(b, "ORDERS") == ["orders.open"]
 
 
@@ -189,7 +190,7 @@ def test_a_copy_that_is_ahead_of_its_source_misses_no_new_message(version, tmp_p
         a.stop()
         assert kit.state(b, "ORDERS")[1] == 9
         done = kit.run("failover", b, a, tmp_path, wait=2.5, confirm="A")
-        assert "it had copied ORDERS up to sequence 11, and here that ends at 9" in app.said(done)
+        assert warned(done, cause="copies_kept", origin="ORDERS", first_seq=10, last_seq=11)
         b.stop()
         b.start()
         assert until_copied(b, "orders.new") == ["orders.both"] * 9 + ["orders.lost"] * 2 + ["orders.new"]
@@ -210,7 +211,7 @@ def test_copies_that_came_and_went_since_the_last_sync(version, rolled_up, tmp_p
         mirror_kit.wait_copied(sites, "ORDERS", "COPY")
         a.stop()
         done = kit.run("failover", b, a, tmp_path, wait=2.5, confirm="A")
-        assert ("messages of ORDERS behind sequence 1 a second time" in app.said(done)) is rolled_up
+        assert bool(warned(done, cause="copies_deleted", origin="ORDERS", first_seq=2)) is rolled_up
         assert until_copied(b, "orders.new").count("orders.unseen") == 1
 
 
@@ -231,4 +232,5 @@ def test_copies_that_went_before_a_sync_that_could_not_prove_the_position(versio
         a.stop()
         done = kit.run("failover", b, a, tmp_path, wait=2.5, confirm="A")
         again = "orders.deleted" in until_copied(b, "orders.new")
-        assert again == (version == "2.14.10") == ("of ORDERS behind sequence 1 a second time" in app.said(done))
+        warning = warned(done, cause="copies_deleted", origin="ORDERS", first_seq=2)
+        assert again == (version == "2.14.10") == bool(warning)

@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import contextlib
+import re
 from collections.abc import Collection
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -14,6 +15,7 @@ from typing import Any
 
 import pytest
 
+from integration.cluster.kit import warned
 from integration.expect import run_here
 from integration.runbook import Runbooks
 from integration.site import application_kit as app
@@ -101,10 +103,6 @@ def settle(sites: Sites, name: str, left: list[int]) -> None:
     wait_for(lambda: held(sites.origin, name) == left, 20, f"the origin {name} has only {left}")
 
 
-def said(result: dict[str, Any]) -> str:
-    return " ".join(kit.warnings(result))
-
-
 def take_over(sites: Sites, path: Path, name: str, how: str = "failover", **more: Any) -> dict[str, Any]:
     return promotion_kit.run(how, sites.standby, sites.origin, path, streams=[name], **more)
 
@@ -129,17 +127,18 @@ def test_jobs_that_no_worker_had_are_kept_and_delivered(sites: Sites, tmp_path: 
     settle(sites, name, [])
     assert "mirror_takes_jobs" in kit.info(sites, name)["findings"]
     assert kit.mirror(sites, streams=[name])["error"] == "mirror_refused"
-    assert "without a durable consumer" in said(kit.run("sync", sites, check=True, streams=[name]))
+    planned = kit.run("sync", sites, check=True, streams=[name])
+    assert "without a durable consumer" in warned(planned, cause="mirror_takes_jobs")
     put_worker(sites, name)
     kit.publish(a, subject, 2)
     work(a, name, finish=[13])
     settle(sites, name, [14])
     for _time in range(2):
-        assert "10 jobs" in said(kit.run("sync", sites, streams=[name]))
+        assert warned(kit.run("sync", sites, streams=[name]), cause="mirror_stranded", messages=10)
         assert held(b, name) == [*range(3, 13), 14]
     found = kit.info(sites, name)
     assert (found["state"], found["findings"][0]) == ("stranded", "mirror_stranded")
-    assert "10 jobs" in said(take_over(sites, tmp_path, name))
+    assert warned(take_over(sites, tmp_path, name), cause="stranded_jobs", messages=10)
     assert work(b, name) == [*range(3, 13), 14]
 
 
@@ -161,7 +160,7 @@ def test_a_narrowed_consumer(sites: Sites, wide_again: bool) -> None:
     assert kit.info(sites, name)["state"] == ("purged" if wide_again else "stranded")
     if not wide_again:
         assert held(sites.standby, name) == [2, 4]
-        assert f"all messages of {y}" in said(result)
+        assert y in warned(result, cause="mirror_takes_jobs")
 
 
 @slow
@@ -195,7 +194,7 @@ def test_messages_without_interest_push_out_no_job(sites: Sites) -> None:
     for subject in "abab":
         kit.publish(sites.origin, f"spare_free.{subject}", 1)
     settle(sites, "SPARE_FREE", [1, 3])
-    assert said(kit.run("sync", sites, streams=["SPARE_FREE"])) == ""
+    assert warned(kit.run("sync", sites, streams=["SPARE_FREE"])) == ""
     assert held(sites.standby, "SPARE_FREE") == [1, 3]
 
 
@@ -246,20 +245,20 @@ def test_a_busy_queue_gives_no_false_alarm(server_version: str, retention: str, 
                 assert kit.mirror(sites)["changed"] is True
                 for _time in range(4):
                     publisher.wait(100)
-                    assert said(kit.run("sync", sites)) == ""
+                    assert warned(kit.run("sync", sites)) == ""
                     assert kit.info(sites, "BUSY")["state"] in ("current", "behind")
             settle(sites, "BUSY", [])
         finally:
             stop.set()
         assert [one.result() for one in workers] == [None, None]
-        assert (said(kit.run("sync", sites)), held(sites.standby, "BUSY")) == ("", [])
+        assert (warned(kit.run("sync", sites)), held(sites.standby, "BUSY")) == ("", [])
 
 
 @slow
 def test_a_consumer_that_can_expire_is_named(sites: Sites) -> None:
     queue(sites, "EXPIRES", worker={"inactive_threshold": 3600 * 10**9})
     assert "mirror_may_take_jobs" in kit.info(sites, "EXPIRES")["findings"]
-    assert "inactive_threshold" in said(kit.mirror(sites, streams=["EXPIRES"]))
+    assert "inactive_threshold" in warned(kit.mirror(sites, streams=["EXPIRES"]))
 
 
 def test_setup_and_status_say_that_the_origin_depends_on_its_mirror(sites: Sites) -> None:
@@ -267,7 +266,8 @@ def test_setup_and_status_say_that_the_origin_depends_on_its_mirror(sites: Sites
     kit.consumer(sites.origin, "HOLDS", "worker")
     holds = sites.origin.line >= (2, 14)
     for check in (True, False):
-        assert ("refuses publishers" in said(kit.mirror(sites, check=check, streams=["HOLDS"]))) is holds
+        warning = warned(kit.mirror(sites, check=check, streams=["HOLDS"]), cause="mirror_holds_origin")
+        assert ("rejects" in warning) is holds
     found = kit.run("info", sites, streams=["HOLDS"])["findings"]
     own = [name for name in oracle.ask(sites.origin, "CONSUMER.NAMES.HOLDS")["consumers"] if name != "worker"]
     assert [one["id"] for one in found] == ["mirror_holds_origin"] * len(own) == ["mirror_holds_origin"] * holds
@@ -336,7 +336,7 @@ def test_a_mirror_with_the_limit_of_its_origin_is_reported_and_mended(sites: Sit
     assert held(sites.standby, "OLD")[0] == 1
     found = kit.info(sites, "OLDER")
     assert (found["state"], found["proven"]) == ("diverged", False)
-    assert "lacks 1 job" in said(kit.run("sync", sites, streams=["OLDER"]))
+    assert warned(kit.run("sync", sites, streams=["OLDER"]), cause="mirror_diverged", messages=1)
     assert take_over(sites, tmp_path, "OLDER")["lost"] == {"exact": True, "messages": 1}
 
 
@@ -382,8 +382,8 @@ def test_exactly_the_open_jobs_take_over(server_version: str, tmp_path: Path, re
         result = lose_origin(sites, tmp_path) if dead else promotion_kit.run("switch", b, a, tmp_path)
         assert {name: held(b, name) for name in left} == left
         assert {name: work(b, name) for name in left} == left
-        assert "given up" in said(result)
-        assert "4 jobs" in said(result)
+        assert warned(result, code="messages_redelivered", cause="given_up")
+        assert warned(result, cause="purged_jobs", messages=4)
         assert oracle.stream_info(b, "GIVEN")["config"]["retention"] == retention
 
 
@@ -393,13 +393,13 @@ def test_limits_that_begin_with_the_promotion_drop_no_job(server_version: str, t
         queue(sites, "LIMITS", max_msgs_per_subject=5, max_msgs=6, max_age=3600 * 10**9)
         config = oracle.stream_info(sites.origin, "LIMITS")["config"]
         oracle.ask(sites.origin, "STREAM.UPDATE.LIMITS", {**config, "max_age": 0})
-        assert "max_age" in said(kit.run("sync", sites))
+        assert "max_age" in warned(kit.run("sync", sites))
         one_open_and_six_finished(sites, "LIMITS")
         result = lose_origin(sites, tmp_path)
         kit.publish(sites.standby, "limits.x", 4)  # the origin had room for them
         assert work(sites.standby, "LIMITS") == list(range(1, 12))
         assert result["again"] == 7
-        assert "max_msgs_per_subject" in said(result)
+        assert "max_msgs_per_subject" in warned(result)
         assert oracle.stream_info(sites.standby, "LIMITS")["config"]["max_age"] == 0
 
 
@@ -414,10 +414,10 @@ def test_a_user_who_may_not_delete_single_messages(server_version: str, tmp_path
         limited = sites.standby.connection("limited")
         synced = kit.run("sync", sites, **limited)
         assert (synced.get("failed", False), held(sites.standby, "JOBS")) == (False, [2, 3, 4])
-        assert "STREAM.MSG.DELETE.JOBS" in said(synced)
+        assert "STREAM.MSG.DELETE.JOBS" in warned(synced)
         assert kit.run("sync", sites, **limited)["changed"] is False
         result = take_over(sites, tmp_path, "JOBS", **limited)
-        assert "STREAM.MSG.DELETE.JOBS" in said(result)
+        assert "STREAM.MSG.DELETE.JOBS" in warned(result)
         assert (work(sites.standby, "JOBS"), result["again"]) == ([2, 3, 4], 3)
 
 
@@ -433,7 +433,7 @@ def test_a_stream_without_a_mirror_is_named(sites: Sites) -> None:
         "stream_left_out": ("info", ["NAMED_TMP1", "NAMED_TMP2"]),
     }
     assert "NAMED_NEW" in result["msg"]
-    assert "nothing is missing" not in result["msg"]
+    assert "missing" not in result["msg"]
     assert kit.run("info", sites, streams=["NAMED_*"], exclude=["NAMED_[NT]*"])["findings"] == []
 
 
@@ -445,7 +445,7 @@ def test_the_choice_of_a_newer_version_is_not_overwritten(server_version: str) -
         (key,) = [one for one in app.kv(sites.standby, "natsops-site", "keys") if one.startswith("setup.")]
         app.kv(sites.standby, "natsops-site", "put", key, b'{"version": 2}')
         assert kit.mirror(sites, streams=["ORD*"])["error"] == "newer_version"
-        assert "Upgrade the collection" in said(kit.run("info", sites))
+        assert re.search(r"version 2.*Upgrade", warned(kit.run("info", sites), code="not_compared"))
         assert app.kv(sites.standby, "natsops-site", "get", key) == b'{"version": 2}'
 
 
@@ -480,8 +480,9 @@ def test_a_status_that_may_not_list_says_what_it_does_not_know(server_version: s
         queue(sites, "JOBS")
         result = kit.run("info", sites, origin=sites.origin.connection("limited"))
         assert [one["state"] for one in result["streams"]] == ["current"]
-        assert "nothing is missing" not in result["msg"]
-        assert ("$JS.API.STREAM.LIST" in said(result), "$JS.API.CONSUMER.LIST.JOBS" in said(result)) == (True, True)
+        assert "missing" not in result["msg"]
+        assert "$JS.API.STREAM.LIST" in warned(result, code="not_compared", cause="streams")
+        assert "$JS.API.CONSUMER.LIST.JOBS" in warned(result, code="not_compared", cause="consumers")
 
 
 @pytest.mark.parametrize(("version", "keeps"), [("2.12.15", True), ("2.14.10", False)])
@@ -491,8 +492,8 @@ def test_a_switch_warns_if_an_interest_stream_will_keep_what_nobody_takes(versio
         kit.create(a, "EVENTS", retention="interest")
         kit.consumer(a, "EVENTS", "worker", filter_subject="events.wanted")
         app.mirrored(sites, "EVENTS")
-        warnings = app.said(promotion_kit.run("switch", b, a, tmp_path))
-        assert ("until its server restarts" in warnings) == keeps, warnings
+        done = promotion_kit.run("switch", b, a, tmp_path)
+        assert bool(warned(done, code="restart_needed", cause="unconsumed_subjects")) == keeps, done
 
         def send(subject, last):
             """Between two wanted ones, so that the mirror is connected, and has read it."""

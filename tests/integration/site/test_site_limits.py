@@ -11,6 +11,7 @@ from typing import Any
 import pytest
 
 from integration import rounds
+from integration.cluster.kit import warned
 from integration.site import application_kit as app
 from integration.site import mirror_kit as kit
 from integration.site import promotion_kit
@@ -77,7 +78,7 @@ def test_a_limit_deletes_nothing_at_a_promotion(server_version: str, tmp_path: P
         a.stop()
         result = promotion_kit.run("failover", b, a, tmp_path, wait=2.5, confirm="A")
         assert oracle.stream_info(b, "HOLES")["config"]["max_msgs"] == kit.state(b, "HOLES")[0] == 41
-        assert "max_msgs" in " ".join(kit.warnings(result))
+        assert "max_msgs" in warned(result, code="configuration_changed", stream="HOLES")
 
 
 def test_limits_that_were_changed_after_the_setup_go_there_and_back(sites: Sites, tmp_path: Path) -> None:

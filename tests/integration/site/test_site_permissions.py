@@ -23,7 +23,7 @@ SIDES = ("standby", "origin")
 
 def tables() -> dict[str, dict[str, list[str]]]:
     """Side → module → the subjects that it always needs."""
-    section = DOCUMENT.partition("## A second site\n")[2].partition("\n#")[0]
+    section = DOCUMENT.partition("## Mirroring\n")[2].partition("\n#")[0]
     found: dict[str, dict[str, list[str]]] = {}
     for side, text in zip(SIDES, section.split("| subject |")[1:], strict=True):
         rows = [[cell.strip(" `") for cell in line.strip("|").split("|")] for line in text.splitlines()[2:]]

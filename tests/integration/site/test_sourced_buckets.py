@@ -57,4 +57,4 @@ def test_the_keys_are_named_if_no_restore_can_set_the_position(tmp_path):
         done = fail_over(sites, tmp_path, storage="memory")
         (warning,) = (one for one in done["warning_details"] if one["code"] == "duplicates_possible")
         assert [warning[key] for key in ("stream", "origin", "first_seq", "last_seq")] == ["KV_VIEW", "KV_BASE", 2, 4]
-        assert "write them again: deleted, purged, written." in warning["msg"]
+        assert ": deleted, purged, written." in warning["msg"]

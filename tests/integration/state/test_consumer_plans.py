@@ -41,8 +41,9 @@ async def test_each_field_changes_once(js: JetStream, reader: Reader, sample: Sa
     await reader.publish("FIELDS.a", 5)
     one, other = (filled({**sample.more, sample.field: value}, "c") for value in (sample.one, sample.other))
     if any(unsupported_consumer_fields(parsed(each, CONSUMER_FIELDS), js.line) for each in (one, other)):
-        with pytest.raises(ApplyError, match="does not know"):
+        with pytest.raises(ApplyError) as refusal:
             await make(js, "FIELDS", "c", {**one, **other})
+        assert refusal.value.error == "unsupported_by_server"
         return
     assert (await make(js, "FIELDS", "c", one)).action == "create"
     changed = await make(js, "FIELDS", "c", other)
@@ -260,7 +261,7 @@ async def test_a_push_consumer_goes_on_with_its_subscriber(js: JetStream, reader
         if warnings:
             break
         await asyncio.sleep(0.05)
-    assert "nobody listens on its deliver_subject push.out" in warnings[0]
+    assert (warnings[0].cause, "push.out" in warnings[0]) == ("no_listener", True)
 
 
 async def test_streams_that_take_no_messages(js: JetStream, reader: Reader) -> None:
@@ -297,7 +298,7 @@ async def test_the_old_consumer_comes_back_if_the_server_refuses_the_new_one(
 
     monkeypatch.setattr(consumer_checks, "_ask", silent)
     todo = await plan(js, "BACK", "c", {"max_waiting": 7, "rate_limit_bps": 100})
-    with pytest.raises(ApplyError, match="The old one is back at its position") as refusal:
+    with pytest.raises(ApplyError, match=r"restored.*position") as refusal:
         await apply_consumer(js, todo, Rules())
     assert refusal.value.err_code == 10086
     config = (await reader.info("BACK", "c"))["config"]

@@ -90,7 +90,7 @@ async def test_the_plan_refuses_what_the_server_refuses(
 
 
 async def test_fields_that_no_server_knows(js: JetStream, reader: Reader, streams: None) -> None:
-    with pytest.raises(ApplyError, match=r"does not know speed \(unknown to every line up to"):
+    with pytest.raises(ApplyError, match=r"speed \(unknown"):
         await plan(js, "LIMITS", "c", {"config": {"speed": 3}})
     if js.line.version < (2, 14, 0):
         with pytest.raises(ApplyError, match="ack_policy: flow_control"):
@@ -99,20 +99,20 @@ async def test_fields_that_no_server_knows(js: JetStream, reader: Reader, stream
 
 @pytest.mark.parametrize("name", ["", "a.b", "a b", "a*", "a>", "a/b", "x" * 256, "a\n"])
 async def test_names_that_no_consumer_can_have(js: JetStream, reader: Reader, streams: None, name: str) -> None:
-    with pytest.raises(OptionsError, match="not a legal consumer name"):
+    with pytest.raises(OptionsError, match="consumer name"):
         await plan(js, "LIMITS", name, {})
 
 
 async def test_a_filter_that_matches_nothing_is_a_warning(js: JetStream, reader: Reader, streams: None) -> None:
     (warning,) = (await plan(js, "LIMITS", "c", {"filter_subjects": ["LIMITS.a", "other.>"]})).warnings
-    assert "no subject that matches other.>" in warning
+    assert (warning.cause, "other.>" in warning) == ("filter_unmatched", True)
     assert (await plan(js, "LIMITS", "c", {"filter_subjects": ["*.a"]})).warnings == ()
 
 
 async def test_an_ephemeral_consumer_is_left_alone(js: JetStream, reader: Reader, streams: None) -> None:
     config = {"name": "mine", "ack_policy": "explicit", "inactive_threshold": 60 * 10**9}
     await reader.ask("CONSUMER.CREATE.LIMITS.mine", {"stream_name": "LIMITS", "config": config, "action": "create"})
-    with pytest.raises(ApplyError, match="it is ephemeral"):
+    with pytest.raises(ApplyError, match="ephemeral"):
         await plan(js, "LIMITS", "mine", {"max_deliver": 3})
     assert (await make(js, "LIMITS", "mine", None)).action == "delete"
 
@@ -128,7 +128,7 @@ async def test_a_consumer_that_another_stream_needs_is_left_alone(js: JetStream,
     )
     assert "error" not in answer, answer
     for declared in ({"max_deliver": 3}, None):
-        with pytest.raises(ApplyError, match="a server made it"):
+        with pytest.raises(ApplyError, match="internal consumer"):
             await plan(js, "ORIGIN2", "src", declared, force=True)
 
 
@@ -156,7 +156,7 @@ async def test_a_pause_begins_changes_and_ends(js: JetStream, reader: Reader) ->
     await reader.stream("PAUSE")
     await make(js, "PAUSE", "c", {})
     if js.line.version < (2, 11, 0):
-        with pytest.raises(ApplyError, match=r"pause_until \(needs 2.11\)"):
+        with pytest.raises(ApplyError, match=r"pause_until \(\D+2\.11\)"):
             await plan(js, "PAUSE", "c", {"pause_until": "2040-01-01T00:00:00Z"})
         return
     await reader.publish("PAUSE.a", 1)
@@ -181,7 +181,7 @@ async def test_a_stream_that_does_not_exist_yet(js: JetStream, reader: Reader, s
     first = await plan_consumer(js, later, "c", {"max_deliver": 4}, Rules())
     assert first.action == "create"
     later.config["retention"] = "workqueue"
-    with pytest.raises(ApplyError, match="needs ack_policy explicit"):
+    with pytest.raises(ApplyError, match="ack_policy explicit"):
         await plan_consumer(js, later, "c", {"ack_policy": "all"}, Rules())
 
 
@@ -203,12 +203,12 @@ async def test_limits_of_the_account(make_server: MakeServer) -> None:
         assert refusal.value.err_code == 10121
         await make(js, "FEW", "c", {"max_ack_pending": 40})
         await make(js, "FEW", "d", {"max_ack_pending": 40})
-        with pytest.raises(ApplyError, match="has 2 consumers, and takes no more") as refusal:
+        with pytest.raises(ApplyError, match=r"2 consumers.*max_consumers") as refusal:
             await plan(js, "FEW", "e", {"max_ack_pending": 40})
         body = {"stream_name": "FEW", "config": {"durable_name": "e", "ack_policy": "explicit", "max_ack_pending": 40}}
         answer = await reader.request("CONSUMER.CREATE.FEW.e", {**body, "action": "create"})
         assert answer["error"]["err_code"] == refusal.value.err_code == 10026
-        with pytest.raises(ApplyError, match="one more for a moment"):
+        with pytest.raises(ApplyError, match="temporary"):
             await plan(js, "FEW", "c", {"max_waiting": 7})
 
 

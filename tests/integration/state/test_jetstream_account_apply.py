@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import re
 from pathlib import Path
 from typing import Any
 
@@ -45,7 +46,7 @@ def test_origins_come_first_and_subjects_move(empty: Server) -> None:
         ("create", "stream A0"),
     ]
     assert done["steps"][0]["declared"] == {"subjects": ["b"]}
-    assert "Not declared, and left as they are: A, C" in done["msg"]
+    assert re.search(r"Undeclared.*: A, C", done["msg"])
     swapped = apply(empty, streams({"name": "B", "subjects": ["x.1"]}, {"name": "A0", "subjects": ["b"]}))
     assert swapped["error"] == "subject_overlap", swapped["msg"]
 
@@ -64,7 +65,7 @@ def test_one_impossible_part_stops_everything(empty: Server) -> None:
             ),
             check=check,
         )
-        assert seen["msg"].startswith("Nothing was changed."), seen["msg"]
+        assert (seen["failed"], seen["changed"]) == (True, False), seen["msg"]
         for part in ("stream OLD: storage", "new.1", "consumer Q > b"):
             assert part in seen["msg"], seen["msg"]
         assert accounts.configurations(empty) == before
@@ -105,7 +106,7 @@ def test_prune_needs_the_name_and_the_number(empty: Server) -> None:
     for confirm in (None, "APP 3", "OTHER 4", "4"):
         refused = apply(empty, wanted, prune=True, prune_confirm=confirm)
         assert refused["error"] == "prune_not_confirmed"
-        assert "set prune_confirm to 'APP 4'" in refused["msg"]
+        assert re.search(r"prune_confirm.*'APP 4'", refused["msg"])
     assert len(oracle.stream_names(empty)) == 4
     done = apply(empty, wanted, prune=True, prune_confirm="APP 4")
     order = [one["stream"] for one in done["steps"] if one["action"] != "none"]
@@ -118,7 +119,7 @@ def test_an_origin_that_is_needed_is_not_pruned(empty: Server) -> None:
     apply(empty, streams({"name": "ORIGIN"}, {"name": "COPY", "mirror": {"name": "ORIGIN"}}))
     seen = apply(empty, streams({"name": "COPY"}), prune=True, prune_confirm="APP 1")
     assert seen["error"] == "stream_in_use"
-    assert "stream ORIGIN is not declared, but COPY copies from it." in seen["msg"]
+    assert re.search(r"stream ORIGIN.*COPY", seen["msg"])
 
 
 def test_a_killed_run_is_continued(empty: Server) -> None:

@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import re
 import sys
 from pathlib import Path
 from typing import Any
@@ -87,11 +88,11 @@ def test_a_backup_needs_no_server(empty: Server, file: Path, tmp_path: Path) -> 
 @pytest.mark.parametrize(
     ("text", "sentence"),
     [
-        ("streams: [{name: A, max_mgs: 5}]", "stream A: there is no field 'max_mgs'. Did you mean max_msgs?"),
-        ("streams:\n  - name: A\n    max_msgs: 5\n    max_msgs: 6", "line 4: max_msgs is there twice."),
-        ("streams: [", "line 1: This is not YAML."),
-        ("streams: !vault x", "line 1: Only Ansible opens !vault."),
-        ("", "A declared account has streams, kv_buckets, object_buckets."),
+        ("streams: [{name: A, max_mgs: 5}]", "stream A: .*'max_mgs'.*max_msgs"),
+        ("streams:\n  - name: A\n    max_msgs: 5\n    max_msgs: 6", "line 4: Duplicate.*max_msgs"),
+        ("streams: [", "line 1: Invalid YAML"),
+        ("streams: !vault x", "line 1: .*!vault"),
+        ("", "streams, kv_buckets, object_buckets"),
     ],
 )
 def test_a_mistake_in_the_file(server: Server, tmp_path: Path, text: str, sentence: str) -> None:
@@ -100,13 +101,13 @@ def test_a_mistake_in_the_file(server: Server, tmp_path: Path, text: str, senten
     seen = diff(server, path)
     assert seen["error"] == "invalid_options"
     assert str(path) in seen["msg"]
-    assert sentence in seen["msg"]
+    assert re.search(sentence, seen["msg"])
 
 
 def test_a_host_without_a_yaml_library(empty: Server, file: Path) -> None:
     with mock.patch.dict(sys.modules, {"yaml": None}):
         seen = diff(empty, file)
-        assert (seen["error"], "PyYAML is missing" in seen["msg"]) == ("missing_library", True)
+        assert (seen["error"], "PyYAML" in seen["msg"]) == ("missing_library", True)
         options = {**empty.connection("app"), "declared": {"streams": []}}
         assert run_here("jetstream_account_diff", options)["as_declared"]
         assert run_here("jetstream_account_export", {**empty.connection("app"), "path": str(file)})["changed"]

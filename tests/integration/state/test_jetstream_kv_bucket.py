@@ -5,12 +5,14 @@
 
 from __future__ import annotations
 
+import re
 from typing import Any
 
 import pytest
 from nats.js import api
 from nats.js.errors import KeyNotFoundError
 
+from integration.cluster.kit import warned
 from integration.state.buckets import bucket, config, same_as_the_command_line
 from servers import PASSWORD, Options, Server, oracle, wait_for
 from servers.process import free_ports
@@ -62,7 +64,7 @@ def test_limit_markers_need_a_newer_server(server: Server, server_version: str, 
         return
     refused = bucket(server, "kv", "SAME", **options)
     assert refused["error"] == "unsupported_by_server"
-    assert "limit_marker_ttl needs nats-server 2.11" in refused["msg"]
+    assert re.search(r"limit_marker_ttl.*2\.11", refused["msg"])
 
 
 def test_clients_use_a_key_value_bucket(server: Server, nats_cli: oracle.Cli, origin: None) -> None:
@@ -115,7 +117,7 @@ def test_a_bucket_of_an_older_client_is_no_drift(server: Server) -> None:
 
 def test_changes_and_refusals_speak_of_the_bucket(server: Server, nats_cli: oracle.Cli) -> None:
     created = bucket(server, "kv", "LIFE", history=5, check=True)
-    assert (created["status"], created["msg"]) == ("would_create", "Would create key-value bucket LIFE.")
+    assert (created["status"], "key-value bucket LIFE" in created["msg"]) == ("would_create", True)
     assert "KV_LIFE" not in oracle.stream_names(server)
     bucket(server, "kv", "LIFE", history=5)
     for value in range(4):
@@ -123,11 +125,11 @@ def test_changes_and_refusals_speak_of_the_bucket(server: Server, nats_cli: orac
 
     refused = bucket(server, "kv", "LIFE", history=1)
     assert refused["error"] == "would_lose_messages"
-    assert "key-value bucket LIFE: history: 3 revisions would go, the oldest ones of each key" in refused["msg"]
+    assert re.search(r"key-value bucket LIFE: history: 3 revisions.*each key", refused["msg"])
     assert refused["would_lose"] == [{"field": "history", "messages": 3, "exact": True}]
     fixed = bucket(server, "kv", "LIFE", storage="memory")
     assert fixed["error"] == "update_impossible"
-    assert "key-value bucket LIFE: storage is 'file' for good." in fixed["msg"]
+    assert re.search(r"key-value bucket LIFE: storage.*'file'", fixed["msg"])
 
     changed = bucket(server, "kv", "LIFE", history=1, ttl="1m", allow_data_loss=True)
     assert changed["diff"]["before"] == {"history": 5, "ttl": 0}
@@ -138,7 +140,7 @@ def test_changes_and_refusals_speak_of_the_bucket(server: Server, nats_cli: orac
 
     kept = bucket(server, "kv", "LIFE", state="absent")
     assert kept["error"] == "stream_not_empty"
-    assert "key-value bucket LIFE has 1 key, deleted ones included" in kept["msg"]
+    assert re.search(r"key-value bucket LIFE.*1 key\b.*deleted", kept["msg"])
     assert bucket(server, "kv", "LIFE", state="absent", force=True)["status"] == "deleted"
     assert not bucket(server, "kv", "LIFE", state="absent")["changed"]
 
@@ -148,7 +150,7 @@ def test_keys_of_another_bucket_stay_hidden(server: Server, server_version: str,
     wait_for(lambda: oracle.stream_info(server, "KV_COPY")["state"]["messages"], 10, "the copy")
     ordinary = bucket(server, "kv", "COPY", mirror={}, check=True)
     if Options(version=server_version).line >= (2, 12):
-        assert "do not see the keys that it has copied from another bucket" in str(ordinary["warnings"])
+        assert warned(ordinary, code="keys_hidden", stream="KV_COPY")
     else:
         assert ordinary["error"] == "update_impossible"
 
@@ -185,7 +187,7 @@ def test_another_stream_of_that_name_stays(server: Server) -> None:
     for options in ({"state": "present"}, {"state": "absent"}, {"state": "absent", "force": True}):
         refused = bucket(server, "kv", "ORDERS", **options)
         assert refused["error"] == "not_a_bucket"
-        assert "KV_ORDERS is not such a bucket, because its subjects are bucket-orders." in refused["msg"]
+        assert re.search(r"KV_ORDERS.*subjects.*bucket-orders", refused["msg"])
     assert bucket(server, "kv", "a.b")["error"] == "invalid_options"
 
 

@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import re
 from pathlib import Path
 
 import pytest
@@ -46,6 +47,6 @@ def test_clients_use_an_object_bucket(server: Server, nats_cli: oracle.Cli, tmp_
     assert "report" not in listed
     kept = bucket(server, "object", "FILES", state="absent")
     assert kept["error"] == "stream_not_empty"
-    assert "object bucket FILES has objects (294 KiB)" in kept["msg"]
+    assert re.search(r"object bucket FILES.*294 KiB", kept["msg"])
     assert bucket(server, "object", "FILES", state="absent", force=True)["status"] == "deleted"
     assert "OBJ_FILES" not in oracle.stream_names(server)

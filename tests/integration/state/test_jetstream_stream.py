@@ -38,7 +38,7 @@ def test_a_playbook_keeps_a_stream_as_declared(server: Server) -> None:
     played = play([*tasks, gone], "--diff", defaults=server.connection())
     assert [one["changed"] for one in played.results] == [True, False, True, False, True], played.output
     assert [one["status"] for one in played.results[:3]] == ["created", "unchanged", "updated"]
-    assert played.results[2]["msg"] == "Updated stream PLAYED (max_age, republish, metadata)."
+    assert "stream PLAYED (max_age, republish, metadata)" in played.results[2]["msg"]
     assert played.results[2]["config"] == {
         "subjects": ["played.>"],
         "max_bytes": "10MiB",
@@ -94,14 +94,14 @@ def _newest(root: Path) -> str:
 
 def test_bad_options_name_the_field(server: Server) -> None:
     for args, text in (
-        ({"max_age": "soon"}, "max_age: 'soon' is not a duration"),
-        ({"max_bytes": "much"}, "max_bytes: 'much' is not a size"),
-        ({"config": {"max_msgs": 3}}, "config has max_msgs, which has an option of its own"),
-        ({}, "not a legal stream name"),
+        ({"max_age": "soon"}, "max_age: 'soon'.*duration"),
+        ({"max_bytes": "much"}, "max_bytes: 'much'.*size"),
+        ({"config": {"max_msgs": 3}}, "config.*max_msgs"),
+        ({}, "'a.b'.*stream name"),
     ):
         found = run(server, "BAD" if args else "a.b", **args)
         assert found["failed"]
-        assert text in found["msg"]
+        assert re.search(text, found["msg"])
 
 
 @pytest.mark.parametrize("kill", [False, True])

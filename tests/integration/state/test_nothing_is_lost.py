@@ -5,12 +5,14 @@
 
 from __future__ import annotations
 
+import re
 from typing import Any
 
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.api import JetStream
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors import ApiError
 
+from integration.cluster.kit import warned
 from integration.expect import run_here
 from integration.state.reader import Reader
 from servers import Server, oracle
@@ -117,7 +119,7 @@ def test_a_narrower_filter_needs_consent(queue: Queue, retention: str) -> None:
         refused = queue.consumer("c", check, **X)
         assert (refused.get("error"), refused.get("would_lose")) == ("would_lose_messages", lost), refused
         refused = queue.apply({"c": X}, check=check)
-        assert "consumer Q > c: filter_subjects: 5 messages would" in refused["msg"]
+        assert "consumer Q > c: filter_subjects: 5 messages" in refused["msg"]
     assert len(queue.held) == 10
     assert queue.apply({"c": X}, allow_data_loss=True)["steps"][0]["lost"] == lost
     assert len(queue.held) == (5 if retention == "interest" else 10)
@@ -130,15 +132,15 @@ def test_a_rename_loses_nothing(queue: Queue, monkeypatch: pytest.MonkeyPatch, r
     assert queue.apply({}, **prune())["error"] == "would_lose_messages"
     stored = publishing(monkeypatch, queue.server, "q.x")
     done = queue.apply({"new": {}}, **prune())
-    assert "its subjects go to new, but not its position" in str(done["warnings"])
+    assert "to new" in warned(done, cause="subjects_moved", consumer="old")
     assert (queue.names, queue.take("new")) == (["new"], [*range(3, 11), *stored])
 
 
 def test_a_new_consumer_that_begins_later_saves_nothing(queue: Queue) -> None:
     queue.begin("interest", old={})
     for new, words in (
-        ({"deliver_policy": "new"}, "10 messages would go"),
-        ({"deliver_policy": "by_start_sequence", "opt_start_seq": 4}, ": 3 messages would go"),
+        ({"deliver_policy": "new"}, "10 messages"),
+        ({"deliver_policy": "by_start_sequence", "opt_start_seq": 4}, ": 3 messages"),
         ({"inactive_threshold": "1m"}, "inactive_threshold: up to 10 messages"),
     ):
         assert words in queue.apply({"new": new}, **prune())["msg"]
@@ -173,7 +175,7 @@ def test_a_wider_filter_gets_the_jobs_that_wait(queue: Queue) -> None:
 def test_subjects_move_between_the_workers_of_a_queue(queue: Queue) -> None:
     queue.begin("workqueue", a={"filter_subjects": ["q.z"]}, b=BOTH)
     assert queue.take("a") == []
-    assert "exchanges subjects" in queue.apply({"a": BOTH, "b": {"filter_subjects": ["q.z"]}})["msg"]
+    assert "swaps" in queue.apply({"a": BOTH, "b": {"filter_subjects": ["q.z"]}})["msg"]
     done = queue.apply({"a": Y, "b": X})
     assert [one["consumer"] for one in done["steps"]] == ["b", "a"], done["msg"]
     assert (queue.take("a"), queue.take("b")) == (EVEN, ODD)
@@ -210,7 +212,7 @@ def test_what_a_consumer_gave_up_or_would_give_up(queue: Queue) -> None:
     queue.refuse("c", 1)
     assert queue.take("c") == [2]
     if queue.server.line >= (2, 12):
-        assert "1 message that it has given up would go" in queue.consumer("c", ack_policy="all")["msg"]
+        assert re.search(r"1 message\b.*max_deliver", queue.consumer("c", ack_policy="all")["msg"])
         assert queue.consumer("c", state="absent")["error"] == "consumer_has_messages"
     assert queue.take("d", leave={2}) == [2]
     assert "max_deliver: up to 1 message" in queue.consumer("d", max_deliver=1)["msg"]
@@ -268,7 +270,7 @@ def test_a_mirror_does_not_take_the_jobs_meanwhile(
     after_each_change(monkeypatch, let_it_take)
     done = queue.apply(after, mirror, **prune())
     if queue.server.line < (2, 14):
-        assert "Nothing was changed. consumer Q > " in done["msg"]
+        assert (done["failed"], done["changed"], "consumer Q > " in done["msg"]) == (True, False, True)
         return
     assert queue.names == list(after), done["msg"]
     assert queue.take(*after) == [1, 2, *stored]

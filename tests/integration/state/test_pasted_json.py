@@ -98,7 +98,7 @@ def test_tasks(form: str, origin: Printed, make_server: MakeServer) -> None:
     for module, infos in (("jetstream_stream", streams), ("jetstream_consumer", origin.consumers)):
         for info in infos:
             same = works(module, {**TASKS[form](info), **origin.server.connection()})
-            warnings = [one for one in rounds.warnings(same) if "nobody listens" not in one]
+            warnings = [one for one in same["warning_details"] if one["cause"] != "no_listener"]
             assert (same["changed"], warnings) == (False, []), info["config"]
             works(module, {**TASKS[form](info), **other.connection()})
     assert oracle.compare(configurations(origin.server), configurations(other)) == []

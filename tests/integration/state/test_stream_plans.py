@@ -78,8 +78,9 @@ async def test_every_field_is_created_changed_and_then_left_alone(
     one, other = (filled({**sample.more, sample.field: value}, name) for value in (sample.one, sample.other))
     newer = [each for each in (one, other) if unsupported_stream_fields(parsed(each, STREAM_FIELDS), js.line)]
     if newer:
-        with pytest.raises(ApplyError, match="does not know"):
+        with pytest.raises(ApplyError) as unsupported:
             await make(js, name, newer[0])
+        assert unsupported.value.error == "unsupported_by_server"
         return
     assert (await make(js, name, one)).action == "create"
     planned = await asyncio.gather(plan(js, name, other), return_exceptions=True)
@@ -121,7 +122,7 @@ async def test_what_would_go_is_what_goes(js: JetStream, reader: Reader, field: 
         await asyncio.sleep(5.1)
         await reader.publish("SHRINK.a", 2)
     before = await state(reader, "SHRINK")
-    with pytest.raises(ApplyError, match="would go") as refused:
+    with pytest.raises(ApplyError, match="allow_data_loss") as refused:
         await make(js, "SHRINK", SHRINK[field])
     assert refused.value.error == "would_lose_messages"
     assert await state(reader, "SHRINK") == before
@@ -161,9 +162,9 @@ async def test_a_recreated_stream_has_everything(server: Server, js: JetStream, 
     await reader.take("AGAIN", "c", 5)
     messages, consumers = oracle.dump(server, "AGAIN"), oracle.consumers(server, "AGAIN")
     wanted = {"deny_purge": False, "max_msgs": 10}
-    with pytest.raises(ApplyError, match="deny_purge is on for good"):
+    with pytest.raises(ApplyError, match=r"deny_purge.*recreate: backup"):
         await plan(js, "AGAIN", wanted, allow_data_loss=True)
-    with pytest.raises(ApplyError, match="2 messages would go"):
+    with pytest.raises(ApplyError, match="max_msgs: 2 messages"):
         await plan(js, "AGAIN", wanted, recreate="backup")
     found = await make(
         js, "AGAIN", wanted, recreate="backup", safety=SafetyRoot(str(tmp_path / "kept")), allow_data_loss=True
@@ -199,7 +200,7 @@ async def test_a_work_queue_refuses_consumers_that_it_cannot_have(
     await reader.publish("SHARING.a", 3)
     for name in ("one", "two"):
         await reader.consumer("SHARING", name)
-    with pytest.raises(ApplyError, match="consumer two takes the same messages"):
+    with pytest.raises(ApplyError, match=r"overlaps.*consumer two"):
         await plan(
             js, "SHARING", {"retention": "workqueue"}, recreate="backup", safety=SafetyRoot(str(tmp_path / "kept"))
         )
@@ -246,7 +247,7 @@ async def test_a_killed_recreation_is_continued(
         marker = {"natsops.restore": RestoreLock(js, "KILLED").marker}
         await reader.stream("KILLED", subjects=["$NATSOPS.HELD.KILLED"], metadata=marker)
     wanted = {"deny_delete": False, "subjects": ["KILLED.>"]}
-    with pytest.raises(ApplyError, match="Set recreate: backup") as refused:
+    with pytest.raises(ApplyError, match="recreate: backup") as refused:
         await plan(js, "KILLED", wanted, safety=SafetyRoot(str(tmp_path / "kept")))
     assert refused.value.error == "restore_unfinished"
     found = await make(js, "KILLED", wanted, recreate="backup", safety=SafetyRoot(str(tmp_path / "kept")))
@@ -263,7 +264,7 @@ async def test_retention_changes_after_the_stream_is_back(js: JetStream, reader:
     await reader.publish("BOTH.a", 6)
     wanted = {"deny_purge": False, "retention": "interest"}
     rules: dict[str, Any] = {"recreate": "backup", "safety": SafetyRoot(str(tmp_path / "kept"))}
-    with pytest.raises(ApplyError, match="no consumer waits"):
+    with pytest.raises(ApplyError, match="consumer interest"):
         await plan(js, "BOTH", wanted, **rules)
     await reader.consumer("BOTH", "c")
     await reader.take("BOTH", "c", 2)
@@ -271,8 +272,9 @@ async def test_retention_changes_after_the_stream_is_back(js: JetStream, reader:
     assert await reader.take("BOTH", "c", 9) == [3, 4, 5, 6]
     await reader.stream("EMPTIED", retention="workqueue")
     await reader.publish("EMPTIED.a", 2)
-    with pytest.raises(ApplyError, match="Create its consumers first"):
+    with pytest.raises(ApplyError, match="consumers first") as refused:
         await plan(js, "EMPTIED", {"retention": "interest"}, allow_data_loss=True, **rules)
+    assert refused.value.error == "consumers_missing"
 
 
 async def test_a_stream_becomes_a_mirror(server: Server, js: JetStream, reader: Reader, tmp_path: Path) -> None:
@@ -281,7 +283,7 @@ async def test_a_stream_becomes_a_mirror(server: Server, js: JetStream, reader: 
     await reader.stream("COPY")
     await reader.publish("COPY.a", 3)
     rules: dict[str, Any] = {"recreate": "backup", "safety": SafetyRoot(str(tmp_path / "kept"))}
-    with pytest.raises(ApplyError, match="all 3 messages and 0 consumers would go"):
+    with pytest.raises(ApplyError, match="3 messages and 0 consumers"):
         await make(js, "COPY", {"mirror": {"name": "FIRST"}}, **rules)
     await make(js, "COPY", {"mirror": {"name": "FIRST"}}, allow_data_loss=True, **rules)
     await holds(reader, "COPY", 5)
@@ -294,7 +296,7 @@ async def test_a_stream_becomes_a_mirror(server: Server, js: JetStream, reader: 
     await holds(reader, "COPY", 6)
     assert oracle.dump(server, "COPY") == oracle.dump(server, "FIRST")
     await reader.ask("STREAM.PURGE.FIRST")
-    with pytest.raises(ApplyError, match="COPY copy from it"):
+    with pytest.raises(ApplyError, match=r"COPY.*force"):
         await make(js, "FIRST", None)
 
 
@@ -311,19 +313,19 @@ async def test_a_change_by_somebody_else_is_seen(js: JetStream, reader: Reader) 
     await reader.stream("SHARED")
     planned = await plan(js, "SHARED", {"max_msgs": 10})
     await reader.ask("STREAM.UPDATE.SHARED", {"name": "SHARED", "subjects": ["SHARED.>"], "description": "theirs"})
-    with pytest.raises(ApplyError, match="somebody else changed it") as refused:
+    with pytest.raises(ApplyError, match="stream SHARED") as refused:
         await apply_stream(js, planned, Rules())
     assert refused.value.error == "changed_meanwhile"
     assert (await reader.ask("STREAM.INFO.SHARED"))["config"]["description"] == "theirs"
 
 
 REFUSED: dict[str, tuple[dict[str, Any], str, str]] = {
-    "overlap": ({"subjects": ["TAKEN.a"]}, "subject_overlap", "the stream TAKEN"),
-    "replicas": ({"num_replicas": 3}, "replicas_unsupported", "single server"),
+    "overlap": ({"subjects": ["TAKEN.a"]}, "subject_overlap", "stream TAKEN"),
+    "replicas": ({"num_replicas": 3}, "replicas_unsupported", "standalone"),
     "placement": ({"placement": {"tags": ["ssd"]}}, "no_suitable_peers", "placement"),
     "short age": ({"max_age": "5ms"}, "invalid_config", "max age"),
     "window": ({"max_age": "1m", "duplicate_window": "5m"}, "invalid_config", "duplicates window"),
-    "itself": ({"mirror": {"name": "NEW"}}, "invalid_config", "mirror of itself"),
+    "itself": ({"mirror": {"name": "NEW"}}, "invalid_config", "mirror itself"),
     "unknown": ({"config": {"shiny": True}}, "unsupported_by_server", "shiny"),
 }
 
@@ -338,7 +340,7 @@ async def test_a_plan_refuses_what_no_server_could_do(js: JetStream, reader: Rea
 
 
 async def test_streams_that_are_not_whole_are_left_alone(js: JetStream, reader: Reader) -> None:
-    for label, text in (("natsops.restore", "not finished"), ("natsops.held", "held")):
+    for label, text in (("natsops.restore", "unfinished restore"), ("natsops.held", "jetstream_account_recover")):
         await reader.stream("PART", metadata={label: "[]"})
         for declared in ({"max_msgs": 5}, None):
             with pytest.raises(ApplyError, match=text):

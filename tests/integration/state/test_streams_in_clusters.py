@@ -26,7 +26,7 @@ def test_replicas_and_placement(cluster: Cluster, tmp_path: Path) -> None:
     publish(cluster, "SPREAD", 20, 100)
     messages = oracle.dump(cluster, "SPREAD")
     refused = run(num_replicas=5, check=True)
-    assert (refused["error"], "has only 3" in refused["msg"]) == ("replicas_unsupported", True), refused
+    assert (refused["error"], "3 responding servers" in refused["msg"]) == ("replicas_unsupported", True), refused
     for check in (True, False):
         nowhere = run(placement={"tags": ["nowhere"]}, check=check)
         assert nowhere["error"] == "no_suitable_peers", nowhere

@@ -5,12 +5,14 @@
 
 from __future__ import annotations
 
+import re
 from pathlib import Path
 from typing import Any
 
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._declared.apply import recreate
 
+from integration.cluster.kit import warned
 from integration.expect import make_stream, publish, run_here, works
 from integration.faults import publish as publish_many
 from integration.state.reader import Reader
@@ -99,7 +101,7 @@ def test_limits_lower_the_defaults(server_version: str) -> None:
             run_here("jetstream_consumer", {**own, "ack_policy": "all", "max_ack_pending": 5})["status"] == "recreated"
         )
         assert run_here("jetstream_consumer", {**own, "max_ack_pending": 101})["err_code"] == 10121
-        assert "max_batch" in str(run_here("jetstream_consumer", {**own, "max_batch": 0})["warnings"])
+        assert "max_batch" in warned(run_here("jetstream_consumer", {**own, "max_batch": 0}), cause="value_replaced")
         assert stream(server, "O", duplicate_window="10s")["changed"]
         # A value below the limit is somebody's change.
         found = run("diff", server, declared, buckets=buckets)["differences"]
@@ -115,7 +117,8 @@ def test_sealing(empty: Server, config: dict[str, Any]) -> None:
         done = stream(empty, "O", sealed=True)
         assert (done.get("failed"), done["changed"]) == (None, changed), done["msg"]
     assert oracle.stream_info(empty, "O")["config"]["sealed"]
-    assert "the server makes max_age 0, not '1h'" in str(stream(empty, "O", sealed=True, max_age="1h")["warnings"])
+    ignored = warned(stream(empty, "O", sealed=True, max_age="1h"), cause="value_replaced")
+    assert re.search(r"max_age\D+0\D+'1h'", ignored)
 
 
 @pytest.mark.parametrize(
@@ -142,7 +145,7 @@ def test_a_consumer_of_a_sealed_stream_is_made_again_or_nothing_changes(field: s
         assert done.get("error") == (None if possible else "update_impossible"), done["msg"]
         assert done["changed"] == possible
         assert (found["c"]["max_waiting"] == 9, "description" in found["a"]) == (possible, possible)
-        assert possible or f"is sealed and has {field}" in done["msg"]
+        assert possible or re.search(rf"sealed.*{field}", done["msg"])
         assert oracle.stream_info(server, "O")["config"]["metadata"] == config["metadata"]
 
 
@@ -151,7 +154,7 @@ def test_a_value_that_the_server_replaces_is_named(empty: Server) -> None:
     for changed in (True, False):
         done = run("apply", empty, declared)
         assert done["changed"] is changed
-        assert "consumer O > c: the server makes ack_wait '5s', not '1m'" in str(done.get("warnings"))
+        assert re.search(r"ack_wait.*'5s'.*'1m'", warned(done, cause="value_replaced", stream="O", consumer="c"))
 
 
 def test_a_pause_that_is_over_is_no_difference(empty: Server) -> None:

@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import re
 from pathlib import Path
 from typing import Any
 
@@ -115,7 +116,7 @@ def test_node_loss_is_red_if_a_second_death_stops_a_stream(scene: Scene) -> None
     with hook.before(scene.runbooks, "Remove the server", scene.cluster.node(second).kill):
         ran = scene.runbooks.run("node_loss", **own)
     assert first not in kit.members(scene.cluster), ran.output
-    assert (ran.code, "APP > A is stopped now" in ran.report["sentence"]) == (2, True), ran.output
+    assert (ran.code, "APP > A is unavailable" in ran.report["sentence"]) == (2, True), ran.output
     scene.cluster.node(second).start(wait=False)
     scene.whole()
 
@@ -138,7 +139,7 @@ def test_evacuate(scene: Scene) -> None:
     own = {"evacuate_server": target, "evacuate_confirm": target, "evacuate_wait_timeout": 60}
     ran = scene.run("evacuate", "Move the streams to other servers", **own)
     if ran.code:
-        assert f"{target} is empty" not in ran.report["sentence"]
+        assert not re.search(rf"{target} is empty|Evacuated {target}", ran.report["sentence"])
         scene.again("evacuate", **own)
     assert scene.cluster.node(target).monitor("/jsz")["streams"] == 0, ran.output
     scene.cluster.node(target).kill()

@@ -32,4 +32,4 @@ def test_three_replicas_fit_and_five_do_not(make_cluster: MakeCluster, tmp_path:
         assert run_module("jetstream_stream", {**login, "name": user, "num_replicas": 3})["changed"]
         assert len(oracle.stream_info(cluster, user)["cluster"]["replicas"]) == 2
     five = {**cluster.connection(), "name": "FIVE", "num_replicas": 5}
-    assert "only 3 servers" in fails("jetstream_stream", five, "replicas_unsupported")["msg"]
+    assert "3 responding servers" in fails("jetstream_stream", five, "replicas_unsupported")["msg"]

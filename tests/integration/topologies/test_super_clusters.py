@@ -88,11 +88,10 @@ def test_a_frozen_server_that_is_alone_in_its_cluster(make_cluster: Any, apps: l
     doubtful = kit.start("peer_remove", cluster, check=True, accept_data_loss=True, **wanted)
     sure = kit.start("peer_remove", cluster, check=True, accept_data_loss=True, fenced=True, **wanted)
     kit.refused(kit.run("peer_remove", cluster, **wanted), "data_loss")
-    said = "If n4 was in it, it may be frozen and not dead. Make sure that it is off."
-    assert said in kit.warned(kit.finish(doubtful))
+    assert "n4" in kit.warned(kit.finish(doubtful), cause="may_be_frozen")
     planned = kit.finish(sure)
     assert planned["changed"] is True, planned
-    assert said not in kit.warned(planned)
+    assert not kit.warned(planned, cause="may_be_frozen")
     cluster.node("n4").thaw()
     cluster.wait_ready(60, members=4)
     for name, copies in (("A", 3), ("ONE", 1)):

@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import re
 from typing import Any
 
 import pytest
@@ -31,7 +32,7 @@ def test_unique_tags_with_too_few_zones(make_cluster: Any, apps: list[kit.App]) 
     wanted = {"peer": "n5", "accounts": kit.accounts(cluster)}
     refused = kit.run("peer_remove", cluster, require_spare=True, **wanted)
     kit.refused(refused, "no_spare")
-    assert "another copy is in az:1" in refused["msg"]
+    assert re.search(r"another replica.*az:1", refused["msg"])
     removed = kit.run("peer_remove", cluster, **wanted)
     assert (removed.get("failed"), removed["changed"], removed["degraded"]) == (None, True, ["APP > A"]), removed
     shapes.agrees(cluster, kit.run("cluster_info", cluster, sample_interval=0))

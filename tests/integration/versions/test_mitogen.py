@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import re
 import subprocess
 from collections.abc import Callable, Iterator
 from pathlib import Path
@@ -64,7 +65,7 @@ def test_a_restore_reports_what_it_restored(mitogen: Controller, host: Json) -> 
         assert (code, "backup: done." in output) == (0, True), output
         delete_stream(server, "ONE")
         code, output = mitogen.run("natsops.jetstream.restore", variables, NATS_URL=server.url)
-        assert (code, "restore: done. 1 stream restored" in output) == (0, True), output
+        assert (code, bool(re.search(r"restore: done\. Restored\D+1 stream", output))) == (0, True), output
         assert account(server)["ONE"]["state"]["messages"] == 3
     assert PASSWORD not in output
     assert len(list((mitogen.home / "reports").glob("restore-2*.json"))) == 1
