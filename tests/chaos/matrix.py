@@ -122,8 +122,9 @@ def play(case: Case, version: str) -> bool:
             time.sleep(15)  # elections
         step = "after the fault"
         try:
-            # A hold does not fail for one stream, so that the removal can go on. Its sentence must name that stream.
-            if first and not first.get("failed") and "Could not hold" not in first.get("msg", ""):
+            # A hold does not fail for one stream, so that the removal can go on. Its result must name that stream.
+            held = first.get("streams", ()) if first and scene.module == "account_hold" else ()
+            if first and not first.get("failed") and all(one["status"] != "failed" for one in held):
                 step = "the run ended well, but"
                 scene.done()
             elif scene.always:

@@ -157,7 +157,7 @@ class Case:
             raise FaultError(done["exception"])
         if advice := re.search(r"take_over: (\w+)", done["msg"]):
             self.take_over = advice[1]
-        if broken := re.search(r"(sets/\w+\.json) cannot be read.*delete this one object", done["msg"]):
+        if broken := re.search(r"(sets/\w+\.json) .*sets: all.*\bdelete\b", done["msg"]):
             self.place.delete(broken[1])
         if gone := self.precious - set(self.sets()):
             raise FaultError(f"{sorted(gone)} had the last backup of a deleted stream")

@@ -36,6 +36,10 @@ class Ran:
         line = self.output.rsplit("PLAY RECAP", 1)[1].splitlines()[1]
         return {key: int(value) for key, value in (word.split("=") for word in line.split(":", 1)[1].split())}
 
+    def names(self, *values: str) -> bool:
+        """Whether the report's summary contains all of these values."""
+        return all(one in self.report["sentence"] for one in values)
+
 
 class Runbooks:
     """Runs playbooks against a cluster from a directory of its own, with the variables that all of them share.

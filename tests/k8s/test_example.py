@@ -66,11 +66,11 @@ def test_the_example(install, plane, tmp_path):
         (job,) = wait_for(lambda: [one for name, one in pods.objects("pods").items() if "backup" in name], 60, "a job")
         assert not [one for one in job["spec"]["volumes"] if "projected" in one], "it has a token"
         command = " ".join(job["spec"]["containers"][0]["args"]).replace("/etc/natsops/", "")
-        assert "All is well" in shell(command)
+        assert "assess: nothing to do." in shell(command)
         assert store.client().list_objects_v2(Bucket="backups")["KeyCount"] > 0
         shutil.rmtree(tmp_path / "staging")
         shell(commands("kubectl -n nats apply -f repair-pod.yml"))
-        assert "All is well" in shell(commands("ansible-playbook -i inventory.yml -e @repair.yml"))
+        assert "assess: nothing to do." in shell(commands("ansible-playbook -i inventory.yml -e @repair.yml"))
         plane.kubectl("-n", pods.namespace, "create", "deployment", "nack", "--image=nack")
         assert app.api("STREAM.DELETE.A")["success"]
         shell(commands("ansible-playbook -i inventory.yml -e @pause-nack.yml"))

@@ -10,6 +10,7 @@ import pytest
 from integration import maintenance
 from integration.cluster import kit
 from servers import wait_for
+from tools.tables import printed_rows
 
 pytestmark = pytest.mark.timeout(1800)
 #: What nobody can do with the pods of a StatefulSet.
@@ -36,7 +37,8 @@ def assert_only_the_named_are_lost(pods, app, done):
 
 
 def fits(ran):
-    assert not [one for one in UNFIT if one in ran.output], ran.output
+    unwrapped = str([printed_rows(ran.output, title) for title in ("Lost data", "Findings", "Plan", "Results")])
+    assert not [one for one in UNFIT if one in ran.output + unwrapped], ran.output
     return ran
 
 
@@ -50,7 +52,8 @@ def test_node_loss(install, version, loss):
     asked = fits(runbooks.paste(fits(runbooks.run("assess")).report["next"][0]))
     assert (asked.code, asked.report["outcome"]) == (0, "planned"), asked.output
     planned = fits(runbooks.paste(asked.report["next"][-1]))
-    assert "deletes the claim nats-js-nats-1" in planned.output
+    (wipe,) = [one for one in printed_rows(planned.output, "Plan") if one["step"] == "wipe"]
+    assert "PVC nats-js-nats-1" in wipe["effect"]
     assert (planned.report["outcome"], pods.claims()) == ("planned", claims)
     run = runbooks.start("node_loss", node_loss_server="nats-1", node_loss_disk="lost", node_loss_confirm_dead="nats-1")
     maintenance.kill_when(run, pods.held, "the fence")
@@ -98,4 +101,4 @@ def test_a_pod_that_is_back_empty_needs_no_system_account(install):
     assert app.lost("ONE") == []
     refused = runbooks.run("replace_disks", **login)
     assert refused.report["outcome"] == "refused"
-    assert "system_account: see examples/kubernetes/values.yml" in refused.report["sentence"]
+    assert refused.names("system_account", "examples/kubernetes/values.yml"), refused.output

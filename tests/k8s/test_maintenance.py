@@ -5,11 +5,14 @@
 
 from __future__ import annotations
 
+import re
+
 import pytest
 
 from integration import maintenance
 from integration.cluster import kit
 from servers import wait_for
+from tools.tables import printed_rows
 
 pytestmark = pytest.mark.timeout(1800)
 
@@ -25,7 +28,8 @@ def test_replace_disks(install):
     maintenance.kill_when(run, lambda: len(pods.running) == 2, "the first stop")
     (held,) = pods.held()
     seen = runbooks.run("assess")
-    assert f"The pod {held} in {pods.namespace} is Terminating, and held back by a run of replace_disks." in seen.output
+    details = [one["detail"] for one in printed_rows(seen.output, "Findings")]
+    assert any(re.search(rf"{held} .*{pods.namespace} .*Terminating.*replace_disks", one) for one in details)
     assert "natsops.jetstream.replace_disks" in seen.report["next"][0]
     done = runbooks.paste(planned.report["next"][0])
     assert (done.code, done.report["outcome"]) == (0, "done"), done.output

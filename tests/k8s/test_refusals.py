@@ -23,13 +23,13 @@ def test_wrong_input(install, plane):
         return ran.report["sentence"]
 
     admin = {**right, "kubeconfig": str(plane.kubeconfig)}
-    assert "There is no StatefulSet stan in" in refusal(jetstream_kubernetes={**admin, "statefulset": "stan"})
-    assert "may not get statefulsets" in refusal(jetstream_kubernetes={**right, "namespace": "default"})
-    assert "must have namespace and statefulset" in refusal(jetstream_kubernetes={"namespace": "nats"})
+    assert "StatefulSet stan does not exist" in refusal(jetstream_kubernetes={**admin, "statefulset": "stan"})
+    assert "permission to get statefulsets" in refusal(jetstream_kubernetes={**right, "namespace": "default"})
+    assert "namespace and statefulset" in refusal(jetstream_kubernetes={"namespace": "nats"})
     assert "Python library (kubernetes)" in refusal(ansible_python_interpreter=sys.executable)
     only_get = '[{"op": "replace", "path": "/rules/3/verbs", "value": ["get"]}]'
     plane.kubectl("-n", pods.namespace, "patch", "role", "nats-repair", "--type=json", "-p", only_get)
-    assert "may not delete persistentvolumeclaims" in refusal()
+    assert "permission to delete persistentvolumeclaims" in refusal()
     assert (pods.claims(), [one.pid for one in pods.nodes], pods.held()) == (*before, [])
 
 
@@ -41,7 +41,7 @@ def test_the_pods_of_another_cluster_keep_their_disks(install):
     own = {"node_loss_server": "nats-1", "node_loss_disk": "lost", "node_loss_confirm_dead": "nats-1"}
     refused = runbooks.run("node_loss", jetstream_kubernetes=where, **own)
     assert (refused.code, refused.report["outcome"]) == (2, "refused"), refused.output
-    assert "leads to another cluster" in refused.report["sentence"]
+    assert refused.names("jetstream_kubernetes", "another cluster")
     refused = runbooks.run("scale_down", jetstream_kubernetes=where, scale_down_servers=["nats-1", "nats-2"])
-    assert "leads to another cluster" in refused.report["sentence"], refused.output
+    assert refused.names("jetstream_kubernetes", "another cluster"), refused.output
     assert (others.claims(), others.held()) == (claims, [])

@@ -32,7 +32,7 @@ TIMEOUT = 900.0
 TEMPLATE = "{{ lookup('ansible.builtin.env', 'HOME') }}"
 # A warning or deprecation, with the lines that belong to it: they end at the next task or at an empty line.
 COMPLAINT = re.compile(r"^\[(?:WARNING|DEPRECATION WARNING|ERROR)\].*(?:\n(?!TASK|PLAY|\n).*)*", re.MULTILINE)
-MEANT = re.compile(r"\[WARNING\]: If n\d is started again, it becomes a member again")
+MEANT = re.compile(r"\[WARNING\]: If n\d is restarted, it rejoins")
 
 
 @dataclass(frozen=True)

@@ -27,7 +27,7 @@
     - name: Hold that it named the backup, and only that
       ansible.builtin.assert:
         that:
-          - said is search('1 of 3 backups did not come back identical. APP > EVENTS is damaged')
+          - said is search('1 of 3 backups .*APP > EVENTS .*damaged')
         quiet: true
 
     - name: Assess with a damaged backup

@@ -140,7 +140,7 @@ def test_a_restore_fails_if_another_stream_takes_its_subjects_meanwhile(server_v
         result = drive(scene.module, scene.options, at)
         assert result
         assert result.get("error") == "subject_overlap", result
-        assert "It takes no messages" in result["msg"]
+        assert "accepts no messages" in result["msg"]
         oracle.ask(server, "STREAM.DELETE.RIVAL")
         assert scenes.run(scene.module, **scene.options)["status"] == "finished"
         scene.done()

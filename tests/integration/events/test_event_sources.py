@@ -29,7 +29,7 @@ from servers.gate import Gate, Message
 SOURCES = "ansible_collections/natsops/jetstream/extensions/eda/plugins/event_source"
 CREATED = "$JS.EVENT.ADVISORY.STREAM.CREATED"
 PLAN = "PLAY [Repair a cluster that has lost a server]"
-RULE = "Plan what to do without the server that is dead"
+RULE = "Plan the recovery from a dead server"
 PACE = 0.05
 
 
@@ -136,7 +136,7 @@ async def test_a_lost_server_is_said_and_what_was_missed(server: Server, caplog:
         await rules.until(lambda: "$JS.EVENT.ADVISORY" in str(server.monitor("/connz?subs=1")))
         server.stop()
         await watched.until(lambda: [one for one in watched.events if one["finding"] == "no_answer"])
-        assert "The next try is in 1 s." in caplog.text
+        assert "Retrying in 1 s" in caplog.text
         await asyncio.to_thread(server.start)
         await rules.until(lambda: "events_missed" in rules.kinds())
         await watched.until(lambda: watched.events[-1]["change"] == "gone")
@@ -176,7 +176,7 @@ async def test_one_cancellation_ends_it_at_any_moment(server: Server, name: str)
 @pytest.mark.parametrize("name", ["advisories", "watch"])
 async def test_wrong_credentials_end_it_with_a_sentence(server: Server, name: str) -> None:
     main = runpy.run_path(str(collections_path() / SOURCES / f"{name}.py"))["main"]
-    with pytest.raises(Exception, match=r"^Cannot log in to nats://127\.0\.0\.1:\d+: .+") as caught:
+    with pytest.raises(Exception, match=r"authenticate .*nats://127\.0\.0\.1:\d+: .+") as caught:
         await asyncio.wait_for(main(Rules(), {**server.connection("app"), "password": "wr0ng-one"}), 10)
     assert "wr0ng-one" not in str(caught.value)
 

@@ -41,6 +41,12 @@ def servers() -> Iterator[tuple[Any, Any]]:
         yield hook, mail
 
 
+def undelivered(result: dict[str, Any], cause: str) -> str:
+    """The warnings about failed deliveries with this cause, one per line."""
+    found = result["warning_details"]
+    return "\n".join(one["msg"] for one in found if (one["code"], one["cause"]) == ("not_delivered", cause))
+
+
 def test_a_finding_reaches_a_chat_and_a_mailbox(servers: tuple[Any, Any]) -> None:
     hook, mail = servers
     address = f"http://127.0.0.1:{hook.server_address[1]}/200/{TOKEN}"
@@ -66,9 +72,8 @@ def test_a_webhook_that_is_no_web_server_and_a_refused_recipient(servers: tuple[
     address = f"http://127.0.0.1:{mail.server_address[1]}/{TOKEN}"
     done = run_module("jetstream_notify", {"about": FINDING, "webhook": address, **options})
     assert (done["sent"], len(mail.taken)) == (["the mail server 127.0.0.1"], 1)
-    said = json.dumps(done["warnings"])
-    assert "did not reach the webhook at 127.0.0.1: its answer is not HTTP." in said
-    assert "did not reach nobody@example.net: the mail server 127.0.0.1 answered 550." in said
+    assert re.search(r"webhook at 127\.0\.0\.1: .*not valid HTTP", undelivered(done, "send_failed"))
+    assert re.search(r"nobody@example\.net: .*127\.0\.0\.1 .*550", undelivered(done, "recipient_refused"))
 
 
 def test_a_message_that_cannot_be_sent_is_a_warning_without_the_address(servers: tuple[Any, Any]) -> None:
@@ -79,24 +84,24 @@ def test_a_message_that_cannot_be_sent_is_a_warning_without_the_address(servers:
     done = run_module("jetstream_notify", {"about": FINDING, "webhook": address, **mail_options(mail)})
     assert not done.get("failed")
     assert done["sent"] == []
-    told = json.dumps(done["warnings"])
-    assert "did not reach the webhook at 127.0.0.1: it answered 500." in told
-    assert "did not reach the mail server 127.0.0.1: connection refused." in told
+    told = undelivered(done, "send_failed")
+    assert re.search(r"webhook at 127\.0\.0\.1: \D*500", told)
+    assert "mail server 127.0.0.1: connection refused" in told
     assert TOKEN not in json.dumps(done)
 
 
 @pytest.mark.parametrize(
     ("options", "told"),
     [
-        ({"about": FINDING}, "Give webhook, mail_to, or both"),
-        ({"about": FINDING, "webhook": "ops@example.net"}, "webhook must be an address"),
-        ({"about": FINDING, "mail_to": ["a@b"]}, "mail_to needs mail_from"),
-        ({"about": "/nowhere.json", "webhook": "http://127.0.0.1:9/"}, "about: /nowhere.json cannot be read"),
+        ({"about": FINDING}, "webhook, mail_to"),
+        ({"about": FINDING, "webhook": "ops@example.net"}, "https://"),
+        ({"about": FINDING, "mail_to": ["a@b"]}, "mail_from"),
+        ({"about": "/nowhere.json", "webhook": "http://127.0.0.1:9/"}, "about: /nowhere.json"),
     ],
 )
 def test_a_wrong_option_is_named(options: dict[str, Any], told: str) -> None:
     done = run_module("jetstream_notify", options)
-    assert done["failed"]
+    assert (done["failed"], done["error"]) == (True, "invalid_options")
     assert told in done["msg"]
 
 
@@ -152,7 +157,7 @@ def test_a_runbook_sends_its_report_and_writes_its_page(
     ((header, content),) = hook.taken
     assert header == "Bearer bearer-t0ken"
     assert (content["report"]["verb"], content["report"]["outcome"]) == ("backup", "done")
-    assert "The message did not reach the webhook at 127.0.0.1: it answered 500." in " ".join(output.split())
+    assert re.search(r"webhook at 127\.0\.0\.1: \D*500", " ".join(output.split()))
     (page,) = pages.iterdir()
     assert f"page: {page}" in output
     assert page.stat().st_mode & 0o777 == 0o600
@@ -164,17 +169,18 @@ def test_a_runbook_sends_its_report_and_writes_its_page(
 
 
 @pytest.mark.parametrize(
-    ("outcome", "sentence", "taken"),
-    [("done", "Nothing was sent: outcomes does not have done.", []), ("failed", "Sent ", [f"Bearer {TOKEN}"])],
+    ("outcome", "pattern", "taken"),
+    [("done", "done .*outcomes", []), ("failed", "^Sent ", [f"Bearer {TOKEN}"])],
 )
 def test_only_the_chosen_outcomes_are_sent_with_the_token(
-    servers: tuple[Any, Any], tmp_path: Path, outcome: str, sentence: str, taken: list[str]
+    servers: tuple[Any, Any], tmp_path: Path, outcome: str, pattern: str, taken: list[str]
 ) -> None:
     report = make_report({"verb": "backup", "started_at": "2026-11-22T10:00:00Z", "outcome": outcome})
     (tmp_path / "report.json").write_text(json.dumps(report), encoding="utf-8")
     hook = {"webhook": f"http://127.0.0.1:{servers[0].server_address[1]}/200/", "webhook_token": TOKEN}
     done = run_module("jetstream_notify", {"about": str(tmp_path / "report.json"), **hook})
-    assert (done["msg"][: len(sentence)], [header for header, _content in servers[0].taken]) == (sentence, taken)
+    assert re.search(pattern, done["msg"])
+    assert [header for header, _content in servers[0].taken] == taken
 
 
 @pytest.mark.parametrize("options", [{"mail_security": "starttls"}, {"mail_user": "u", "mail_password": "p4ssword"}])
@@ -182,4 +188,4 @@ def test_no_mail_goes_out_without_the_protection_that_was_asked_for(servers: tup
     mail = servers[1]
     done = run_module("jetstream_notify", {"about": FINDING, **mail_options(mail), **options})
     assert (done["sent"], mail.taken) == ([], [])
-    assert "did not reach the mail server" in json.dumps(done["warnings"])
+    assert "mail server 127.0.0.1" in undelivered(done, "send_failed")

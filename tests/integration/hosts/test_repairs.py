@@ -5,6 +5,7 @@
 """Repairs of servers that are inventory hosts. systemd, the hosts' files and a plain client judge them."""
 
 import os
+import re
 
 import pytest
 
@@ -14,6 +15,7 @@ from integration.runbook import Runbooks
 from integration.runbooks.test_role_quorum_loss import back_up, stocked
 from servers import Options
 from servers.hosted import STORE_DIR, HostedCluster
+from tools.tables import printed_rows
 
 pytestmark = pytest.mark.timeout(1200)
 RUNNING, FENCED = ["active", "enabled"], ["inactive", "disabled"]
@@ -38,20 +40,20 @@ def test_a_wrong_inventory_is_refused_before_any_stop(tmp_path):
         pids, n2 = [node.pid for node in cluster.nodes], cluster.node("n2")
         n2.machine.run("mkdir", "-p", "/srv/other/jetstream/APP")
         n2.machine.write("/etc/systemd/system/idle.service", "[Service]\nExecStart=/bin/true\n")
-        for wrong, message in [
-            ({"jetstream_store_dir": "/srv/other"}, f"the server reports its store at {STORE_DIR}/jetstream"),
-            ({"jetstream_service": "nats"}, "Cannot control the service nats on the host n2"),
-            ({"jetstream_service": "idle"}, "n2 responds, but the service idle is not running"),
+        for wrong, pattern in [
+            ({"jetstream_store_dir": "/srv/other"}, f"jetstream_store_dir .*/srv/other.* {STORE_DIR}/jetstream"),
+            ({"jetstream_service": "nats"}, "service nats .*host n2.*jetstream_service"),
+            ({"jetstream_service": "idle"}, "n2 .*service idle .*not running"),
             ({"jetstream_service": "{{ missing }}"}, "'missing' is undefined"),
-            ({"ansible_become": False}, "Cannot wipe the store of n2"),
-            ({"ansible_user": "stranger"}, "The host n2 is unreachable"),
-            (cluster.hosts()["n1"], "gives n2 and n1 the same service"),
+            ({"ansible_become": False}, "wipe .*store of n2"),
+            ({"ansible_user": "stranger"}, "host n2 .*unreachable"),
+            (cluster.hosts()["n1"], "n2 and n1 .*same service"),
         ]:
             runbooks = Runbooks(cluster, tmp_path)
             runbooks.hosts["n2"].update(wrong)
             ran = runbooks.run("replace_disks", **N2)
             assert (ran.code, ran.report["outcome"]) == (2, "refused"), ran.output
-            assert message in ran.report["sentence"]
+            assert re.search(pattern, ran.report["sentence"]), ran.output
         assert [node.pid for node in cluster.nodes] == pids
         assert os.listdir(n2.store) == ["jetstream"]
 
@@ -83,7 +85,7 @@ def test_a_store_that_is_a_small_file_system(apps, tmp_path):
         n2.machine.run("truncate", "-s", "900M", f"{store}/large")
         refused = runbooks.run("replace_disks", **N2)
         assert (refused.report["outcome"], n2.service()) == ("refused", RUNNING), refused.output
-        assert "The data would be on disk twice" in refused.report["sentence"]
+        assert "second copy" in refused.report["sentence"]
         n2.machine.run("truncate", "-s", "1", f"{store}/large")
         done = runbooks.run("replace_disks", **N2)
         assert (done.code, done.report["outcome"]) == (0, "done"), done.output
@@ -98,7 +100,7 @@ def test_a_fence_that_cannot_work_is_named_before_and_after(apps, tmp_path):
         n2.kill()
         runbooks.hosts["n2"]["jetstream_service"] = "nats"
         planned = runbooks.run("node_loss", "--check", **LOST)
-        assert "n2 cannot be fenced. Cannot control the service nats" in planned.output
+        assert re.search(r"n2 cannot be fenced.*service nats ", planned.output), planned.output
         done = runbooks.run("node_loss", **LOST, node_loss_confirm_dead="n2")
         assert (done.code, statuses(done, "fence")) == (0, {"n2": "not stopped"}), done.output
         assert "n2 was not fenced" in done.report["sentence"]
@@ -146,7 +148,8 @@ def test_salvage_fetches_the_store(apps, tmp_path):
         n2.kill()
         own = {"salvage_server": "n2", "salvage_store": str(fetched)}
         checked = runbooks.run("salvage", "--check", **own)
-        assert (checked.code, "fetch n2" in checked.output) == (0, True), checked.output
+        steps = [(one["step"], one["object"]) for one in printed_rows(checked.output, "Plan")]
+        assert (checked.code, ("fetch", "n2") in steps) == (0, True), checked.output
         assert not fetched.exists()
         planned = runbooks.run("salvage", **own)
         assert planned.report["outcome"] == "planned", planned.output

@@ -7,6 +7,7 @@ import functools
 import hashlib
 import http.server
 import json
+import re
 import shlex
 import shutil
 import subprocess
@@ -208,7 +209,7 @@ def test_each_failure_notifies_once(host, server, hook, tmp_path):
 
     host.write("/srv/gate", "echo frozen; exit 1")
     for _run in range(2):
-        assert "failed with code 1: frozen" in controller.run(code=2).output.rpartition("the first backup failed")[2]
+        assert "code 1: frozen" in controller.run(code=2).output.rpartition("the first backup failed")[2]
         assert "frozen" in notification()
     host.write("/srv/gate", "")
     assert "drill is not scheduled" in controller.run().output.rpartition("TASK [")[2]
@@ -329,29 +330,29 @@ def test_the_timers_of_shards_name_the_same_run(host, server, tmp_path):
 def test_refusals(host, server, tmp_path):
     controller = Controller(tmp_path, server, host)
     host.write("/srv/own/venv/file", "")
-    for variables, reason in (
+    for variables, pattern in (
         ({"backup_host_drill_schedule": "0 4 * * 0"}, "calendar expression"),
         ({"backup_host_backup_schedule": "2020-01-01"}, "in the future"),
         ({"backup_host_continuous": ["AP"]}, "backup_host_continuous"),
-        ({"backup_host_stat": "absent"}, "Did you mean backup_host_state"),
-        ({"backup_host_server_url": "http://127.0.0.1/nats-server"}, "needs backup_host_server_checksum"),
+        ({"backup_host_stat": "absent"}, r"backup_host_stat\b.*backup_host_state\?"),
+        ({"backup_host_server_url": "http://127.0.0.1/nats-server"}, "requires backup_host_server_checksum"),
         ({"backup_host_path": "/srv/own"}, "did not create /srv/own/venv"),
         ({"backup_host_python": "/bin/false"}, "Python 3.10"),
-        ({"backup_kep": {"last": 1}}, "Did you mean backup_keep"),
-        ({"backup_keep": {"dayly": 7}}, "backup_keep has no field dayly"),
-        ({"backup_keep_by_account": {"AP": {"last": 1}}}, "the accounts are APP"),
-        ({"backup_shard_hosts": ["other"]}, "lacks this host"),
+        ({"backup_kep": {"last": 1}}, r"backup_kep\b.*backup_keep\?"),
+        ({"backup_keep": {"dayly": 7}}, "backup_keep .*dayly.*daily"),
+        ({"backup_keep_by_account": {"AP": {"last": 1}}}, r"backup_keep_by_account.*\bAP\b.*: APP"),
+        ({"backup_shard_hosts": ["other"]}, r"keeper.*backup_shard_hosts \(other\)"),
         ({"backup_host_files": {"/etc/app.creds": None}}, "no content for /etc/app.creds"),
-        ({"backup_host_user": None}, "the name of a user"),
+        ({"backup_host_user": None}, "backup_host_user .*user name"),
         ({"jetstream_accounts": []}, "backup_host_environment"),
         ({"jetstream_system": {"password": "{{ vault_gone }}"}}, "'vault_gone' is undefined"),
         ({"jetstream_system": {"password": TOKEN}}, "!unsafe"),
-        ({"jetstream_system": {"credentials": "/etc/gone.creds"}}, "jetstream_system.credentials names"),
+        ({"jetstream_system": {"credentials": "/etc/gone.creds"}}, "jetstream_system.credentials .*/etc/gone.creds"),
         ({"jetstream_repository": "backups"}, "absolute path"),
-        ({"jetstream_repository": "/opt/natsops/releases/backups"}, "which the role replaces"),
+        ({"jetstream_repository": "/opt/natsops/releases/backups"}, "/opt/natsops/releases/backups .*replaces"),
     ):
         (tmp_path / "wrong.json").write_text(json.dumps(variables))
-        assert reason in controller.run("-e", "@wrong.json", code=2).output.rpartition("TASK [")[2]
+        assert re.search(pattern, controller.run("-e", "@wrong.json", code=2).output.rpartition("TASK [")[2])
     assert not controller.changes("-e", "backup_host_state=absent backup_host_path=/srv/own")
     assert_untouched(host)
 

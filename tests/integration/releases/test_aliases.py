@@ -5,6 +5,8 @@
 
 from __future__ import annotations
 
+import re
+
 import pytest
 
 from integration import rounds
@@ -30,9 +32,9 @@ FILTERS = {
     f"'Started 2026-11-22T10:15:00Z' in {REPORT} | @report_markdown": True,
 }
 REFUSED = {
-    "[] | @accounts('mine')": "mine is empty",
-    "{'usr': 'app'} | @connection('mine')": "mine has no option usr",
-    "{'verb': 'backup'} | @report": "A report needs started",
+    "[] | @accounts('mine')": "mine .*empty",
+    "{'usr': 'app'} | @connection('mine')": r"mine .*\busr\b",
+    "{'verb': 'backup'} | @report": "started_at",
     **{f"{{}} | @{name}('backup')": "private facts" for name in ("prepare", "decide", "conclude", "summarize")},
 }
 
@@ -41,9 +43,9 @@ def test_filters():
     expressions = [one.replace("@", "natsops.jetstream.") for one in (*FILTERS, *REFUSED)]
     played = play([{"ansible.builtin.debug": {"msg": f"{{{{ {one} }}}}"}} for one in expressions])
     assert [one["msg"] for one in played.results[: len(FILTERS)]] == list(FILTERS.values())
-    for result, words in zip(played.results[len(FILTERS) :], REFUSED.values()):
+    for result, pattern in zip(played.results[len(FILTERS) :], REFUSED.values()):
         assert result["failed"], result
-        assert words in result["msg"]
+        assert re.search(pattern, result["msg"])
     assert "DEPRECATION" not in played.output
 
 
@@ -73,5 +75,5 @@ def test_a_removal_without_a_spare_server_is_refused_if_asked(make_cluster, tmp_
     dead = {"node_loss_server": "n3", "node_loss_confirm_dead": "n3", "node_loss_disk": "lost"}
     ran = Runbooks(cluster, tmp_path, **dead).run("node_loss", "-e", "node_loss_accept_no_spare=false")
     assert (ran.code, ran.report["outcome"]) == (2, "refused"), ran.output
-    assert "no other server can take the copies of APP > THREE" in ran.report["sentence"]
+    assert ran.names("APP > THREE", "node_loss_accept_no_spare"), ran.output
     assert "n3" in kit.members(cluster)

@@ -19,7 +19,7 @@ from servers import Options, Server, oracle
 from servers.ansible import run_module
 from servers.sites import Sites
 
-SENTENCE = "has version 2 of its format, and this version of the collection reads only 1. It was not changed."
+VERSIONS = ("version 2", "up to 1", "not changed")
 
 
 def make_newer(file):
@@ -34,7 +34,7 @@ def make_newer(file):
 
 def refused(module, root, error="newer_version", **options):
     with untouched(root):
-        fails(f"jetstream_{module}", json.loads(json.dumps(options, default=str)), error, SENTENCE)
+        fails(f"jetstream_{module}", json.loads(json.dumps(options, default=str)), error, *VERSIONS)
 
 
 @pytest.fixture(scope="module")
@@ -94,7 +94,8 @@ def test_notes_of_checks(account):
     make_newer(note)
     with untouched(account):
         assert works("jetstream_backup_info", {**check, "verify": "quick"})["backups"][0]["last_full_check"] is None
-        assert SENTENCE in str(run_module("jetstream_backup_info", check)["warnings"])
+        warnings = str(run_module("jetstream_backup_info", check)["warnings"])
+        assert all(one in warnings for one in VERSIONS), warnings
 
 
 def test_held_notes(shop, account):
@@ -112,13 +113,13 @@ def test_places(account, tmp_path, name):
     works("jetstream_backup_copy", copy)
     (file,) = (tmp_path / "place" / "APP").glob(name)
     make_newer(file)
-    sentence = SENTENCE.replace("2", "3").replace("1", "2") if "sets" in name else SENTENCE
+    versions = ("version 3", "up to 2", "not changed") if "sets" in name else VERSIONS
     before = file.read_bytes()
-    fails("jetstream_backup_copy", copy, "newer_version", sentence)
+    fails("jetstream_backup_copy", copy, "newer_version", *versions)
     if not shared:
-        fails("jetstream_backup_prune", {"path": f"{copy['dest']}/APP", "keep_last": 1}, "newer_version", sentence)
+        fails("jetstream_backup_prune", {"path": f"{copy['dest']}/APP", "keep_last": 1}, "newer_version", *versions)
     if "sets" in name:
-        fails("jetstream_backup_info", {"path": copy["dest"]}, "newer_version", sentence)
+        fails("jetstream_backup_info", {"path": copy["dest"]}, "newer_version", *versions)
     assert file.read_bytes() == before
 
 
@@ -184,7 +185,7 @@ def test_pictures_and_accepted_losses(make_server, tmp_path):
             refused("cluster_info", tmp_path, "newer_version", **server.connection("sys"), last_picture=file)
         ran = runbooks.run("assess")
         assert (ran.report["outcome"], file.read_bytes()) == ("refused", before), ran.output
-        assert SENTENCE in ran.report["sentence"]
+        assert ran.names(*VERSIONS), ran.output
         shutil.copy(tmp_path / name, file)
 
 
@@ -201,5 +202,5 @@ def test_records_of_a_site(server_version, tmp_path):
         for module, options in (("sync", {**sites.standby.connection(), "origin": both["origin"]}), ("failover", both)):
             result = run_module(f"jetstream_site_{module}", options)
             assert result["failed"], result
-            assert SENTENCE in result["msg"]
+            assert all(one in result["msg"] for one in VERSIONS), result
         assert oracle.compare(before, oracle.picture(sites.standby)) == []

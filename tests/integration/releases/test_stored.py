@@ -331,6 +331,6 @@ def test_what_a_killed_rejoin_noted(stored):
     assert found == Saved(str(backup), note["common_seq"], note["diverged"])
     newer = json.dumps({**note, "version": 2})
     file.write_text(newer)
-    with pytest.raises(NewerVersionError, match="has version 2 of its format"):
+    with pytest.raises(NewerVersionError, match="version 2"):
         note_saved(place, promotion, found)
     assert file.read_text() == newer

@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import json
+import re
 import shutil
 from collections.abc import Iterator
 from pathlib import Path
@@ -152,7 +153,7 @@ def test_a_directory_of_another_account_is_not_taken_for_it(operator: Server, tm
     assert bare["severity"] == "critical"
     other = runbooks(operator, tmp_path, {"team": TEAM}).run("backup")
     assert other.code != 0
-    assert "has backups of the account" in other.output
+    assert other.names("App%20Team%2F1", ident(operator, "lower"), ident(operator, "team")), other.output
     assert list(hostile.iterdir()) == []
 
 
@@ -186,7 +187,7 @@ def test_the_first_look_at_an_account(make_cluster: Any) -> None:
     cluster = make_cluster(auth="jwt")
     (app,) = kit.accounts(cluster, "APP")
     wrong = kit.run("cluster_info", cluster, accounts=[{**app, "name": "OTHER"}])
-    assert "belong to the account" in wrong["msg"] or cluster.setup.options.line < (2, 12)
+    assert re.search(r"'OTHER'.*\bAPP\b", wrong["msg"]) or cluster.setup.options.line < (2, 12)
     first = kit.run("cluster_info", cluster, accounts=kit.accounts(cluster, "OTHER"))
     assert not first.get("failed"), first
 
@@ -214,7 +215,7 @@ def test_a_lost_server_of_such_an_account(make_cluster: Any, tmp_path: Path) -> 
         planned = ok(books.run("node_loss", **own)).report
         assert planned["outcome"] == "planned", planned
         (step,) = [one for one in planned["plan"] if one["step"] == "restore"]
-        assert (step["object"], step["effect"]) == (f"{TEAM} > ONE", "restored from its backup")
+        assert (step["object"], step["effect"]) == (f"{TEAM} > ONE", "restored from backup")
     done = ok(by_name.run("node_loss", **own, node_loss_confirm_dead=home)).report
     assert done["outcome"] == "done", done
     assert client.lost("ONE") == client.lost("MANY") == []

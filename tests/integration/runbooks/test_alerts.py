@@ -4,6 +4,7 @@
 """People hear of a failed backup, whatever else has failed with it."""
 
 import json
+import re
 import shutil
 
 import pytest
@@ -52,7 +53,7 @@ def test_a_rejected_argument_without_a_place_for_the_report(runbooks, hook):
     ran = runbooks.run("backup", jetstream_accounts=[account], jetstream_reports=str(runbooks.home / "file/reports"))
     assert ran.code == 2, ran.output
     assert "validate_certs" in alert(hook)
-    assert "The report could not be written" in alert(hook)
+    assert f"written to {runbooks.home}/file/reports" in alert(hook)
 
 
 def test_an_undefined_variable(runbooks, hook):
@@ -71,7 +72,7 @@ def test_an_unreachable_host(runbooks, hook, tmp_path):
     variables = {**Sshd(tmp_path).variables, "ansible_port": process.free_ports(1)[0]}
     ran = runbooks.run("backup", *on_host(runbooks, variables))
     assert (ran.code, ran.recap["unreachable"]) == (4, 1), ran.output
-    assert "The host keeper is unreachable" in alert(hook)
+    assert re.search(r"\bkeeper\b.*unreachable", alert(hook))
 
 
 def test_a_host_that_goes_away_after_the_plan(runbooks, hook, tmp_path):
@@ -81,7 +82,7 @@ def test_a_host_that_goes_away_after_the_plan(runbooks, hook, tmp_path):
         copies = [{"dest": f"file://{tmp_path}/nas"}]
         ran = runbooks.run("backup", *on_host(runbooks, sshd.variables), jetstream_hooks=hooks, jetstream_copies=copies)
     assert (ran.code, ran.recap["unreachable"]) == (4, 1), ran.output
-    assert "The host keeper is unreachable" in alert(hook)
+    assert re.search(r"\bkeeper\b.*unreachable", alert(hook))
 
 
 def test_notifications_that_can_never_be_sent_fail_the_run(runbooks, hook):

@@ -5,6 +5,7 @@
 
 import json
 import os
+import re
 import shlex
 import shutil
 import subprocess
@@ -17,6 +18,7 @@ from servers import PASSWORD, oracle
 from servers.samples import make_streams
 from servers.sshd import Sshd
 from servers.user import ACCOUNT, ROOT, ordinary_user
+from tools.tables import printed_rows
 
 pytestmark = pytest.mark.timeout(900)
 
@@ -70,7 +72,7 @@ def test_backups_with_relative_paths_outlive_an_upgrade(user, work, make_server)
     user.install()
     oracle.ask(server, "STREAM.DELETE.PLAIN")
     output = play(user, work, "restore", "restore_path=nats-backup", "restore_account=APP", accounts)
-    assert "restore: done. 1 stream restored" in output
+    assert re.search(r"restore: done\. .*\b1 stream\b", output), output
     assert oracle.compare(before, oracle.picture(server)) == []
 
 
@@ -99,7 +101,7 @@ def test_backups_inside_the_collection_are_found_and_can_be_moved(user, work, st
     (first,) = [path.name for path in (old / "APP").glob("2*Z")]
     oracle.ask(stocked, "STREAM.DELETE.PLAIN")
     output = play(user, work, "restore", "restore_path=left", **login(stocked))
-    assert f"inside the installed collection, in {old}." in output
+    assert re.search(rf"installed collection.* {re.escape(str(old))}\b", output), output
     assert oracle.compare(before, oracle.picture(stocked)) == []
 
     # A new backup never goes there. The old set is still found by its name.
@@ -107,11 +109,11 @@ def test_backups_inside_the_collection_are_found_and_can_be_moved(user, work, st
     output = play(user, work, "backup", "backup_path=left", **login(stocked))
     assert [path.name for path in (old / "APP").glob("2*Z")] == [first]
     assert (work / "left/APP/latest/EMPTY").is_dir()
-    assert "as in the backup" in play(
+    assert "restore: nothing to do." in play(
         user, work, "restore", "restore_path=left", f"restore_set={first}", **login(stocked)
     )
 
-    (command,) = [line.partition("old directory: ")[2] for line in output.splitlines() if "old directory: " in line]
+    (command,) = re.findall(r"mkdir -p .*", output)
     subprocess.run(command, shell=True, check=True)
     shutil.rmtree(old)
     output = play(user, work, "restore", "restore_path=left", f"restore_set={first}", **login(stocked))
@@ -125,7 +127,7 @@ def test_the_defaults_need_no_root(user, work, stocked):
     assert f"report: {state}/reports/backup-" in play(user, work, "backup", **login(stocked))
     assert (state / "backups/APP/latest/PLAIN").is_dir()
     oracle.ask(stocked, "STREAM.DELETE.PLAIN")
-    assert "1 stream restored" in play(user, work, "restore", **login(stocked))
+    assert re.search(r"restore: done\. .*\b1 stream\b", play(user, work, "restore", **login(stocked)))
     play(user, work, "report")
     assert "PLAIN" in (state / "reports/backups.html").read_text()
     play(user, work, "report", f"jetstream_repository={state}/backups", "report_page=page.html")
@@ -186,7 +188,7 @@ def test_a_relative_path_in_a_directory_that_the_user_cannot_read(user, work, st
     done = user.run("playbook", "closed/own.yml", cwd=work, **login(stocked))
     closed.chmod(0o700)
     assert done.returncode == 2, done.stdout
-    assert f"cannot read {closed}. Give an absolute path." in done.stdout
+    assert re.search(rf"{re.escape(str(closed))}\b.*absolute path", done.stdout), done.stdout
 
 
 def test_an_unreadable_set_is_not_taken_for_none(user, work, stocked):
@@ -197,8 +199,9 @@ def test_an_unreadable_set_is_not_taken_for_none(user, work, stocked):
         refused = user.run(
             "playbook", "natsops.jetstream.restore", "-erestore_path=backups", cwd=work, **login(stocked)
         )
-    assert "Worst: not checked (the backups)." in seen
+    worst = printed_rows(seen, "Findings")[0]
+    assert (worst["code"], worst["object"]) == ("not_checked", "the backups")
     assert "natsops.jetstream.backup" not in seen
     assert refused.returncode == 2, refused.stdout
     assert f"{newest}" in refused.stdout
-    assert "belongs to" in refused.stdout
+    assert re.search(r"owned by \S+ with mode 0\d{3}", refused.stdout), refused.stdout

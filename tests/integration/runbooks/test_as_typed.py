@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import datetime
 import json
+import re
 
 import pytest
 
@@ -31,19 +32,25 @@ def counts(server):
     return {one["config"]["name"]: one["state"]["messages"] for one in oracle.request(server, "STREAM.LIST")["streams"]}
 
 
+def unmatched(result):
+    """The patterns that matched nothing, by option."""
+    found = [one for one in result["warning_details"] if one["code"] == "option_unmatched"]
+    return {one["cause"]: re.findall(r"'(.*?)'", one["msg"]) for one in found}
+
+
 @pytest.mark.parametrize("place", ["", "file://"])
 def test_lists_choose_what_was_meant(server, tmp_path, place):
     path = f"{place}{tmp_path}/sets/APP"
     (tmp_path / "sets").mkdir()
     saved = rounds.backup_account(server, path, sets=True, streams="B, PAY, T*, TMP_*")
     assert sorted(rounds.statuses(saved)) == ["B", "PAY", "T1", "T[1]"]
-    assert "streams: no stream matches 'TMP_*'. Check the spelling." in rounds.warnings(saved)
+    assert unmatched(saved) == {"streams": ["TMP_*"]}
     for name in NAMES:
         rounds.publish(server, f"{name}.x", b"new")
     options = {"set": "latest", "on_conflict": "replace", "safety_backup": False, "timeout": "10min"}
     done = rounds.restore_account(server, path, exclude="B, PAY, T[1], PAI", **options)
     assert counts(server) == {"2024": 2, "B": 2, "PAY": 2, "T1": 1, "T[1]": 2}
-    assert "exclude: no backup matches 'PAI'. Check the spelling." in rounds.warnings(done)
+    assert unmatched(done) == {"exclude": ["PAI"]}
 
 
 def test_a_subject_that_matches_nothing_is_named(server, tmp_path):
@@ -51,12 +58,12 @@ def test_a_subject_that_matches_nothing_is_named(server, tmp_path):
     rounds.delete_all(server)
     done = rounds.restore_account(server, tmp_path / "APP", streams="B, PAY, T1", exclude_subjects="B.x, PAI.*")
     assert counts(server) == {"B": 0, "PAY": 1, "T1": 1}
-    assert "exclude_subjects: no message to restore matches 'PAI.*'. Check the spelling." in rounds.warnings(done)
+    assert unmatched(done) == {"exclude_subjects": ["PAI.*"]}
 
 
 def test_a_name_that_yaml_has_changed_creates_nothing(server):
     refused = run_module("jetstream_consumer", {**server.connection(), "stream": "B", "name": True})
-    assert (refused["error"], "in quotes" in refused["msg"]) == ("invalid_options", True), refused
+    assert (refused["error"], "Quote" in refused["msg"]) == ("invalid_options", True), refused
     assert not run_module("jetstream_consumer", {**server.connection(), "stream": 2024, "name": 0}).get("failed")
     assert [oracle.request(server, f"CONSUMER.NAMES.{name}")["consumers"] for name in ("B", "2024")] == [[], ["0"]]
 
@@ -77,13 +84,13 @@ def test_runbooks_with_typed_variables(server, tmp_path):
     assert saved.code == 0, saved.output
     assert saved.output.rsplit("PLAY RECAP", 1)[1].splitlines()[1].startswith("keeper "), saved.output
     said = " ".join(saved.report["warnings"])
-    assert "no variable backup_stream. Did you mean backup_streams?" in said
-    assert "means months" in said
+    assert re.search(r"\bbackup_stream\b.*\bbackup_streams\b", said)
+    assert ("option_ambiguous", "months") in {(one["code"], one["cause"]) for one in saved.report["warning_details"]}
     rounds.delete_all(server)
     misspelt = runbooks.run("restore", "-e", "restore_stream=B", "-e", "restore_befor=2999-01-01T00:00:00Z")
     assert (misspelt.report["outcome"], counts(server)) == ("refused", {})
-    assert "Did you mean restore_before?" in misspelt.report["sentence"]
-    assert "Did you mean restore_streams?" in misspelt.report["sentence"]
+    assert "restore_before" in misspelt.report["sentence"]
+    assert "restore_streams" in misspelt.report["sentence"]
     soon = datetime.datetime.now(datetime.timezone.utc) + datetime.timedelta(seconds=1)
     words = ("-e", f"restore_before='{soon:%Y-%m-%d %H:%M:%S} UTC'", "-e", "restore_account=APP")
     done = runbooks.run("restore", *words, restore_streams=[2024, "T[1]"])
@@ -106,11 +113,11 @@ def test_durations_of_runbooks(server, tmp_path):
 def test_what_cannot_be_honoured_is_refused(server, tmp_path):
     runbooks = Runbooks(server, tmp_path)
     cut = runbooks.run("restore", "-e", "restore_exclude=B, PAY")
-    assert (cut.report["outcome"], "restore_exclude has a space" in cut.report["sentence"]) == ("refused", True)
+    assert (cut.report["outcome"], cut.names("space", "-e \"restore_exclude='")) == ("refused", True)
     hosts = tmp_path / "hosts.ini"
     hosts.write_text("[keepers]\nkeeper\n[keepers:vars]\nnatsops_hosts=keepers\n", "utf-8")
     misplaced = runbooks.run("backup", "-i", str(hosts))
-    assert "natsops_hosts only for keeper or its group" in misplaced.output, misplaced.output
+    assert re.search(r"natsops_hosts .*\bkeeper\b.*group", misplaced.output), misplaced.output
     assert (misplaced.code, runbooks.repository.exists()) == (2, False)
 
 
@@ -121,7 +128,7 @@ def test_playbooks_without_a_role_refuse_the_hosts_of_a_group(server, tmp_path, 
     hosts.write_text("[keepers]\nkeeper\n[keepers:vars]\nnatsops_hosts=keepers\n", "utf-8")
     given = json.dumps({"natsops_path": str(path), "natsops_connection": server.connection("app")})
     ran = Runbooks(server, tmp_path).run(playbook, "-i", str(hosts), "-e", given)
-    assert "natsops_hosts only for keeper or its group" in ran.output, ran.output
+    assert re.search(r"natsops_hosts .*\bkeeper\b.*group", ran.output), ran.output
     assert (ran.code, path.exists()) == (2, False)
 
 

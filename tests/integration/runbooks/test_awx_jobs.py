@@ -200,7 +200,7 @@ def test_a_wrong_answer_ends_before_the_job_or_in_its_sentence(controller: Contr
     ran = controller.run("NATS backup", {"backup_streams_text": "{{ 7 + 1330 }}"})
     assert ran.status == "failed", ran.output
     assert "1337" not in ran.output
-    assert "no stream {{ 7 + 1330 }}" in ran.artifacts["natsops_backup"]["sentence"], ran.output
+    assert "Stream {{ 7 + 1330 }}" in ran.artifacts["natsops_backup"]["sentence"], ran.output
 
 
 @pytest.mark.slow
@@ -211,7 +211,7 @@ def test_two_jobs_at_once_are_kept_apart_by_the_lock(controller: Controller) -> 
     ran = [one.finish(), two.finish()]
     told = [(done.status, done.artifacts["natsops_backup"]["sentence"]) for done in ran]
     assert told[1][0] == "successful", told
-    assert told[0][0] == "successful" or "is held by" in told[0][1], told
+    assert told[0][0] == "successful" or "lock_wait" in told[0][1], told
 
 
 def extremes(item: dict[str, Any]) -> list[Any]:

@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import json
+import re
 from pathlib import Path
 from typing import Any
 
@@ -40,7 +41,7 @@ def launch(controller: Controller, name: str, *, approve: bool = True, inventory
             template, {key: above[key] for key in asked & above.keys()}, above=above, inventory=dict(inventory)
         )
         print(f"{template}: {ran.status}\n{ran.output[-2000:] if ran.code else ''}")
-        assert "backup missing" not in ran.output
+        assert not re.search(r"backup[ _]missing", ran.output)
         return not ran.code, ran.artifacts
 
     ended = graph.execute(WORKFLOWS[f"NATS {name}"], run, approve=approve)

@@ -4,6 +4,7 @@
 """Over SSH without pipelining, a module has a terminal on which nobody answers."""
 
 import json
+import re
 import sys
 
 from integration.versions.controller import Controller
@@ -18,4 +19,4 @@ def test_an_unknown_host_key_fails_the_command(tmp_path):
         stop = {"verb": "salvage", "given": given, "decision": {"plan": [{"step": "fence", "object": "n1"}]}}
         controller = Controller(sys.executable, tmp_path, {"ANSIBLE_SSH_ARGS": "-o ControlMaster=no"})
         played = controller.play([{"natsops.jetstream.runbook_act": stop}], sshd.variables)
-    assert "The command stop of n1 failed: Host key verification failed." in json.dumps(played.results), played.output
+    assert re.search(r'stop [^"]*\bn1\b[^"]*Host key verification failed', json.dumps(played.results)), played.output

@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import json
+import re
 import subprocess
 import sys
 import urllib.error
@@ -287,7 +288,7 @@ def test_an_upgrade_replaces_the_content_of_a_release(admin: Admin, release: str
     admin.apply(play={"roles": [str(role)]}, inputs=INPUTS)
     admin.api.playbooks = playbooks
     admin.edit("inventories", NAME, variables="backup_consistent: true  # mine")
-    assert "newer than the credential type" in admin.unchanged(inputs={"system": {"token": SECRET}}, code=2)
+    assert re.search(r"system\.token .*credential type", admin.unchanged(inputs={"system": {"token": SECRET}}, code=2))
     admin.apply("--tags", "credential_types")
     # This user cannot change the global execution environment of the release.
     admin.user = admin.add_user("owner", "admin", admin.one("organizations", "Default"))

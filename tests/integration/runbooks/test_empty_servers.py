@@ -5,6 +5,8 @@
 
 from __future__ import annotations
 
+import re
+
 import pytest
 
 from integration.cluster import kit
@@ -53,11 +55,12 @@ def test_a_cluster_without_its_survivor_is_never_green(make_supervised, apps, tm
     assert [node.monitor("/jsz")["meta_cluster"]["cluster_size"] for node in cluster.nodes] == [3, 2, 2]
     ran = runbooks.run("quorum_loss", **CONFIRMED)
     assert (ran.code, ran.report["outcome"]) == (2, "refused"), ran.output
-    assert "n2, n3 have formed a meta group of 2 without n1" in ran.report["sentence"]
+    assert ran.names("n2, n3", "2 members", "without n1"), ran.output
     assert "cluster.routes" in ran.report["sentence"]
     first, *others = kit.run("cluster_info", cluster, sample_interval=0)["findings"]
     assert (first["id"], first["severity"], first["objects"]) == ("survivor_left_out", "critical", ["n1"])
-    assert {one["remedy"] for one in others} == {"First see survivor_left_out."}
+    (remedy,) = {one["remedy"] for one in others}
+    assert "survivor_left_out" in remedy
 
 
 @pytest.mark.slow
@@ -76,7 +79,7 @@ def test_the_advice_brings_the_survivor_back(make_supervised, apps):
 @pytest.mark.parametrize("all_routes", [False, pytest.param(True, marks=pytest.mark.slow)])
 def test_assess_warns_of_too_few_routes(make_supervised, tmp_path, all_routes):
     ran = Runbooks(make_supervised(all_routes=all_routes), tmp_path).run("assess")
-    told = [one for one in ran.report["warnings"] if "n1, n2, n3 have fewer routes" in one]
+    told = [one for one in ran.report["warnings"] if "n1, n2, n3" in one and "cluster.routes" in one]
     assert len(told) == (0 if all_routes else 1), ran.output
 
 
@@ -89,7 +92,7 @@ def test_no_second_empty_server_starts_with_too_few_routes(make_supervised, apps
     third = cluster.node("n3").pid
     failed = runbooks.run("quorum_loss", **CONFIRMED)
     assert (failed.code, failed.report["outcome"]) == (2, "failed"), failed.output
-    assert "n2 started with an empty disk, and counts 2 members" in failed.report["sentence"]
+    assert re.search(r"\bn2 .*empty disk.*cluster_size\D+2\D+3\b", failed.report["sentence"])
     assert "routes to n1, n2, n3" in failed.report["sentence"]
     assert (cluster.node("n3").pid, [node.name for node in cluster.running]) == (third, ["n1"])
     # New routes alone do not help: the server has stored its count.
@@ -97,7 +100,7 @@ def test_no_second_empty_server_starts_with_too_few_routes(make_supervised, apps
     cluster.release("n2")
     refused = runbooks.run("quorum_loss", **CONFIRMED)
     assert (refused.report["outcome"], cluster.node("n3").pid) == ("refused", third), refused.output
-    assert "empty its disk once more" in refused.report["sentence"]
+    assert "wipe n2" in refused.report["sentence"]
     # This is also what a run leaves that was killed between the two starts.
     cluster.lose_disks("n2")
     done = runbooks.run("quorum_loss", **CONFIRMED)

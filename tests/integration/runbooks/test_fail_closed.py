@@ -31,8 +31,8 @@ from tools import checkout
 CAUSES = {
     "rejected": ("no_such_option",),
     "crash": ("ZeroDivisionError",),
-    "empty": ("returned an empty result",),
-    "library": ("nats-py is missing", "No module named 'tempfile'"),
+    "empty": ("empty result",),
+    "library": ("library nats-py", "No module named 'tempfile'"),
 }
 #: No run may get to these after a call that was broken.
 IRREVERSIBLE = ("jetstream_peer_remove", "jetstream_meta_rescue", "jetstream_site_switch", "jetstream_account_apply")

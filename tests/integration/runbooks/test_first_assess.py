@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import re
 from pathlib import Path
 from typing import Any
 
@@ -70,7 +71,7 @@ def test_next_shows_the_choices_and_counts_the_loss(make_supervised: Any, apps: 
     runbooks, first = after_a_loss(cluster, stocked(cluster, apps, single=True), tmp_path)
     choice = runbooks.paste(first.report["next"][0])
     assert (choice.code, choice.report["outcome"]) == (0, "planned"), choice.output
-    assert "7 messages are lost" in effects(choice)
+    assert re.search(r"loses\D+7 messages", effects(choice))
 
 
 @pytest.mark.slow
@@ -84,7 +85,7 @@ def test_next_leads_to_the_removal(make_supervised: Any, apps: list[kit.App], tm
     assert [one["step"] for one in choice.report["plan"]] == ["start", "salvage", "remove"]
     for one in (choice, plan):
         assert (one.report["outcome"], one.recap["changed"]) == ("planned", 0)
-        assert "7 messages are lost" in effects(one)
+        assert re.search(r"loses\D+7 messages", effects(one))
     assert [(one["stream"], one["messages"]) for one in done.report["lost"]] == [("ONE", 7)]
     assert kit.members(cluster) == ["n1", "n3"]
     assert app.lost("ONE") == list(range(20, 27))
@@ -141,5 +142,5 @@ def test_a_bad_picture_blocks_nothing(make_supervised: Any, apps: list[kit.App],
     assert (done.code, done.report["outcome"]) == (0, "done"), done.output
     assert [one["object"] for one in done.report["plan"] if one["step"] == "hold"] == ["APP > ONE", "APP > TWO"]
     assert [(one["stream"], one["messages"]) for one in done.report["lost"]] == [("ONE", None), ("TWO", None)]
-    assert any("without the last picture" in one for one in done.report["warnings"]) == (picture == "damaged")
+    assert any("latest-picture.json" in one for one in done.report["warnings"]) == (picture == "damaged")
     assert app.lost("ONE") == app.lost("TWO") == []

@@ -54,7 +54,7 @@ def test_hooks_know_the_run_and_a_failing_one_hides_no_other(runbooks: Runbooks,
     hooks.append(hook("before_restore", f"echo wrong >> {log}"))
     ran = runbooks.run("backup", jetstream_hooks=hooks, backup_keep={"last": 1})
     assert ran.code != 0
-    assert "The hook the ticket (after_backup) failed with code 3: it is broken" in ran.output
+    assert re.search(r"the ticket \(after_backup\) .*code 3: it is broken", ran.output), ran.output
     assert ran.report["outcome"] == "done"
     lines = log.read_text(encoding="utf-8").splitlines()
     assert [re.findall(r"NATSOPS_HOOK=(\w+)", line) for line in lines] == [[place] for place in places]
@@ -71,7 +71,7 @@ def test_a_hook_forbids_the_backup(runbooks: Runbooks, tmp_path: Path) -> None:
     hooks = [hook("before_backup", long), hook("after_backup", f"echo $NATSOPS_OUTCOME > {tmp_path}/outcome")]
     ran = runbooks.run("backup", jetstream_hooks=hooks)
     assert (ran.report["outcome"], ran.report["changed"]) == ("refused", False), ran.output
-    assert ran.report["sentence"].startswith("The hook my before_backup (before_backup) failed with code 1: ...")
+    assert ran.names("my before_backup (before_backup)", "code 1: ..."), ran.output
     assert ran.report["sentence"].endswith("line 500")
     assert "line 300" not in ran.output
     assert not runbooks.repository.exists()
@@ -82,7 +82,7 @@ def test_a_hook_that_hangs_is_stopped_with_its_children(runbooks: Runbooks, tmp_
     waits = f"sleep 3600 & echo $! > {tmp_path}/child; wait"
     ran = runbooks.run("backup", jetstream_hooks=[hook("before_prune", waits, timeout=1)], backup_keep={"last": 1})
     assert ran.report["outcome"] == "failed", ran.output
-    assert ran.report["sentence"] == "The hook my before_prune (before_prune) took longer than 1 s."
+    assert ran.names("my before_prune (before_prune)", " 1 s"), ran.output
     child = Path("/proc", (tmp_path / "child").read_text(encoding="utf-8").strip(), "stat")
 
     def ended() -> bool:
@@ -115,8 +115,9 @@ def test_a_task_file_forbids_the_backup_and_a_failing_one_hides_no_other(runbook
     ]
     ran = runbooks.run("backup", jetstream_hooks=hooks)
     assert (ran.code != 0, ran.report["outcome"], runbooks.repository.exists()) == (True, "refused", False), ran.output
-    assert ran.report["sentence"] == 'The hook veto (before_backup) failed in the task "Log in".'
-    assert re.search(r"The hook slow \(after_backup\) failed in the task \W+Wait", ran.output), ran.output
+    assert ran.names("veto (before_backup)", '"Log in"'), ran.output
+    assert "not for a report" not in ran.report["sentence"]
+    assert re.search(r"slow \(after_backup\) .*task \W+Wait", ran.output), ran.output
     lines = log.read_text(encoding="utf-8").splitlines()
     assert lines == ["before_backup APP,OTHER", "after_backup APP,OTHER refused", "command"]
 
@@ -127,12 +128,12 @@ def test_task_files_within_a_runbook_and_in_check_mode(runbooks: Runbooks, tmp_p
     hooks = [task_hook(tmp_path, at, at, fail) for at in ("before_prune", "after_backup")]
     assert runbooks.run("backup", "--check", jetstream_hooks=hooks, backup_keep={"last": 1}).code == 0
     missing = runbooks.run("backup", jetstream_hooks=[{**hooks[1], "tasks": "none.yml"}])
-    assert (missing.report["outcome"], "none.yml is missing" in missing.output) == ("refused", True), missing.output
+    assert (missing.report["outcome"], missing.names("none.yml")) == ("refused", True), missing.output
     after = runbooks.run("backup", jetstream_hooks=hooks[1:])
     assert (after.code != 0, after.report["outcome"]) == (True, "done"), after.output
     within = runbooks.run("backup", jetstream_hooks=hooks[:1], backup_keep={"last": 1})
-    sentence = 'The hook before_prune (before_prune) failed in the task "No".'
-    assert (within.report["outcome"], within.report["sentence"]) == ("failed", sentence), within.output
+    assert within.report["outcome"] == "failed", within.output
+    assert within.names("before_prune (before_prune)", '"No"'), within.output
 
 
 class Web(http.server.ThreadingHTTPServer):

@@ -49,7 +49,7 @@ def test_a_disk_that_came_back_empty(make_cluster: Any, apps: list[kit.App], tmp
     assert runbooks.run("backup").code == 0
     app.fill("ONE", 7)
     whole = runbooks.run("assess")
-    assert whole.report["sentence"].startswith("All is well"), whole.output
+    assert whole.report["details"]["status"] == "ok", whole.output
     picture = (runbooks.reports / "latest-picture.json").read_text(encoding="utf-8")
 
     # The server returns under its old name with an empty disk before anyone looks; a stream is deleted.
@@ -66,8 +66,8 @@ def test_a_disk_that_came_back_empty(make_cluster: Any, apps: list[kit.App], tmp
     assert lost(seen) == {"APP > ONE": "stream_behind", "APP > GONE": "stream_lost"}, seen.output
     assert seen.report["details"]["status"] == "critical"
     one = next(one for one in seen.report["details"]["findings"] if one["objects"] == ["APP > ONE"])
-    assert "It ends at sequence 0. It ended at 57. Lost: 57 messages" in one["detail"]
-    assert "No backup has sequences 51 to 57, which came after it." in one["detail"]
+    assert re.search(r"\b57 to 0\b.* 57 messages", one["detail"])
+    assert "sequences 51 to 57" in one["detail"]
     assert re.search(r"/repository/APP/\d{8}T\d{6}Z/ONE$", one["backup"])
     assert any(one["id"] == "consumer_position_lost" for one in seen.report["details"]["findings"])
     assert (runbooks.reports / "latest-picture.json").read_text(encoding="utf-8") == picture
@@ -96,7 +96,7 @@ def test_a_disk_that_came_back_empty(make_cluster: Any, apps: list[kit.App], tmp
     after = runbooks.run("assess")
     assert lost(after) == {}, after.output
     runbooks.run("backup")
-    assert runbooks.run("assess").report["sentence"].startswith("All is well")
+    assert runbooks.run("assess").report["details"]["status"] == "ok"
 
     # The same again, and this time a person confirms that the stream may be gone.
     assert app.api("STREAM.DELETE.GONE")["success"]

@@ -63,51 +63,41 @@ def failing(place: Place, name: str, path: Path, error: str, *said: str, **optio
 
 def test_backups_without_sets_have_no_latest(place: Place, tmp_path: Path) -> None:
     rounds.backup_account(place.server, tmp_path / "APP")
-    failing(place, "backup_info", tmp_path, "path_not_backup", "only backups without sets", set="latest")
+    failing(place, "backup_info", tmp_path, "path_not_backup", "sets: true", set="latest")
 
 
 def test_a_directory_too_high_or_too_low(place: Place) -> None:
     repository, account, one = place.repository, str(place.account), str(place.set / "ONE")
     restore = "account_restore"
-    failing(
-        place,
-        restore,
-        repository,
-        "path_not_backup",
-        "repository of several accounts",
-        f"Give {account} or",
-        "with set",
-    )
-    failing(place, restore, repository, "path_not_backup", f"Give {account} or", set="latest")
-    failing(place, restore, place.root, "path_not_backup", "above a repository", account)
-    failing(place, restore, place.account, "path_not_backup", "Say which one by set")
-    failing(
-        place, restore, place.set, "path_not_backup", "the backup of an account, not", f"Give {account}.", set="latest"
-    )
-    failing(place, restore, place.set / "ONE", "path_not_backup", "one stream", "jetstream_stream_restore")
-    failing(place, restore, repository / "APPP", "path_not_found", "is not a directory", account)
+    failing(place, restore, repository, "path_not_backup", "multi-account", f"{account} or", "option set")
+    failing(place, restore, repository, "path_not_backup", f"{account} or", set="latest")
+    failing(place, restore, place.root, "path_not_backup", "parent directory", account)
+    failing(place, restore, place.account, "path_not_backup", "set option", "before option")
+    failing(place, restore, place.set, "path_not_backup", "is an account backup", f"{account}.", set="latest")
+    failing(place, restore, place.set / "ONE", "path_not_backup", "is a stream backup", "jetstream_stream_restore")
+    failing(place, restore, repository / "APPP", "path_not_found", "not a directory", account)
     stream = "stream_restore"
-    failing(place, stream, place.set, "path_not_backup", "backup of an account", "jetstream_account_restore")
-    failing(place, stream, place.account, "path_not_backup", "account's sets", one)
+    failing(place, stream, place.set, "path_not_backup", "is an account backup", "jetstream_account_restore")
+    failing(place, stream, place.account, "path_not_backup", "backup sets", one)
     failing(place, stream, repository, "path_not_backup", "repository", one)
     failing(place, stream, place.set / "OEN", "path_not_found", one)
     prune = {"keep_last": 1}
-    failing(place, "backup_prune", repository, "path_not_backup", "repository of several accounts", account, **prune)
+    failing(place, "backup_prune", repository, "path_not_backup", "multi-account", account, **prune)
     failing(place, "backup_prune", place.root, "path_not_backup", account, **prune)
-    failing(place, "backup_prune", place.set, "path_not_backup", f"Give {account}.", **prune)
-    failing(place, "backup_prune", place.set / "ONE", "path_not_backup", f"Give {account}.", **prune)
+    failing(place, "backup_prune", place.set, "path_not_backup", f"{account}.", **prune)
+    failing(place, "backup_prune", place.set / "ONE", "path_not_backup", f"{account}.", **prune)
     failing(place, "backup_info", place.root, "path_not_backup", str(repository), set="latest")
     failing(place, "backup_info", place.set, "path_not_backup", account, set="latest")
     failing(place, "backup_drill", place.root, "path_not_backup", str(repository))
     failing(place, "backup_drill", repository / "none", "path_not_found", account)
     failing(place, "backup_report", place.root, "path_not_backup", str(repository), dest=str(place.root / "x.html"))
     for module in ("account_hold", "account_recover"):
-        failing(place, module, repository, "path_not_backup", "repository of several accounts", account)
+        failing(place, module, repository, "path_not_backup", "multi-account", account)
         failing(place, module, place.root, "path_not_backup", account)
     for sets in (True, False):
-        failing(place, "account_backup", repository, "path_not_backup", "several accounts", account, sets=sets)
-        failing(place, "account_backup", place.account / "latest", "path_not_backup", "is a finished set", sets=sets)
-    failing(place, "account_backup", place.account, "path_not_backup", "Set sets")
+        failing(place, "account_backup", repository, "path_not_backup", "multi-account", account, sets=sets)
+        failing(place, "account_backup", place.account / "latest", "path_not_backup", "immutable", sets=sets)
+    failing(place, "account_backup", place.account, "path_not_backup", "sets: true")
     assert sorted(os.listdir(repository)) == ["APP", "SHOP"]
 
 
@@ -120,20 +110,20 @@ def test_latest_is_missing(place: Place, tmp_path: Path) -> None:
         "account_restore",
         account / "latest",
         "path_not_found",
-        "does not lead to a set",
+        "backup set",
         str(account),
-        "with set",
+        "option set",
     )
     (account / "latest").symlink_to("20200101T000000Z")
-    failing(place, "account_restore", account / "latest", "path_not_found", "does not lead to a set", str(account))
+    failing(place, "account_restore", account / "latest", "path_not_found", "backup set", str(account))
 
 
 def test_an_empty_directory_is_not_valid(place: Place, tmp_path: Path) -> None:
     result = rounds.info(tmp_path)
     assert result["valid"] is False
-    assert "There is no backup" in rounds.warnings(result)[0]
-    failing(place, "account_restore", tmp_path, "path_not_backup", "does not hold a backup")
-    failing(place, "backup_drill", tmp_path, "path_not_backup", "does not hold a backup")
+    assert [(one["code"], one["cause"]) for one in result["warning_details"]] == [("no_backup", "empty")]
+    failing(place, "account_restore", tmp_path, "path_not_backup", str(tmp_path), "not contain")
+    failing(place, "backup_drill", tmp_path, "path_not_backup", str(tmp_path), "not contain")
 
 
 def edited(place: Place, tmp_path: Path, **statuses: str) -> Path:
@@ -152,7 +142,7 @@ def edited(place: Place, tmp_path: Path, **statuses: str) -> Path:
 def test_only_streams_without_a_backup(place: Place, tmp_path: Path, status: str) -> None:
     copy = edited(place, tmp_path, ONE=status, TWO=status)
     before = oracle.picture(place.server)
-    failing(place, "account_restore", copy, "nothing_restored", "none of the 2", "the disk broke", "earlier set")
+    failing(place, "account_restore", copy, "nothing_restored", "ONE", "TWO", "the disk broke", "earlier backup")
     failing(place, "account_restore", copy, "nothing_restored", "stream ONE", streams=["ONE"])
     assert oracle.picture(place.server) == before
 
@@ -169,14 +159,12 @@ def test_one_stream_without_a_backup(place: Place, tmp_path: Path) -> None:
 
 
 def test_patterns_and_sets_of_nothing(place: Place, tmp_path: Path) -> None:
-    failing(
-        place, "account_restore", place.set, "path_not_backup", "selected stream", "backups of ONE, TWO", streams=["X*"]
-    )
+    failing(place, "account_restore", place.set, "path_not_backup", "streams or exclude", "ONE, TWO", streams=["X*"])
     about = json.loads(Path(f"{place.set}.json").read_text())
     nothing = tmp_path / "20261122T101500Z"
     nothing.mkdir()
     Path(f"{nothing}.json").write_text(json.dumps({**about, "streams": {}}))
-    failing(place, "account_restore", nothing, "nothing_restored", "had no streams", "earlier set")
+    failing(place, "account_restore", nothing, "nothing_restored", "no streams", "earlier backup")
 
 
 def test_skipped_because_it_is_there_is_no_failure(place: Place) -> None:

@@ -73,7 +73,7 @@ def test_only_the_planned_stream_is_overwritten(make_server, tmp_path, on_confli
     )
     assert (payloads(server, "T[1]"), payloads(server, "T1")) == ([b"1", b"2"], [b'"new"']), ran.output
     assert ran.report["outcome"] == "failed"
-    assert "APP > T1: it was created or changed after the plan" in ran.report["sentence"]
+    assert ran.names("APP > T1:", "after the plan"), ran.output
 
 
 def test_a_merge_leaves_a_stream_alone_that_the_plan_would_create(make_server, tmp_path):
@@ -84,7 +84,7 @@ def test_a_merge_leaves_a_stream_alone_that_the_plan_would_create(make_server, t
     ran = runbooks.run("restore", **own, jetstream_hooks=before("restore", server, *created("B")))
     assert payloads(server, "B") == [b'"new"'], ran.output
     assert ran.report["outcome"] == "failed"
-    assert "APP > B: it was created or changed after the plan" in ran.report["sentence"]
+    assert ran.names("APP > B:", "after the plan"), ran.output
 
 
 def test_a_backup_set_that_appears_after_the_plan_is_not_restored(make_server, tmp_path):
@@ -116,7 +116,7 @@ def test_a_backup_set_that_appears_after_the_plan_is_not_restored(make_server, t
         (
             {"state_allow_data_loss": True, "state_confirm": ["APP"]},
             [("A.a", "one"), ("A.a", "two")],
-            "update stream A, with a loss of messages",
+            "update stream A (loses messages)",
         ),
     ],
     ids=["prune", "loss"],
@@ -173,5 +173,5 @@ def test_node_loss_accepts_no_loss_that_its_plan_did_not_show(make_cluster, apps
         node_loss_confirm_dead="n4",
         jetstream_hooks=hook("node_loss", "kill", "-KILL", cluster.node("n5").pid),
     )
-    assert "The removal would lose APP > LATER. That loss was not accepted." in ran.report["sentence"], ran.output
+    assert ran.names("lose APP > LATER.", "not accepted"), ran.output
     assert "n4" in kit.members(cluster)

@@ -77,7 +77,7 @@ def test_salvage(make_cluster: Any, apps: list[kit.App], tmp_path: Path, called:
     }
     done = ok(team.books().run("salvage", **own, salvage_confirm_dead="n2")).report
     assert done["outcome"] == "done", done
-    assert not [one for one in done["warnings"] if "is not on the disk" in one], done
+    assert not [one for one in done["warning_details"] if one["cause"] == "not_on_disk"], done
     team.whole()
 
 

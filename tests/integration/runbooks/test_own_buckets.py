@@ -20,7 +20,7 @@ def test_locks_need_no_backup(make_server: MakeServer, tmp_path: Path) -> None:
     make_stream(server, "A")
     runbooks, picture = Runbooks(server, tmp_path), tmp_path / "picture.json"
     run("account_backup", **server.connection(), path=runbooks.repository / "APP", sets=True, lock="kv")
-    assert "All is well" in runbooks.run("assess").output
+    assert runbooks.run("assess").report["details"]["status"] == "ok"
     picture.write_text(json.dumps(run("cluster_info", **server.connection("sys"))))
     for name in ("A", "KV_natsops-locks"):
         oracle.ask(server, f"STREAM.DELETE.{name}")

@@ -22,6 +22,7 @@ from servers.ansible import run_module
 from servers.fixtures import MakeServer
 from servers.object_store import SECRET_KEY, ObjectStore
 from servers.samples import make_streams
+from tools.tables import printed_rows
 
 
 class Scene:
@@ -59,7 +60,7 @@ def test_only_a_bucket_and_a_key_are_left(make_server: MakeServer, s3: ObjectSto
     scene = Scene(make_server, s3, tmp_path)
     first = scene.runbooks.run("backup", "-vvvv")
     assert first.report["outcome"] == "done", first.output
-    assert first.report["sentence"].endswith("copied to 2 places.")
+    assert first.report["sentence"].endswith(" 2 destinations.")
     # One place keeps only the newest copy, and the other one all of them.
     rounds.publish(scene.server, oracle.dump(scene.server, "PLAIN")[-1].subject, b"one more")
     before = oracle.picture(scene.server)
@@ -79,7 +80,7 @@ def test_only_a_bucket_and_a_key_are_left(make_server: MakeServer, s3: ObjectSto
     done = scene.runbooks.run("cluster_loss", "-vvvv", cluster_loss_confirm="n1", **scene.there)
     assert done.report["outcome"] == "done", done.output
     assert oracle.compare(before, oracle.picture(scene.server)) == []
-    assert "and removed it" in done.report["evidence"][-1]
+    assert str(scene.fetched) in done.report["evidence"][-1]
     assert not list(scene.fetched.iterdir())
 
 
@@ -94,14 +95,15 @@ def test_a_place_is_away_and_comes_back(make_server: MakeServer, s3: ObjectStore
     away = runbooks.run("backup")
     assert (away.code != 0, away.report["outcome"]) == (True, "failed"), away.output
     old, new = sorted(one.name for one in (runbooks.repository / "APP").glob("*Z"))
-    assert f"But {scene.far} is 1 set of APP behind, its newest is {old}." in away.report["sentence"]
+    assert away.names(scene.far, "1 backup set behind", "account APP", old), away.output
     assert (tmp_path / "near" / "APP" / "sets" / f"{new}.json").is_file()
     s3.start()
     assert runbooks.run("backup").report["outcome"] == "done"
 
     rounds.delete_all(scene.server)
     planned = runbooks.run("restore", "--check", restore_account="APP", restore_streams=["GAPS"], **scene.there)
-    assert f"plan: create APP > GAPS (set {new})" in planned.output
+    (step,) = printed_rows(planned.output, "Plan")
+    assert (step["step"], step["object"], new in step["reason"]) == ("create", "APP > GAPS", True)
     assert list(scene.fetched.iterdir()) == []
     assert oracle.stream_names(scene.server) == []
     seen = runbooks.run("assess", **scene.there)
@@ -111,7 +113,7 @@ def test_a_place_is_away_and_comes_back(make_server: MakeServer, s3: ObjectStore
     for verb in ("verify", "drill"):
         ran = runbooks.run(verb, **scene.there)
         assert ran.report["outcome"] == "done", ran.output
-        assert ("and removed it" in ran.report["evidence"][-1]) == (verb == "drill")
+        assert (str(scene.fetched) in ran.report["evidence"][-1]) == (verb == "drill")
         assert list(scene.fetched.iterdir()) == []
     renamed = {"restore_account": "APP", "restore_streams": ["GAPS"], "restore_stream_name": "COPY"}
     assert runbooks.run("restore", **renamed, **scene.there).report["outcome"] == "done"
@@ -132,7 +134,7 @@ def test_old_sets_wait_for_a_place_that_is_away(make_server: MakeServer, tmp_pat
     rounds.publish(server, "plain.a", b"and another one")
     away = runbooks.run("backup")
     assert away.report["outcome"] == "failed", away.output
-    assert f"APP: this host keeps 1 old set until file://{nas} has a copy." in " ".join(away.report["warnings"])
+    assert any(re.match(rf"APP: .* 1 expired .*file://{re.escape(str(nas))} ", one) for one in away.report["warnings"])
     nas.unlink()
     (tmp_path / "away").rename(nas)
     assert runbooks.run("backup").report["outcome"] == "done"
@@ -162,15 +164,15 @@ def test_streams_are_compared_with_a_place(make_server: MakeServer, s3: ObjectSt
 
     # The newest set is from after the loss. Only the one before has the messages.
     rounds.publish(scene.server, before[-1].subject, b"new")
-    assert "PLAIN lost messages that an earlier backup has" in runbooks.run("backup").report["sentence"]
+    assert "APP > PLAIN lost messages" in runbooks.run("backup").report["sentence"]
     assert len(list((runbooks.repository / "APP").glob("*Z"))) == 2
     later = runbooks.run("assess", **scene.there)
     assert lost(later) == {"APP > PLAIN": "stream_recreated"}, later.output
 
     closed = runbooks.run("assess", **{**scene.there, "jetstream_identity_file": ""})
     assert closed.report["details"]["status"] == "critical"
-    assert "is encrypted for" in closed.report["sentence"]
-    assert closed.report["sentence"].endswith("No stream was compared with a backup.")
+    assert closed.names("encrypted", "identity_file"), closed.output
+    assert closed.names("No stream was compared"), closed.output
 
     # The run without the key has saved no picture that hides the loss.
     assert lost(runbooks.run("assess", **scene.there)) == {"APP > PLAIN": "stream_recreated"}
@@ -215,7 +217,7 @@ def test_a_restore_from_before_an_attack(make_server: MakeServer, s3: ObjectStor
     whole = runbooks.run("cluster_loss", cluster_loss_confirm="n1", **own, **there)
     assert (whole.code, whole.report["outcome"]) == (0, "nothing_to_do"), whole.output
     refused = runbooks.run("verify", verify_as_of=moment)
-    assert (refused.report["outcome"], "verify_as_of needs an S3 bucket" in refused.output) == ("refused", True)
+    assert (refused.report["outcome"], refused.names("verify_as_of", "S3 bucket")) == ("refused", True)
 
 
 @pytest.mark.timeout(600)
@@ -232,7 +234,7 @@ def test_a_new_host_after_the_loss_of_everything(make_server: MakeServer, tmp_pa
     assert (empty.report["outcome"], "set backup_given_up to" in empty.output) == ("failed", True), empty.output
     rounds.create_streams(server, ["NEW"])
     night = runbooks.run("backup", backup_given_up=["APP > GAPS"])
-    assert "APP > PLAIN is gone since an earlier backup. That backup is kept." in night.report["sentence"], night.output
+    assert night.names("APP > PLAIN no longer exists", "kept"), night.output
     assert min(path.stem for path in (tmp_path / "nas/APP/sets").iterdir()) == good
     runbooks.environment["TMPDIR"] = str(tmp_path)
     assert follow(runbooks, night, "restore").report["outcome"] == "done"

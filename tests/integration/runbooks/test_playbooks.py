@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import json
+import re
 import subprocess
 import sys
 from pathlib import Path
@@ -46,12 +47,12 @@ def test_one_path_is_enough(make_server: MakeServer, tmp_path: Path) -> None:
     before = oracle.picture(server)
     home, path = tmp_path / "home", tmp_path / "backups"
     home.mkdir()
-    assert "3 changed" in play("backup", home, server, path)
+    assert "Transferred 3 streams" in play("backup", home, server, path)
     assert [one.name for one in path.iterdir() if not one.name.startswith(".")] == ["APP"]
-    assert "3 backups of 1 account" in play("verify", home, server, path)
+    assert re.search(r"\b3 backups\D+1 account", play("verify", home, server, path))
     oracle.request(server, "STREAM.DELETE.PLAIN")
     assert "stream lost (APP > PLAIN)" in play("assess", home, server, path, assess_sample_interval=0)
-    assert "1 stream restored" in play("restore", home, server, path)
+    assert re.match(r"Restored\D+1 stream", play("restore", home, server, path))
     assert oracle.compare(before, oracle.picture(server)) == []
 
 
@@ -72,7 +73,7 @@ def test_what_a_report_says_to_run_next_runs_as_it_is(make_server: MakeServer, t
     missing = runbooks.run("assess", *words)
     (command,) = missing.report["next"]
     assert without_backup(missing)
-    assert "There are no backups yet in " in missing.report["sentence"]
+    assert missing.names("no backups", str(runbooks.repository)), missing.output
     assert runbooks.paste(command).report["outcome"] == "done"
     assert not without_backup(runbooks.run("assess", *words))
     oracle.request(server, "STREAM.DELETE.PLAIN")
@@ -108,6 +109,6 @@ def test_a_pattern_that_matches_no_host(verb: str, tmp_path: Path) -> None:
 
     misspelt = run("keeprs")
     assert misspelt.returncode != 0, misspelt.stdout
-    assert "natsops_hosts is keeprs, and no host of the inventory matches it" in misspelt.stderr, misspelt.stderr
+    assert re.search(r"natsops_hosts .*keeprs.*inventory", misspelt.stderr), misspelt.stderr
     assert not (tmp_path / "reports").exists()
     assert run("keepers").returncode == 0

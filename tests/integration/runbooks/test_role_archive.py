@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import os
+import re
 import signal
 from pathlib import Path
 
@@ -42,6 +43,6 @@ def test_archive_follows_and_reports(make_server: MakeServer, tmp_path: Path) ->
 
     done = runbooks.run("archive", archive_account="APP", archive_duration=0.1)
     assert done.code == 0, done.output
-    assert "The archive is" in done.report["sentence"], done.report
+    assert re.search(r"\d \w+ behind", done.report["sentence"]), done.report
     assert [one["last_seq"] for one in done.report["streams"]] == [4]
     assert archived(account, "ORDERS") == 4

@@ -20,4 +20,5 @@ def test_backups_that_nobody_checks_are_a_finding(make_server: MakeServer, tmp_p
     options = {**server.connection("app"), "path": str(runbooks.repository / "APP"), "sets": True}
     assert run_module("jetstream_account_backup", options)["changed"]
     ran = runbooks.run("assess", assess_max_unverified=0.001)
-    assert "No backup ever had a full check." in str(ran.report), ran.output
+    (finding,) = [one for one in ran.report["details"]["findings"] if one["id"] == "sets_unverified"]
+    assert "No backup" in finding["detail"], ran.output

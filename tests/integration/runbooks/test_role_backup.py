@@ -52,7 +52,7 @@ def test_backup_loss_and_return(make_server: MakeServer, tmp_path: Path) -> None
     assert re.search(r'^natsops_backup_messages\{account="APP",.*\} [1-9]', figures.read_text(), re.MULTILINE)
     assert {(one["stream"], one["messages"]) for one in first["streams"]} >= {("PLAIN", 250), ("EMPTY", 0)}
     again = held(runbooks.run("backup", backup_keep={"last": 1}), "nothing_to_do", changed=0)
-    assert again["sentence"].startswith("Nothing has changed: 3 streams of 2 accounts")
+    assert re.search(r"\b3 streams\D+2 accounts.*unchanged", again["sentence"])
 
     # One stream is lost: restored by its name, and only that one.
     rounds.delete(server, ["PLAIN"])
@@ -91,7 +91,7 @@ def test_a_repository_goes_on_as_it_began(make_server: MakeServer, tmp_path: Pat
     rounds.publish(server, "BIG.x", b"one more")
     chained = held(runbooks.run("backup"), "done")
     assert chained["streams"][0]["new_messages"] == 1
-    assert "needs a merge before the nats command line can restore it" in chained["warnings"][0]
+    assert all(one in chained["warnings"][0] for one in ("BIG", "nats CLI", "jetstream_backup_merge"))
     # Also if the stream is left out, and only carried over.
     assert rounds.backup_account(server, account, sets=True, exclude=["BIG"])["with_increments"] == ["BIG"]
 
@@ -115,9 +115,9 @@ def test_restore_replaces_only_what_is_confirmed(make_server: MakeServer, tmp_pa
     given: dict[str, Any] = {"restore_on_conflict": "replace"}
     planned = held(runbooks.run("restore", **given), "planned", changed=0)
     assert rounds.messages(server, "PLAIN") == 251
-    assert "251 messages of the live stream are deleted" in planned["plan"][0]["effect"]
+    assert "deletes 251 live messages" in planned["plan"][0]["effect"]
     misspelt = held(runbooks.run("restore", restore_replace_confirm=["APP > PLAI"], **given), "refused")
-    assert "must be one of: APP > EMPTY, APP > PLAIN" in misspelt["sentence"]
+    assert ": APP > EMPTY, APP > PLAIN" in misspelt["sentence"]
     check = runbooks.run("restore", "--check", restore_replace_confirm=["APP > PLAIN"], **given)
     assert (check.code, check.recap["changed"]) == (0, 1), check.output
     assert rounds.messages(server, "PLAIN") == 251
@@ -148,27 +148,27 @@ def test_the_report_names_the_newest_set_also_of_an_account_that_failed(
     for account in ("APP", "OTHER"):
         name = (runbooks.repository / account / "latest").resolve().name
         assert report["details"][account] == {"set": name, "complete": True}
-        assert sum(one.startswith(f"{account}: the newest set {name} is complete") for one in report["evidence"]) == 1
+        assert sum(bool(re.match(rf"{account}: .*{name} is complete", one)) for one in report["evidence"]) == 1
 
 
 WRONG: list[tuple[str, dict[str, Any], str]] = [
-    ("backup", {"backup_verify": "some"}, "must be one of: quick, full"),
-    ("backup", {"backup_keep": {"lst": 3}}, "it has last, hourly, daily"),
-    ("backup", {"backup_emptied": ["AP"]}, "the accounts are APP, OTHER"),
-    ("backup", {"backup_accounts": [{"name": "APP", "pasword": "x"}]}, "no option pasword; it takes servers, context"),
-    ("restore", {"restore_account": "AP"}, "must be one of: APP, OTHER"),
-    ("restore", {"restore_account": "APP", "restore_into": "X"}, "must be one of: APP, OTHER"),
-    ("restore", {"restore_streams": ["PLAN"]}, "must be one of: EMPTY, PLAIN"),
-    ("restore", {"restore_before": "2020-01-01T00:00:00Z"}, "Choose one of these: 20"),
-    ("restore", {"restore_before": "yesterday"}, "is not a valid time"),
-    ("restore", {"restore_set": "20200101T000000Z"}, "Choose one of these: 20"),
-    ("restore", {"restore_options": {"replica": 1}}, "it takes config, replicas"),
-    ("restore", {"jetstream_repository": "/nowhere/at/all"}, "There are no backups in /nowhere/at/all"),
-    ("cluster_loss", {"cluster_loss_confirm": "n2"}, "to confirm it must be 'n1'"),
-    ("cluster_loss", {"cluster_loss_streams": ["PLAN"]}, "must be one of: EMPTY, PLAIN"),
-    ("cluster_loss", {"cluster_loss_options": {"replicas": 3}}, "1 server answer"),
+    ("backup", {"backup_verify": "some"}, ": quick, full"),
+    ("backup", {"backup_keep": {"lst": 3}}, ": last, hourly, daily"),
+    ("backup", {"backup_emptied": ["AP"]}, ": APP, OTHER"),
+    ("backup", {"backup_accounts": [{"name": "APP", "pasword": "x"}]}, "pasword.*: servers, context"),
+    ("restore", {"restore_account": "AP"}, ": APP, OTHER"),
+    ("restore", {"restore_account": "APP", "restore_into": "X"}, ": APP, OTHER"),
+    ("restore", {"restore_streams": ["PLAN"]}, ": EMPTY, PLAIN"),
+    ("restore", {"restore_before": "2020-01-01T00:00:00Z"}, r"sets: 20\d{6}T"),
+    ("restore", {"restore_before": "yesterday"}, "'yesterday'.* time"),
+    ("restore", {"restore_set": "20200101T000000Z"}, r"sets: 20\d{6}T"),
+    ("restore", {"restore_options": {"replica": 1}}, ": config, replicas"),
+    ("restore", {"jetstream_repository": "/nowhere/at/all"}, "no backups.* /nowhere/at/all"),
+    ("cluster_loss", {"cluster_loss_confirm": "n2"}, "cluster_loss_confirm.*'n2'.*'n1'"),
+    ("cluster_loss", {"cluster_loss_streams": ["PLAN"]}, ": EMPTY, PLAIN"),
+    ("cluster_loss", {"cluster_loss_options": {"replicas": 3}}, r"3 servers\D+1\b.*cluster_loss_options\.replicas"),
     ("cluster_loss", {"jetstream_system": {"servers": ["nats://127.0.0.1:1"]}}, "127.0.0.1:1"),
-    ("assess", {"assess_fail_on": "all"}, "must be one of: none, warning, critical"),
+    ("assess", {"assess_fail_on": "all"}, ": none, warning, critical"),
     ("assess", {"assess_simulate_loss": ["n7"]}, "n1"),
 ]
 
@@ -180,7 +180,7 @@ def test_a_restore_lists_the_repository_only_to_refuse_an_account_without_backup
     rounds.backup_account(server, runbooks.repository / "APP", sets=True)
     rounds.delete(server, ["PLAIN"])
     refused = held(runbooks.run("restore"), "refused", changed=0)
-    assert "an account of restore_accounts is 'OTHER'; it must be one of: APP." in refused["sentence"]
+    assert re.search(r"restore_accounts.*'OTHER'.*: APP\.", refused["sentence"])
     assert oracle.stream_names(server) == []
     ran = runbooks.run("restore", "-v", restore_account="APP")
     held(ran, "done")
@@ -197,9 +197,9 @@ def test_every_wrong_variable_is_refused_with_what_is_right(make_server: MakeSer
     runbooks = Runbooks(server, tmp_path)
     held(runbooks.run("backup"), "done")
     rounds.delete(server, ["EMPTY"])
-    for verb, given, words in WRONG:
+    for verb, given, pattern in WRONG:
         report = held(runbooks.run(verb, **given), "refused", changed=0)
-        assert words in report["sentence"], (verb, given, report["sentence"])
+        assert re.search(pattern, report["sentence"]), (verb, given, report["sentence"])
     assert oracle.stream_names(server) == ["PLAIN"]
 
 
@@ -207,4 +207,4 @@ def test_options_of_metrics_and_notifications_that_are_no_dictionary(make_server
     wrong = {"jetstream_metrics": str(tmp_path / "nats.prom"), "jetstream_notifications": ["mail"]}
     ran = Runbooks(make_server(), tmp_path, **wrong).run("backup")
     assert (ran.code, ran.report["outcome"]) == (2, "failed"), ran.output
-    assert all(f"{name} must be a dictionary" in ran.output for name in wrong), ran.output
+    assert all(re.search(rf"{name} [^.]*dictionary", ran.output) for name in wrong), ran.output

@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import json
+import re
 import shutil
 from pathlib import Path
 from typing import Any, cast
@@ -43,7 +44,7 @@ def test_a_drill_of_a_whole_repository_and_one_that_is_damaged(books: Runbooks, 
     assert done.code == 0, done.output
     assert (done.recap["changed"], done.recap["failed"]) == (0, 0)
     assert done.report["outcome"] == "done"
-    assert done.report["sentence"].startswith("6 backups came back identical:")
+    assert done.report["sentence"].startswith("6 backups passed")
     assert done.report["details"]["drill"]["passed"] is True
     assert "HEADERS" in (books.reports / "page.html").read_text(encoding="utf-8")
 
@@ -56,7 +57,7 @@ def test_a_drill_of_a_whole_repository_and_one_that_is_damaged(books: Runbooks, 
     failed = books.run("drill", drill_streams=["HEADERS", "PLAIN"], drill_repository=str(damaged))
     assert failed.code != 0
     assert failed.report["outcome"] == "failed"
-    assert failed.report["sentence"].startswith("1 of 4 backups did not come back identical. APP > HEADERS is damaged")
+    assert failed.names("1 of 4 backups", "APP > HEADERS", "damaged"), failed.output
     assert [one["object"] for one in failed.report["results"] if one["status"] == "invalid"] == ["APP > HEADERS"]
     assert sum(one["status"] == "identical" for one in failed.report["results"]) == 3
     changed = {name for name, content in rounds.tree(damaged).items() if before.get(name) != content}
@@ -69,19 +70,19 @@ def test_check_mode_and_what_is_refused(books: Runbooks) -> None:
     before = rounds.tree(books.repository)
     planned = books.run("drill", "--check")
     assert planned.code == 0
-    assert "drill: planned. 6 backups would be drilled" in planned.output
-    for wrong, text in (
-        ({"drill_streams": ["ABSENT"]}, "there are HEADERS, PLAIN, WORK_QUEUE"),
-        ({"drill_set": "20200101T000000Z"}, "There is no set"),
-        ({"drill_sample": "many"}, "sample must be a number"),
+    assert re.search(r"drill: planned\. .*\b6 backups", planned.output), planned.output
+    for wrong, pattern in (
+        ({"drill_streams": ["ABSENT"]}, "ABSENT.*HEADERS, PLAIN, WORK_QUEUE"),
+        ({"drill_set": "20200101T000000Z"}, r"'20200101T000000Z'.*sets: 20\d{6}T"),
+        ({"drill_sample": "many"}, "sample .*number.*'many'"),
         ({"drill_verify": "none"}, "quick, full"),
-        ({"drill_server_binary": "/absent/nats-server"}, "program /absent/nats-server was not found"),
-        ({"drill_repository": "/absent/place"}, "/absent/place is not a directory"),
+        ({"drill_server_binary": "/absent/nats-server"}, "/absent/nats-server .*not found"),
+        ({"drill_repository": "/absent/place"}, "/absent/place .*not a directory"),
     ):
         refused = books.run("drill", **wrong)
         assert refused.code != 0
         assert refused.report["outcome"] == "refused"
-        assert text in refused.report["sentence"]
+        assert re.search(pattern, refused.report["sentence"]), refused.output
     assert rounds.tree(books.repository) == before
 
 
@@ -91,6 +92,6 @@ def test_the_page(books: Runbooks) -> None:
     for changed in (1, 0):
         done = books.run("report", report_page=str(page))
         assert (done.code, done.recap["changed"]) == (0, changed)
-        assert done.output.count("newest backup") == 1, done.output
+        assert done.output.count("6 streams") == 1, done.output
     assert json.loads(page.with_suffix(".json").read_text())["summary"]["accounts"] == 2
     shutil.rmtree(page.parent)

@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import re
 from pathlib import Path
 from typing import Any
 
@@ -14,7 +15,7 @@ from integration.cluster import kit
 from integration.cluster import test_evacuate_several as several
 from integration.runbook import Runbooks
 
-UNCHECKED = " Not checked: whether messages are missing (no backup and no saved cluster state)."
+UNCHECKED = r" Not checked: [^;]*no backup[^;]*"
 
 
 def stocked(cluster: Any, apps: list[kit.App]) -> kit.App:
@@ -70,9 +71,9 @@ def test_names_check_mode_and_a_second_run(
     runbooks = Runbooks(cluster, tmp_path)
     wrong = runbooks.run("evacuate", evacuate_server="n7")
     assert (wrong.code, wrong.report["outcome"]) == (2, "refused")
-    assert "evacuate_server is 'n7'; it must be one of: n1, n2, n3, n4." in wrong.report["sentence"]
+    assert wrong.names("evacuate_server", "'n7'", "n1, n2, n3, n4."), wrong.output
     misspelt = runbooks.run("evacuate", evacuate_server="n2", evacuate_confirm="n3")
-    assert "evacuate_confirm is 'n3'; to confirm it must be 'n2'" in misspelt.report["sentence"]
+    assert re.search(r"evacuate_confirm.*'n3'.*'n2'", misspelt.report["sentence"])
     check = runbooks.run("evacuate", "--check", evacuate_server="n2", evacuate_confirm="n2")
     assert check.code == 0, check.output
     assert cluster.node("n2").monitor("/jsz")["streams"] > 0
@@ -102,13 +103,13 @@ def test_the_second_of_two_runs_takes_back_the_first(
     runbooks = Runbooks(cluster, tmp_path)
     second = runbooks.run("evacuate", evacuate_server="n4", evacuate_confirm="n4")
     assert several.held(cluster, "n5") > 0
-    assert second.report["sentence"] == (
-        "n4 is empty: safe to stop. But n5 was empty and has copies now: it is no longer safe to stop." + UNCHECKED
-    ), second.output
+    retracted = r"\D*n4\D*is safe to stop\.\D*n5\D*no longer\D*safe to stop\."
+    assert re.fullmatch(retracted + UNCHECKED, second.report["sentence"]), second.output
     app.publish_to("BOTH")
     both = runbooks.paste(second.report["next"][-1])
     app.stop_publishing()
-    assert (both.code, both.report["sentence"]) == (0, "n4 and n5 are empty: safe to stop." + UNCHECKED), both.output
+    assert (both.code, both.report["outcome"]) == (0, "done"), both.output
+    assert re.fullmatch(r"Evacuated n4 and n5\D*are safe to stop\." + UNCHECKED, both.report["sentence"]), both.output
     assert several.held(cluster, "n4", "n5") == 0
     several.unchanged(app, "WORK", "BOTH", "STAYS")
 
@@ -127,7 +128,7 @@ def test_several_servers_keep_copies_that_nobody_can_take(
     leaving = {cluster.wait_meta_leader().name, app.api("STREAM.INFO.FIVE")["cluster"]["leader"]}
     names = sorted(leaving if len(leaving) == 2 else {*leaving, max({"n4", "n5"} - leaving)})
     three = runbooks.run("evacuate", evacuate_server=["n3", "n4", "n5"])
-    assert "without n3, n4 and n5 the meta group stops" in three.report["sentence"], three.output
+    assert three.names("meta group", "lose quorum", "n3, n4 and n5"), three.output
     planned = runbooks.run("evacuate", evacuate_server=names)
     done = runbooks.paste(planned.report["next"][0])
     assert (done.code, done.report["outcome"]) == (0, "done"), done.output
@@ -149,11 +150,10 @@ def test_of_three_servers_only_the_only_copies_move(
     app.publish_to("A", "ONE")
     done = runbooks.paste(runbooks.run("evacuate", evacuate_server="n2").report["next"][0])
     app.stop_publishing()
-    assert done.report["sentence"] == "n2 leads nothing any more and holds nothing alone: safe to stop." + UNCHECKED, (
-        done.output
-    )
+    assert done.report["details"]["action"] == "step_down", done.output
+    assert re.fullmatch(r"\D*leaders\D*n2\D*is safe to stop\." + UNCHECKED, done.report["sentence"]), done.output
     (home,) = kit.server_of(cluster, "ONE")
-    assert any(one.startswith(f"{home} has the only copy of a stream now.") for one in done.report["warnings"])
+    assert any(one.startswith(f"{home} ") and "only replica" in one for one in done.report["warnings"])
     again = runbooks.run("evacuate", evacuate_server="n2", evacuate_confirm="n2")
     assert (again.code, again.report["outcome"]) == (0, "nothing_to_do"), again.output
     cluster.hold("n2")

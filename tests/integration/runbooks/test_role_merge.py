@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import re
 import shlex
 
 import pytest
@@ -55,19 +56,17 @@ def test_a_merge_needs_no_confirmation(scene, books):
     scene.send(3, word="new")
     new = scene.messages()
 
-    assert "To merge: APP > S, with 10 messages" in books.run("restore", "--check", **MERGE).output
+    assert re.search(r"Would merge 10 .*APP > S\b", books.run("restore", "--check", **MERGE).output)
     assert scene.messages() == new
 
     report = ended(books.run("restore", **MERGE), "done")
     (step,) = report["plan"]
     assert (step["step"], step["object"]) == ("merge", "APP > S")
-    assert step["effect"].startswith(
-        "10 messages to return, 3 live messages kept; the live sequences 1 to 3 become 11 to 13, after a safety backup"
-        f" to {scene.home / 'safety'}"
-    )
+    assert re.match(r"10 messages\D+3 live messages\D+1 to 3\D+11 to 13\D+safety backup", step["effect"])
+    assert str(scene.home / "safety") in step["effect"]
     assert scene.messages() == old + moved(new, 10)
-    assert "Merged: APP > S, with 10 messages of the backup and 3 live messages." in report["sentence"]
-    assert "Publishers were held for at most " in report["sentence"]
+    assert re.search(r"Merged 10 \D+3 live messages\D+APP > S\b", report["sentence"])
+    assert re.search(r"Publishers\D+\d+\.\d s", report["sentence"])
     assert report["details"]["restored"] == ["APP > S @ 13"]
     rows = {one["stream"]: one for one in report["streams"]}
     assert [rows["S"][key] for key in ("status", "messages", "returned", "kept")] == ["merged", 13, 10, 3]
@@ -86,7 +85,7 @@ def test_finished_jobs_come_again_only_where_that_was_confirmed(scene, books):
     ended(books.run("backup"), "done")
     scene.purge()
     asked = books.run("restore", **MERGE)
-    assert "up to 5 finished jobs may come again" in ended(asked, "planned")["plan"][0]["effect"]
+    assert "5 acknowledged messages" in ended(asked, "planned")["plan"][0]["effect"]
     assert scene.messages() == []
 
     # Between the plan and the run, the other queue loses its jobs too.
@@ -112,11 +111,11 @@ def test_limits_need_consent_and_consumers_can_get_all_again(scene, books):
     ended(books.run("backup"), "done")
     scene.purge()
     scene.send(4)
-    assert "set restore_options.allow_data_loss" in ended(books.run("restore", **MERGE), "refused")["sentence"]
+    assert "restore_options.allow_data_loss" in ended(books.run("restore", **MERGE), "refused")["sentence"]
     options = {"restore_options": {"allow_data_loss": True, "redeliver": True}}
-    assert "Set restore_on_conflict to merge" in ended(books.run("restore", **options), "refused")["sentence"]
+    assert "restore_on_conflict to merge" in ended(books.run("restore", **options), "refused")["sentence"]
     report = ended(books.run("restore", **MERGE, **options), "done")
-    assert "max_msgs keeps 4 messages out" in report["plan"][0]["effect"]
+    assert re.search(r"max_msgs\D+4 messages", report["plan"][0]["effect"])
     assert scene.drain("W") == list(range(5, 15))
 
 
@@ -133,7 +132,7 @@ def test_applications_already_write_into_the_new_cluster(scene, books):
     scene.send(3, word="new")
     new = scene.messages()
 
-    assert "set cluster_loss_on_conflict to merge" in books.run("cluster_loss").output
+    assert "cluster_loss_on_conflict to merge" in books.run("cluster_loss").output
     asked = books.run("cluster_loss", cluster_loss_on_conflict="merge")
     (command,) = ended(asked, "planned")["next"]
     report = ended(books.paste(command), "done")
@@ -167,7 +166,7 @@ def test_the_advice_keeps_newer_messages_where_a_merge_is_possible(scene, books,
     assert lost(books.run("assess")) == {}
 
 
-def test_the_deprecated_playbook_merges(scene, books):
+def test_the_alias_playbook_merges(scene, books):
     scene.create()
     rounds.create_consumers(scene.endpoint, "S", ["W"])
     scene.send(3)
@@ -208,7 +207,7 @@ def test_a_merge_in_two_parts_reports_what_is_lost_and_skipped(scene, books):
     ended(books.run("restore", **one, restore_options={"until": 2}), "done")
     report = ended(books.run("restore", **one, restore_options={"since": 4}), "done")
     assert [(entry["stream"], entry["messages"]) for entry in report["lost"]] == [("S", 2)]
-    assert "Consumers of APP > S skip returned messages" in report["sentence"]
+    assert "APP > S skip" in report["sentence"]
     ended(books.run("restore", **one, restore_options={"since": 4, "redeliver": True}), "done")
     assert ([message.seq for message in scene.messages()], scene.drain("W")) == ([1, 2, 4, 5, 6], [4, 5, 6])
 

@@ -18,6 +18,7 @@ from integration.cluster import kit
 from integration.connection.test_permissions import DOCUMENT, PREFIX, allowed, looked_at
 from integration.runbook import Runbooks
 from servers import User, wait_for
+from tools.tables import printed_rows
 
 # A service that systemd tries to start again and again.
 SYSTEMCTL = """#!/bin/sh
@@ -62,13 +63,13 @@ def test_a_lost_disk_under_load(make_cluster: Any, apps: list[kit.App], tmp_path
     picture.write_text(json.dumps(kit.run("cluster_info", cluster)))
     own = {"node_loss_disk": "lost", "node_loss_last_picture": str(picture), "node_loss_server": home}
     lives = runbooks.run("node_loss", **own, node_loss_confirm_dead=home)
-    assert f"{home} answers: it is alive" in lives.report["sentence"]
+    assert lives.names("responds", f"evacuate_server={home}"), lives.output
     app.publish_to("A", "B")
     cluster.node(home).kill()
     wrong = runbooks.run("node_loss", **{**own, "node_loss_server": "n9"})
-    assert "node_loss_server is 'n9'; it must be one of: n1, n2, n3, n4" in wrong.report["sentence"]
+    assert wrong.names("node_loss_server", "'n9'", "n1, n2, n3, n4"), wrong.output
     misspelt = runbooks.run("node_loss", **own, node_loss_confirm_dead="n9")
-    assert f"node_loss_confirm_dead is 'n9'; to confirm it must be '{home}'" in misspelt.report["sentence"]
+    assert re.search(rf"node_loss_confirm_dead.*'n9'.*'{home}'", misspelt.report["sentence"])
     planned = runbooks.run("node_loss", **own)
     assert (planned.code, planned.report["outcome"], planned.recap["changed"]) == (0, "planned", 0), planned.output
     assert [one["step"] for one in planned.report["plan"]] == ["hold", "remove", "restore"]
@@ -117,8 +118,9 @@ def test_the_service_is_disabled_before_the_removal(make_cluster: Any, apps: lis
     before = calls.read_text().splitlines() if calls.exists() else []
     done = runbooks.finish(running)
     assert {"disable nats", "stop nats"} <= set(before), done.output
-    assert f"fence {home}: done" in done.output
-    assert "There is no backup" not in done.output  # it has no sets, but it counts
+    results = printed_rows(done.output, "Results")
+    assert [(one["object"], one["status"]) for one in results if one["step"] == "fence"] == [(home, "done")]
+    assert "no backup" not in str(done.report["warnings"]).lower()  # it has no sets, but it counts
     assert (done.code, done.report["outcome"]) == (0, "done"), done.output
     assert app.lost("ONE") == []
 
@@ -165,7 +167,7 @@ def test_an_intact_disk_comes_back_whole(make_cluster: Any, apps: list[kit.App],
     cluster.node(home).start(wait=False)
     done = runbooks.finish(running)
     assert (done.code, done.report["outcome"]) == (0, "done"), done.output
-    assert "its streams moved to other servers with all data" in done.report["sentence"]
+    assert done.names(home, "moved", "without data loss"), done.output
     app.stop_publishing()
     assert home in kit.members(cluster)
     assert cluster.node(home).monitor("/jsz")["streams"] == 0
@@ -189,13 +191,13 @@ def test_the_removal_heals_and_a_new_server_alone_does_not(
     own = {"node_loss_disk": "lost", "node_loss_server": "n2"}
     planned = runbooks.run("node_loss", **own)
     assert planned.report["outcome"] == "planned", planned.output
-    assert any(one.startswith("No other server takes the copies of APP > A") for one in planned.report["warnings"])
+    assert any("spare server" in one and "APP > A" in one for one in planned.report["warnings"])
     (command,) = planned.report["next"]
     # A new server changes nothing for the stream while the dead one is a member.
     cluster.add_node(wait=False)
     wait_for(lambda: "n4" in kit.members(cluster), 30, "n4 to be a member")
     again = runbooks.run("node_loss", **own)
-    assert not any("takes the copies" in one for one in again.report["warnings"]), again.output
+    assert not any("spare server" in one for one in again.report["warnings"]), again.output
     assert kit.server_of(cluster, "A") == ["n1", "n3"]
     done = runbooks.paste(command)
     assert (done.code, done.report["outcome"], done.report["lost"]) == (0, "done", []), done.output
@@ -206,7 +208,7 @@ def test_the_removal_heals_and_a_new_server_alone_does_not(
     cluster.node("n4").kill()
     alone = runbooks.run("node_loss", **{**own, "node_loss_server": "n4"}, node_loss_confirm_dead="n4")
     assert (alone.code, alone.report["outcome"]) == (0, "done"), alone.output
-    assert "APP > A (2 of 3) not whole" in alone.report["sentence"]
+    assert "APP > A (2 of 3 replicas)" in alone.report["sentence"]
     app.fill("A", 5)
     cluster.add_node(wait=False)
     wait_for(lambda: kit.server_of(cluster, "A") == ["n1", "n3", "n5"], 60, "n5 to take the copy")
@@ -247,10 +249,10 @@ def test_backups_of_what_only_the_dead_server_held(make_cluster: Any, apps: list
     own = {"node_loss_disk": "lost", "node_loss_server": "n4"}
     planned = runbooks.run("node_loss", **own)
     effects = {one["object"]: one["effect"] for one in planned.report["plan"] if one["step"] == "restore"}
-    assert effects["APP > NONE"] == "NO BACKUP: comes back empty", planned.output
-    assert effects["APP > MIRROR"] == "restored from its backup"
+    assert effects["APP > NONE"].startswith("NO BACKUP"), planned.output
+    assert effects["APP > MIRROR"] == "restored from backup"
     told, command = effects["APP > OLD"].split(": ", 1)
-    assert told.startswith("comes back empty. Set ")
+    assert re.search(r"empty.* set \d{8}T\d{6}Z", told)
     runbooks.paste(planned.report["next"][0])
     wait_for(lambda: app.api("STREAM.INFO.MIRROR").get("state", {}).get("messages", 0) >= 20, 60, "MIRROR to be back")
     assert app.api("STREAM.INFO.OLD")["state"]["messages"] == 0
@@ -313,14 +315,14 @@ def test_a_stream_that_only_the_dead_server_fits(make_cluster: Any, apps: list[k
     own: dict[str, Any] = {"node_loss_disk": "lost", "node_loss_server": "n4", "node_loss_confirm_dead": "n4"}
     refused = runbooks.run("node_loss", **own)
     assert refused.report["outcome"] == "refused", refused.output
-    assert "APP > ONE would not come back after the removal" in refused.report["sentence"]
+    assert refused.names("APP > ONE", "after the removal"), refused.output
     assert "node_loss_placement" in refused.report["sentence"]
     assert "n4" in kit.members(cluster)
     assert "ONE" in app.api("STREAM.NAMES")["streams"]
     there = {"node_loss_placement": {"tags": ["only:n3"]}}
     planned = runbooks.run("node_loss", **{**own, "node_loss_confirm_dead": ""}, **there)
     (hold,) = [one for one in planned.report["plan"] if one["step"] == "hold"]
-    assert "deleted and created again" in hold["effect"]
+    assert "recreated" in hold["effect"]
     done = runbooks.run("node_loss", **own, **there)
     assert (done.code, done.report["outcome"]) == (0, "done"), done.output
     assert kit.server_of(cluster, "ONE") == ["n3"]

@@ -83,9 +83,9 @@ def test_without_backups_a_stream_may_wait_for_a_server(make_cluster: Any, apps:
     leader = app.api("STREAM.INFO.ONE")["cluster"].get("leader")
     # What is called writable has a leader; what has none is told, with what helps.
     assert ("APP > ONE has no leader" in sentence) == (leader is None), sentence
-    assert "APP > A (1 of 3)" in sentence
+    assert "APP > A (1 of 3 replicas)" in sentence
     assert done.report["outcome"] == ("done" if leader else "failed"), done.output
-    assert "Lost, without a backup: APP > ONE." in sentence
+    assert "without a backup: APP > ONE." in sentence
     cluster.add_node(wait=False)
     app.acknowledged["ONE"] = []
     app.fill("ONE", 5)
@@ -147,7 +147,7 @@ def test_an_older_line_starts_the_old_names(
     own = {"quorum_loss_dead": dead, "quorum_loss_confirm_dead": dead}
     by_hand = runbooks.run("quorum_loss", **own)
     assert (by_hand.code, by_hand.report["outcome"]) == (2, "refused")
-    assert "Start n2 under its OLD name" in by_hand.report["sentence"]
+    assert by_hand.names("Start n2", "ORIGINAL name"), by_hand.output
     done = runbooks.run("quorum_loss", **own, quorum_loss_commands=cluster.commands())
     assert (done.code, done.report["outcome"]) == (0, "done"), done.output
     cluster.wait_ready(60)

@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import re
 from pathlib import Path
 from typing import Any
 
@@ -15,29 +16,29 @@ from servers import Cluster
 
 
 @pytest.mark.parametrize(
-    ("verb", "variables", "sentence"),
+    ("verb", "variables", "pattern"),
     [
-        ("node_loss", {"node_loss_server": "n9"}, "node_loss_server is 'n9'; it must be one of: n1, n2, n3."),
+        ("node_loss", {"node_loss_server": "n9"}, r"node_loss_server.*'n9'.*: n1, n2, n3\."),
         ("node_loss", {"node_loss_server": "n2", "node_loss_disk": "gone"}, "intact, lost, unknown"),
-        ("salvage", {"salvage_server": "n2", "salvage_store": "/nowhere"}, "n2 answers: it is alive."),
+        ("salvage", {"salvage_server": "n2", "salvage_store": "/nowhere"}, "responds.*evacuate_server=n2"),
         (
             "quorum_loss",
             # With -e name=value, a list is a text.
             {"quorum_loss_dead": ["n2"], "quorum_loss_confirm_dead": "n3"},
-            "quorum_loss_confirm_dead is n3; to confirm it must be n2.",
+            r"quorum_loss_confirm_dead\D+n3\D+n2\.",
         ),
-        ("node_loss", {"node_loss_peer": "n9"}, "node_loss_server is 'n9'"),
-        ("evacuate", {"evacuate_peer": "n{{ 8 + 1 }}"}, "evacuate_server is 'n9'"),
-        ("salvage", {"salvage_peer": "n2", "salvage_store": "/nowhere"}, "n2 answers: it is alive."),
-        ("evacuate", {}, "missing required arguments: evacuate_server."),
+        ("node_loss", {"node_loss_peer": "n9"}, "node_loss_server.*'n9'"),
+        ("evacuate", {"evacuate_peer": "n{{ 8 + 1 }}"}, "evacuate_server.*'n9'"),
+        ("salvage", {"salvage_peer": "n2", "salvage_store": "/nowhere"}, "responds.*evacuate_server=n2"),
+        ("evacuate", {}, r"missing required arguments: evacuate_server\."),
     ],
     ids=["unknown", "choice", "alive", "confirmation", "node_loss_peer", "evacuate_peer", "salvage_peer", "missing"],
 )
 def test_what_is_wrong_is_refused_and_reported(
-    cluster: Cluster, tmp_path: Path, verb: str, variables: dict[str, Any], sentence: str
+    cluster: Cluster, tmp_path: Path, verb: str, variables: dict[str, Any], pattern: str
 ) -> None:
     ran = Runbooks(cluster, tmp_path).run(verb, "-vvvv", **variables)
     assert (ran.code, ran.report["outcome"]) == (2, "refused"), ran.output
-    assert sentence in ran.report["sentence"]
+    assert re.search(pattern, ran.report["sentence"])
     assert ran.report["changed"] is False
-    assert sentence in ran.output.rsplit("fatal: ", 1)[1]
+    assert re.search(pattern, ran.output.rsplit("fatal: ", 1)[1])

@@ -51,7 +51,8 @@ def test_all_disks_also_after_a_kill(make_supervised, apps, tmp_path, version):
     app.publish_to(*maintenance.STREAMS)
     planned = runbooks.run("replace_disks")
     assert (planned.code, planned.report["outcome"], marked(cluster)) == (0, "planned", ALL), planned.output
-    assert {"step": "move", "object": "APP > ONE", "reason": "only n2 has it", "effect": ""} in planned.report["plan"]
+    moves = [one for one in planned.report["plan"] if (one["step"], one["object"]) == ("move", "APP > ONE")]
+    assert (True, "") in [("n2" in one["reason"], one["effect"]) for one in moves]
     run = runbooks.start("replace_disks", replace_disks_confirm=ALL)
     maintenance.kill_when(run, lambda: len(marked(cluster)) == 2 and len(cluster.running) == 3, "the first new disk")
     run = runbooks.start("replace_disks", replace_disks_confirm=ALL)
@@ -112,7 +113,7 @@ def test_a_stop_that_hits_another_server_wipes_nothing(make_supervised, apps, tm
         "replace_disks", replace_disks_servers=["n1"], replace_disks_confirm=["n1"], replace_disks_commands=commands
     )
     assert (failed.code, failed.report["outcome"], marked(cluster)) == (2, "failed", ALL), failed.output
-    assert "it still answers" in failed.report["sentence"]
+    assert "still responds" in failed.report["sentence"]
 
 
 def test_kubernetes_needs_its_collection(cluster, tmp_path):

@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import re
 from pathlib import Path
 
 import pytest
@@ -32,7 +33,7 @@ def test_any_moment(make_server: MakeServer, tmp_path: Path) -> None:
     assert ran.report["outcome"] == "done", ran.output
     assert history.differences(1) == []
     told = {one["object"]: one["detail"] for one in ran.report["results"]}
-    assert "; as it was between " in told["APP > ORDERS"], told
+    assert re.search(r"between 2\d{3}-.* and 2\d{3}-", told["APP > ORDERS"]), told
 
     one = {"restore_account": "APP", "restore_streams": ["ORDERS"], "restore_stream_name": "OLD"}
     config = {"restore_options": {"config": {"subjects": ["old.>"]}}}
@@ -62,7 +63,7 @@ def test_any_moment(make_server: MakeServer, tmp_path: Path) -> None:
     assert drilled.report["outcome"] == "done", drilled.output
     assert len(drilled.report["streams"]) == 5
     checked = runbooks.run("verify")
-    assert "2 streams can be restored to any moment since" in " ".join(checked.report["evidence"]), checked.output
+    assert any(re.search(r"\b2 streams\D+since 2\d{3}-", one) for one in checked.report["evidence"]), checked.output
 
 
 def test_a_queue_is_named_and_not_replaced_without_confirmation(make_server, tmp_path):
@@ -92,6 +93,6 @@ def test_a_queue_is_named_and_not_replaced_without_confirmation(make_server, tmp
     assert (rounds.messages(server, "AGED"), rounds.messages(server, "QUEUE")) == (2, 0)
     ran = runbooks.run("restore", restore_account="APP")
     assert (ran.code, ran.report["outcome"]) == (0, "nothing_to_do")
-    assert "1 stream is as in the backup. Messages of the backup are gone from APP > QUEUE" in ran.output
-    assert "2 messages of the backup are missing (sequence 1-2)" in ran.output
-    assert "set restore_on_conflict to replace" in ran.output
+    assert re.search(r"restore: nothing to do\. .*\b1 stream\b.*APP > QUEUE", ran.output), ran.output
+    assert re.search(r"\b2 backed-up messages\D+1\D+2\)", ran.output), ran.output
+    assert "restore_on_conflict to replace" in ran.output

@@ -47,7 +47,7 @@ def test_nothing_is_lost_with_the_disk(make_cluster: Any, apps: list[kit.App], t
     before = sorted((str(path), path.stat().st_mtime_ns) for path in node.store.rglob("*"))
     planned = runbooks.run("salvage", **own)
     assert (planned.code, planned.report["outcome"], planned.recap["changed"]) == (0, "planned", 0), planned.output
-    assert f"DO NOT START {home} AGAIN" in planned.output
+    assert f"DO NOT RESTART {home}" in planned.output
     assert not (tmp_path / "salvaged").exists()
     done = runbooks.run("salvage", **own, salvage_confirm_dead=home)
     assert (done.code, done.report["outcome"]) == (0, "done"), done.output

@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -16,6 +17,7 @@ from integration.site import promotion_kit as kit
 from integration.traffic import Publisher
 from servers import Server, oracle
 from servers.sites import Sites
+from tools.tables import printed_rows
 
 NAMES = ("ORDERS", "EVENTS")
 
@@ -56,11 +58,12 @@ def done(ran: Ran, outcome: str = "done") -> dict[str, Any]:
 
 def test_the_mirrors_of_a_site(sites: Sites, books: Runbooks) -> None:
     planned = books.run("site_setup", "--check")
-    assert planned.output.count("\nplan: mirror APP > ") == 2, planned.output
+    steps = sorted((one["step"], one["object"]) for one in printed_rows(planned.output, "Plan"))
+    assert steps == [("mirror", "APP > EVENTS"), ("mirror", "APP > ORDERS")], planned.output
     assert list(oracle.stream_names(sites.standby)) == []
     assert done(books.run("site_setup"))["changed"]
     report = done(books.run("site_status", site_status_max_lag=60), "nothing_to_do")
-    assert report["sentence"] == "2 of 2 streams with a proven mirror, which lacks nothing."
+    assert re.fullmatch(r"\D+2 streams\D+no lag\.", report["sentence"])
 
 
 @pytest.mark.slow
@@ -71,18 +74,16 @@ def test_there_and_back_loses_nothing(sites: Sites, books: Runbooks) -> None:
     with Publisher(a, subject, headers=kit.ids) as publisher:
         publisher.wait(20)
         report = done(books.run("site_switch", site_switch_confirm="A"))
-        assert (report["lost"], report["sentence"].startswith("B has the streams now, and A mirrors them.")) == (
-            [],
-            True,
-        )
+        assert report["lost"] == []
+        assert re.match(r"B .*active.* A .*standby", report["sentence"])
         publisher.wait(20)
         # The same variables find the mirrors on the other site.
         report = done(books.run("site_sync"))
-        assert {one["effect"] for one in report["plan"]} == {"0 consumers to A"}
+        assert {bool(re.search(r"\b0 consumer.* to A$", one["effect"])) for one in report["plan"]} == {True}
         planned = books.run("site_failback")
         assert done(planned, "planned")["next"][0].endswith("-e site_failback_confirm=A")
         report = done(books.paste(planned.report["next"][0]))
-        assert report["sentence"].startswith("A has its streams back, and B mirrors them.")
+        assert re.search(r"back to A\b.* B .*standby", report["sentence"])
         publisher.wait(20)
     assert kit.wrong(publisher, kit.counted(a, NAMES)) == {"missing": [], "twice": []}
     for name in NAMES:
@@ -112,10 +113,10 @@ def test_a_site_is_lost_and_returns_with_messages_of_its_own(sites: Sites, books
     assert (failed.code, failed.report["outcome"]) == (2, "failed")
     assert "natsops.jetstream.site_failover" in failed.report["next"][0]
     refused = books.run("site_failover", site_failover_confirm="B")
-    assert "it must be 'A'" in refused.report["sentence"]
+    assert re.search(r"site_failover_confirm.*'B'.*'A'", refused.report["sentence"])
     assert kit.state(b, "ORDERS")[2] is True
     planned = done(books.run("site_failover"), "planned")
-    assert "Make sure that all servers of A are off" in planned["sentence"]
+    assert re.search(r"servers of A .*stopped", planned["sentence"])
     report = done(books.paste(planned["next"][0]))
     missing = kit.wrong(publisher, kit.counted(b, NAMES))["missing"]
     assert missing
@@ -133,7 +134,8 @@ def test_a_site_is_lost_and_returns_with_messages_of_its_own(sites: Sites, books
     planned = done(planned_run, "planned")
     listed = [one for one in planned["evidence"] if one.startswith("Only on A: APP > ")]
     assert len(listed) == len(missing)
-    assert "\nplan: save APP > " in planned_run.output
+    steps = printed_rows(planned_run.output, "Plan")
+    assert any(one["step"] == "save" and one["object"].startswith("APP > ") for one in steps)
     report = done(books.run("site_failback", site_failback_confirm="A", site_failback_republish_to="again.{subject}"))
     assert sum(one["diverged_messages"] for one in report["details"]["rejoin"]) == len(missing)
     assert sum(kit.counted(b, ["AGAIN"]).values()) == len(missing)

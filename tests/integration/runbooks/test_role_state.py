@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import re
 from pathlib import Path
 
 from integration.expect import run_here
@@ -40,7 +41,7 @@ def test_accounts_become_as_declared(make_server: MakeServer, tmp_path: Path) ->
         "APP > stream ORDERS",
         "APP > consumer ORDERS > billing",
     ]
-    assert "storage is 'file' for good" in planned.report["warnings"][0]
+    assert re.search(r"storage cannot .*'file'.*'memory'", planned.report["warnings"][0])
     assert '{"state_confirm": ["APP"]}' in planned.report["next"][0]
     assert oracle.stream_names(server) == ["TEST"]
 

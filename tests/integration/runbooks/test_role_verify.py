@@ -33,7 +33,8 @@ def test_verify_tells_good_backups_from_bad_ones(make_server: MakeServer, tmp_pa
     runbooks.variables = lambda: shared  # type: ignore[method-assign]
     good = runbooks.run("verify")
     assert (good.code, good.report["outcome"]) == (0, "done"), good.output
-    assert good.report["sentence"] == "4 backups of 2 accounts checked (full). None is damaged."
+    assert good.names("4 backups", "2 accounts", "full", "no damage"), good.output
+    assert "Not checked" not in good.report["sentence"]
     archive = next((repository / "COPY" / "latest").resolve().glob("PLAIN/stream.*"))
     body = bytearray(archive.read_bytes())
     body[len(body) // 2] ^= 1

@@ -108,7 +108,7 @@ def test_the_backup_fails_on_one_host(make_server: MakeServer, tmp_path: Path) -
         rounds.publish(server, name, b"more")
     with Staging(str(tmp_path / "a2/repository/APP")):
         ran = runbooks.run("backup", "-i", "hosts.json")
-    assert "Another run is working" in ran.output
+    assert f"locked {tmp_path}/a2/repository/APP" in ran.output
     assert complete() == [True, False]
     assert runbooks.run("backup", "-i", "hosts.json").code == 0
     assert complete() == [True, False, True]

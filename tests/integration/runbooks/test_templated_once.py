@@ -4,6 +4,7 @@
 """A password or a name that looks like a template reaches the server as it is, on old and new versions of Ansible."""
 
 import json
+import re
 import subprocess
 
 import pytest
@@ -89,7 +90,7 @@ def test_backup_restore_and_assess(line, form, server, tmp_path):
         if verb == "backup":
             oracle.ask(server, f"STREAM.DELETE.{STREAM}")
     assert oracle.stream_names(server) == [STREAM]
-    assert "not compared" not in reports(tmp_path)
+    assert not re.search(r"not compare|Not checked", reports(tmp_path))
 
 
 @pytest.mark.timeout(900)

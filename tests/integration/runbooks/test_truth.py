@@ -29,8 +29,9 @@ def held_red(ran: Ran, *labels: str, outcome: str = "failed") -> None:
     assert (ran.code, ran.report["outcome"]) == (2, outcome), ran.output
     assert set(ran.report["details"]["missing"]) == set(labels), ran.output
     assert all(label in ran.report["sentence"] for label in labels), ran.report["sentence"]
-    words = ran.report["sentence"].lower().replace("not every stream is whole", "")
-    assert not any(claim in words for claim in ("every stream is whole", "nothing was lost", "nothing is left")), words
+    words = ran.report["sentence"].lower()
+    claims = ("fully replicated", "without data loss", "no stream needs", "no repair steps")
+    assert not any(claim in words for claim in claims), words
 
 
 def restores(ran: Ran) -> list[str]:
@@ -88,7 +89,7 @@ def test_a_recovery_that_could_not_bring_a_stream_back(make_cluster: Any, apps: 
     assert app.api("STREAM.INFO.ONE")["state"]["messages"] == 30 + 5
     healed = runbooks.run("quorum_loss", **own)
     assert (healed.code, healed.report["outcome"]) == (0, "nothing_to_do"), healed.output
-    assert not any("compared" in one or "could not check" in one for one in healed.report["warnings"]), healed.report
+    assert not any("compare" in one or "Cannot check" in one for one in healed.report["warnings"]), healed.report
 
 
 @pytest.mark.slow
@@ -110,7 +111,7 @@ def test_a_stream_that_was_emptied_beside_the_dead_server(
     own["node_loss_confirm_dead"] = home
     wrong = runbooks.run("node_loss", **own, node_loss_given_up=["A"])
     assert (wrong.code, wrong.report["outcome"]) == (2, "refused"), wrong.output
-    assert "given_up: 'A' does not name a stream" in wrong.report["sentence"]
+    assert wrong.names("given_up", "'A'", "ACCOUNT > STREAM"), wrong.output
     assert home in kit.members(cluster)
     # What the runbook is for is done and restored; the run is red for what it is not for.
     for _time in range(2):
@@ -165,15 +166,16 @@ def test_a_server_is_emptied_while_a_stream_is_missing(make_cluster: Any, apps: 
     own = {"evacuate_server": home, "evacuate_confirm": home}
     assert runbooks.run("backup").code == 0
     assert app.api("STREAM.DELETE.B")["success"]
+    emptied = (f"Evacuated {home}.", f"{home} is empty")
     for _time in range(2):
         ran = runbooks.run("evacuate", **own)
         held_red(ran, "APP > B")
-        assert f"{home} is empty" in ran.report["sentence"]
+        assert ran.report["sentence"].startswith(emptied), ran.report["sentence"]
     assert follow(runbooks, ran, "restore").code == 0
     # The stream that came back may have a copy on the emptied server, which is still a member.
     healed = runbooks.run("evacuate", **own)
     assert healed.code == 0, healed.output
-    assert healed.report["sentence"].startswith(f"{home} is empty"), healed.report["sentence"]
+    assert healed.report["sentence"].startswith(emptied), healed.report["sentence"]
     assert cluster.node(home).monitor("/jsz")["streams"] == 0
     assert app.lost("B") == []
 

@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import json
+import re
 
 import pytest
 
@@ -28,7 +29,7 @@ def test_assess_names_what_it_could_not_check(make_cluster, apps, tmp_path):
     kit.found_by_each(cluster, "account_not_checked", accounts=accounts)
     ran = runbooks.run("assess", jetstream_accounts=accounts)
     assert ran.code == 0, ran.output
-    assert ran.report["sentence"].startswith("1 critical finding. Worst: account not checked (OTHER)."), ran.output
+    assert re.match(r"1 critical finding\.[^.]*account not checked \(OTHER\)", ran.report["sentence"]), ran.output
 
 
 def test_a_damaged_newest_set_is_named(make_server, tmp_path):
@@ -43,7 +44,7 @@ def test_a_damaged_newest_set_is_named(make_server, tmp_path):
     for verb, code in (("verify", 2), ("restore", 0)):
         ran = runbooks.run(verb)
         assert ran.code == code, ran.output
-        assert f"the newer set {newest} of APP cannot be used" in ran.report["sentence"]
+        assert ran.names(newest, "account APP", "unusable"), ran.output
     assert rounds.messages(server, "ORDERS") == 10
 
 

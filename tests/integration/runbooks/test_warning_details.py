@@ -5,6 +5,8 @@
 
 from __future__ import annotations
 
+import re
+
 from integration import rounds
 from integration.runbook import Runbooks
 
@@ -38,4 +40,4 @@ def test_each_stream_keeps_its_own_range(make_server, tmp_path):
         )
         assert ran.report["outcome"] == outcome, ran.output
         assert ranges(ran.report) == [("APP", *one) for one in expected]
-        assert "APP: 4 more warnings restart_needed (sequence_went_back), about S" in ran.output
+        assert re.search(r"APP: 4 more .*restart_needed \(sequence_went_back\).* S\d", ran.output), ran.output

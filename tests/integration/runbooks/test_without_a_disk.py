@@ -9,6 +9,7 @@ from __future__ import annotations
 import hashlib
 import json
 import os
+import re
 import shutil
 import signal
 import subprocess
@@ -34,6 +35,7 @@ from servers.fixtures import MakeServer
 from servers.object_store import ObjectStore
 from servers.sites import Sites
 from tools import checkout
+from tools.tables import printed_rows
 
 pytestmark = pytest.mark.timeout(1200)
 
@@ -145,7 +147,7 @@ def test_saved_state_and_accepted_losses(make_server: MakeServer, s3: ObjectStor
     jobs.back_up()
     rounds.publish(server, "orders", b"only the saved state knows of this")
     (warning,) = done(jobs.run("assess", jetstream_store=jobs.login("fetch")), "nothing_to_do")["warnings"]
-    assert warning.startswith("The cluster state was not saved in the repository")
+    assert re.search(r"cluster state .*not saved .*repository", warning)
     assert done(jobs.run("assess"), "nothing_to_do")["warnings"] == []
     oracle.ask(server, "STREAM.DELETE.ORDERS")
     assert done(jobs.run("restore", restore_account="APP"))["warnings"] == []
@@ -172,11 +174,12 @@ def test_node_loss(make_cluster: Any, apps: list[kit.App], s3: ObjectStore, tmp_
     own = {"node_loss_disk": "lost", "node_loss_server": home, "node_loss_confirm_dead": home}
     (tmp_path / "wrong").write_text(str(pyrage.x25519.Identity.generate()), encoding="utf-8")
     refused = jobs.run("node_loss", **own, jetstream_identity_file=str(tmp_path / "wrong"))
-    assert refused.report["sentence"].startswith("Nothing was touched: the repository cannot be read")
+    assert (refused.report["outcome"], refused.names("repository cannot be read")) == ("refused", True)
     refused = jobs.run("node_loss", **own, jetstream_store=jobs.login("fetch"))
-    assert refused.report["sentence"].startswith(f"Nothing was touched. The run has to write to {jobs.address}/APP")
+    assert (refused.report["outcome"], refused.names(f"write to {jobs.address}/APP")) == ("refused", True)
     before = jobs.objects()
-    assert "at least 7 messages are lost" in jobs.run("node_loss", "--check", **own).output
+    plan = printed_rows(jobs.run("node_loss", "--check", **own).output, "Plan")
+    assert any("at least 7 messages" in one["effect"] for one in plan if one["step"] == "restore")
     assert jobs.objects() == before
     assert home in kit.members(cluster)
 
@@ -241,7 +244,7 @@ def test_maintenance_before_the_first_backup(
     jobs = Jobs(cluster, s3, tmp_path, jetstream_commands=commands)
     for verb in ("replace_disks", "scale_down"):
         report = done(jobs.run(verb, **{f"{verb}_servers": [home]}), "planned")
-        assert any(one.startswith("There is no backup and no last picture") for one in report["warnings"])
+        assert any("no backup" in one and "no saved cluster state" in one for one in report["warnings"])
     jobs.back_up()
     assert jobs.run("assess", assess_sample_interval=1).code == 0
     done(follow(jobs, jobs.run("evacuate", evacuate_server=home), "evacuate"))
@@ -317,7 +320,7 @@ def test_failover_and_failback(s3: ObjectStore, tmp_path: Path) -> None:
         a.kill()
         denied = {**s3.options, "secret_key": "wrong"}
         planned = done(jobs.run("site_failover", site_failover_wait=1, jetstream_store=denied), "planned")
-        assert "Safety backups stay on this host." in str(planned["warnings"])
+        assert "site_failover_safety_path" in str(planned["warnings"])
         jobs.kill("site_failover", b, confirm="A", wait=1, safety_path="")
         done(jobs.run("site_failover", site_failover_confirm="A"))
         assert any("/APP/safety/" in key for key in jobs.objects())
@@ -327,7 +330,7 @@ def test_failover_and_failback(s3: ObjectStore, tmp_path: Path) -> None:
         sites.wait_joined()
         # Jobs that were set up for an earlier release have no login for the store.
         planned = done(jobs.run("site_failback", jetstream_store=denied), "planned")
-        assert "Safety backups stay on this host." in str(planned["warnings"])
+        assert "site_failback_safety_path" in str(planned["warnings"])
         report = done(follow(jobs, jobs.run("site_failback"), "site_failback"))
         assert messages(a, "ORDERS") == digests(b"first", b"second")
         assert jobs.saved_messages(report["details"]["rejoin"][0]["saved"], a) == digests(b"first", b"only on A")

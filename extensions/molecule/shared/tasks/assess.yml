@@ -18,7 +18,7 @@
   ansible.builtin.assert:
     that:
       - report.details.status == (wrong | default([])) | ternary('critical', 'ok')
-      - wrong | default([]) | length > 0 or report.sentence is match('All is well')
+      - wrong | default([]) | length > 0 or report.outcome == 'nothing_to_do'
       - wrong | default([]) | difference(found) == []
       - found | select('match', losses) | difference(wrong | default([])) == []
     fail_msg: "Expected: {{ wrong | default([]) }}. Found: {{ found }}. {{ report.sentence }}"
