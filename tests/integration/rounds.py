@@ -77,9 +77,9 @@ def warnings(result: Result) -> list[str]:
     return [each if isinstance(each, str) else each["event"]["msg"] for each in result.get("warnings") or []]
 
 
-def warned(result: Result, code: str, **fields: Any) -> list[str]:
-    """The messages of the `warning_details` entries that have this code and these field values."""
-    wanted = {"code": code, **fields}
+def warned(result: Result, code: str = "", **fields: Any) -> list[str]:
+    """The messages of the `warning_details` entries that have this code, if given, and these field values."""
+    wanted = {"code": code, **fields} if code else fields
     return [one["msg"] for one in result["warning_details"] if all(one[key] == wanted[key] for key in wanted)]
 
 

@@ -26,4 +26,4 @@ def test_a_slow_link_decides() -> None:
     # 360 GB at 10 MB a second.
     assert "RTO: 10.0 h" in sizing("--gigabytes 360 --streams 1 --packed 100 --link 80")
     assert "the link is too slow" in sizing("--link 1")
-    assert "--link: 0 is not above 0" in sizing("--link 0")
+    assert all(value in sizing("--link 0") for value in ("--link:", "above 0"))

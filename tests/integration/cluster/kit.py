@@ -20,6 +20,7 @@ import nats
 import nats.errors
 import nats.js.errors
 
+from integration import rounds
 from servers import Cluster, Server, ServerError, wait_for
 from servers.ansible import ModuleProcess
 from servers.gate import Gate, Message, Rule
@@ -264,7 +265,7 @@ def until_on_disk(cluster: Cluster, stream: str, last: int) -> None:
 
 def warned(result: dict[str, Any], **fields: Any) -> str:
     """The messages of the warnings that have these values in `warning_details`; empty if there are none."""
-    return "\n".join(one["msg"] for one in result["warning_details"] if all(one[key] == fields[key] for key in fields))
+    return "\n".join(rounds.warned(result, **fields))
 
 
 def refused(result: dict[str, Any], *words: str) -> None:

@@ -289,7 +289,9 @@ WORKFLOWS = (
     Workflow(
         "NATS site switch with approval",
         "Plan, request approval, switch over to the standby site, and check the result",
-        _guarded("site_switch", "NATS site switch: block publishers briefly for the switchover?", look="NATS site status"),
+        _guarded(
+            "site_switch", "NATS site switch: block publishers briefly for the switchover?", look="NATS site status"
+        ),
         "site_switch",
     ),
     Workflow(

@@ -6,7 +6,6 @@
 from __future__ import annotations
 
 import pytest
-
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.shared.cluster_records import ClusterRecords
 from ansible_collections.natsops.jetstream.plugins.module_utils._store.place import StoreError
 

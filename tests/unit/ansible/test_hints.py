@@ -14,7 +14,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._ansible import 
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.options import make_options
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.codec import crc32c
 
-from unit.report.mentions import Mentions
+from unit.mentions import Mentions
 
 
 def test_each_value_of_a_connection_has_its_origin(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:

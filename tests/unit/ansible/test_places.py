@@ -18,7 +18,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._repository.erro
 from ansible_collections.natsops.jetstream.plugins.module_utils._store.cloud import CloudStore
 from ansible_collections.natsops.jetstream.plugins.module_utils._store.place import StoreError
 
-from unit.report.mentions import Mentions
+from unit.mentions import Mentions
 
 from ..repository.makers import write_set
 

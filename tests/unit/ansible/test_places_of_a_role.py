@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.action import refusal
 
-from unit.report.mentions import Mentions
+from unit.mentions import Mentions
 
 OPTIONS = {"backup_copies": {"type": "raw"}, "backup_store": {"type": "raw"}}
 

@@ -16,7 +16,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.argspec
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.arguments import read_options
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.options import make_options
 
-from unit.report.mentions import Mentions
+from unit.mentions import Mentions
 
 
 def options_of(module: str, monkeypatch: pytest.MonkeyPatch) -> dict[str, Any]:

@@ -26,7 +26,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from tools.checkout import ROOT
-from unit.report.mentions import Mentions
+from unit.mentions import Mentions
 
 NAMES = st.sets(st.text("AB1[],;?!-", min_size=1, max_size=4), min_size=1)
 PLAIN_NAMES = st.sets(st.text("AB1_", min_size=1, max_size=3), min_size=1)

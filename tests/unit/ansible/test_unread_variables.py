@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.action import unread_variables
 
-from unit.report.mentions import Mentions
+from unit.mentions import Mentions
 
 
 @pytest.mark.parametrize(

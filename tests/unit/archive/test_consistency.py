@@ -15,7 +15,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.check.
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.codec import s2
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.report import PROBLEMS, SnapshotReport
 
-from unit.report.mentions import Mentions
+from unit.mentions import Mentions
 
 from . import samples, writers
 

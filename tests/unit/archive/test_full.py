@@ -32,7 +32,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.v2 imp
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from unit.report.mentions import Mentions
+from unit.mentions import Mentions
 
 from . import samples, writers
 from .test_reader import record

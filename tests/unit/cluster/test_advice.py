@@ -33,7 +33,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from unit.cluster import pictures as make
-from unit.report.mentions import Mentions
+from unit.mentions import Mentions
 
 FOUR = ("n1", "n2", "n3", "n4")
 FIVE = (*FOUR, "n5")

@@ -15,7 +15,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.model import Copy
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.answers import peer_id
 
-from unit.report.mentions import Mentions
+from unit.mentions import Mentions
 
 from .pictures import group, picture, stream
 

@@ -33,7 +33,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._nats.answers im
 from hypothesis import given
 
 from unit.cluster import pictures as make
-from unit.report.mentions import Mentions
+from unit.mentions import Mentions
 
 THREE = ("n1", "n2", "n3")
 ALIVE = frozenset(THREE)

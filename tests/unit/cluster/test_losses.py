@@ -17,7 +17,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.finding
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.states import State, Traits
 
-from unit.report.mentions import Mentions
+from unit.mentions import Mentions
 
 SECOND = 1_000_000_000
 WAS = State("APP", "S", messages=50, first_seq=1, last_seq=50, first_ts=100 * SECOND, last_ts=200 * SECOND)

@@ -29,7 +29,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._repository.mani
     digest_of,
 )
 
-from unit.report.mentions import Mentions
+from unit.mentions import Mentions
 
 
 def context(accounts: list[dict[str, Any]], **own: Any) -> Context:

@@ -14,7 +14,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.answers import peer_id
 
 from unit.cluster import pictures as make
-from unit.report.mentions import Mentions
+from unit.mentions import Mentions
 
 THREE = ("n1", "n2", "n3")
 ALIVE = frozenset(THREE)

@@ -18,7 +18,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from unit.cluster import pictures as make
-from unit.report.mentions import Mentions
+from unit.mentions import Mentions
 
 NOTHING = Inventory((), ())
 

@@ -28,7 +28,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.simulat
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.answers import peer_id
 
 from unit.cluster import pictures as make
-from unit.report.mentions import Mentions
+from unit.mentions import Mentions
 
 FOUR = ("n1", "n2", "n3", "n4")
 ALIVE = frozenset(FOUR)

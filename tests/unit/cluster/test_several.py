@@ -21,7 +21,7 @@ from hypothesis import assume, given
 from hypothesis import strategies as st
 
 from unit.cluster import pictures as make
-from unit.report.mentions import Mentions
+from unit.mentions import Mentions
 
 SEVEN = tuple(f"n{number}" for number in range(1, 8))
 

@@ -18,7 +18,7 @@ from hypothesis import strategies as st
 
 from servers.credentials import TlsFiles, make_tls
 from tools.saving import ENCODINGS, PASTED, SAVED
-from unit.report.mentions import Mentions
+from unit.mentions import Mentions
 
 LINE = st.text(st.characters(exclude_categories=["Cs"], exclude_characters="\0\r\n\x1a\ufeff"))
 

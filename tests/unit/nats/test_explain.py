@@ -18,7 +18,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._nats import con
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.connect_errors import Attempt, explain
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.options import Options
 
-from unit.report.mentions import Mentions
+from unit.mentions import Mentions
 
 NONCE = {"nonce": "n"}
 

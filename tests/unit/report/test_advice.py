@@ -20,7 +20,7 @@ from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import 
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import evacuate as evacuation
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.wording import in_runbook
 
-from unit.report.mentions import Mentions
+from unit.mentions import Mentions
 from unit.report.test_membership import cluster, evacuate, lose
 
 RESCUE = """ansible-playbook natsops.jetstream.quorum_loss -e '{"quorum_loss_dead": ["n2", "n3"]}'"""

@@ -14,7 +14,7 @@ from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import 
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report import make_report
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared import restoring
 
-from unit.report.mentions import Mentions
+from unit.mentions import Mentions
 from unit.report.playing import PLAYBOOK, Host, failure, play, steps
 
 SET = "20261122T020000Z"

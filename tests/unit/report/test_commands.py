@@ -10,7 +10,7 @@ import subprocess
 import pytest
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared import commands
 
-from unit.report.mentions import Mentions
+from unit.mentions import Mentions
 
 
 def on_terminal(argv):

@@ -14,7 +14,7 @@ from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import 
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report import make_report
 
 from tools.tables import printed_rows
-from unit.report.mentions import Mentions
+from unit.mentions import Mentions
 
 ROOT = "/backups"
 

@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import engine
 
-from unit.report.mentions import Mentions
+from unit.mentions import Mentions
 
 OWN: dict[str, Any] = {
     "accounts": [],

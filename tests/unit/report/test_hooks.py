@@ -16,7 +16,7 @@ from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.hooks i
     task_files,
 )
 
-from unit.report.mentions import Mentions
+from unit.mentions import Mentions
 
 GOOD = {"name": "mine", "at": "before_backup", "command": "true"}
 

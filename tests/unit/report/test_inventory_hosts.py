@@ -11,8 +11,8 @@ from ansible_collections.natsops.jetstream.plugins.plugin_utils.delegation impor
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import engine
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared.hosts import HostError
 
+from unit.mentions import Mentions
 from unit.report.clusters import picture
-from unit.report.mentions import Mentions
 from unit.report.playing import failure, play, steps, take_steps, variables
 from unit.report.test_membership import GONE, MOVES, only, without_n2
 from unit.report.test_repair_steps import LAST, LOST, STOPPED, WHOLE, host_with, old_cluster

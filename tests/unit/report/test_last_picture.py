@@ -14,7 +14,7 @@ import pytest
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import engine
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared import given_up
 
-from unit.report.mentions import Mentions
+from unit.mentions import Mentions
 
 PICTURE = "/l/latest-picture.json"
 OWN: dict[str, Any] = {

@@ -15,7 +15,7 @@ from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report 
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared import comparison, loss
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared.commands import unattended
 
-from unit.report.mentions import Mentions
+from unit.mentions import Mentions
 from unit.report.playing import PLAYBOOK, Host, failure, play, steps
 
 

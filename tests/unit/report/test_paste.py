@@ -23,7 +23,7 @@ from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared 
 from tools import checkout
 from tools.awx import content, surveys
 from tools.imports import MODULE_UTILS, package_of
-from unit.report.mentions import Mentions
+from unit.mentions import Mentions
 
 WORDS = ("-i", "hosts.ini", "-e", "@my vars.yml")
 

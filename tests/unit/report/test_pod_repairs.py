@@ -11,8 +11,8 @@ import pytest
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared import steps
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared.statefulset import StatefulSet
 
+from unit.mentions import Mentions
 from unit.report.clusters import KUBERNETES, PODS, picture, raw_pod, raw_statefulset, reviews
-from unit.report.mentions import Mentions
 from unit.report.playing import Host, failure, play, take_steps
 
 pytestmark = pytest.mark.usefixtures("pauses")

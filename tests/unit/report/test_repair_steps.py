@@ -8,8 +8,8 @@ from __future__ import annotations
 import pytest
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared.cluster import CatchUp
 
+from unit.mentions import Mentions
 from unit.report.clusters import COMMANDS, NAMES, picture, stream
-from unit.report.mentions import Mentions
 from unit.report.playing import Host, failure, play, take_steps
 
 pytestmark = pytest.mark.usefixtures("pauses")

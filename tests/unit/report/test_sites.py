@@ -19,7 +19,7 @@ from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import 
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.command_line import Call, complete
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared import sites
 
-from unit.report.mentions import Mentions
+from unit.mentions import Mentions
 from unit.report.playing import PLAYBOOK, Host, failure, play, steps
 
 NAMES = {"account": "APP", "here": "B", "there": "A"}

@@ -12,7 +12,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices im
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report import make_report
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.state import conclude, decide
 
-from unit.report.mentions import Mentions
+from unit.mentions import Mentions
 from unit.report.playing import Host, failure, play
 
 

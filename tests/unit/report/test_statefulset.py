@@ -9,8 +9,8 @@ import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared.statefulset import StatefulSet
 
+from unit.mentions import Mentions
 from unit.report.clusters import KUBERNETES, raw_pod, raw_statefulset
-from unit.report.mentions import Mentions
 from unit.report.playing import Host
 
 pytestmark = pytest.mark.usefixtures("pauses")

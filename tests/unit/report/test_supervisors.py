@@ -13,8 +13,8 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices im
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import replace_disks, wording
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared import cluster, pods
 
+from unit.mentions import Mentions
 from unit.report.clusters import COMMANDS, NAMES, picture, raw_statefulset, stream
-from unit.report.mentions import Mentions
 from unit.report.playing import Host, play, steps
 
 

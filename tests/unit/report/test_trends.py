@@ -12,7 +12,7 @@ import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._render.overview import seconds, trends
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import assess
 
-from unit.report.mentions import Mentions
+from unit.mentions import Mentions
 
 DAY = 86400.0
 BEGIN = datetime.datetime(2026, 1, 1, 2, tzinfo=datetime.timezone.utc)

@@ -13,7 +13,7 @@ from typing import Any
 import pytest
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared import comparison, given_up
 
-from unit.report.mentions import Mentions
+from unit.mentions import Mentions
 
 AGAIN = {"node_loss_server": "n3"}
 LOST = {

@@ -9,11 +9,11 @@ import pytest
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import drill, engine, quorum_loss, salvage
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared import verdict
 
+from unit.mentions import Mentions
 from unit.report import test_backups as backups
 from unit.report import test_drills as drills
 from unit.report import test_pod_repairs as pods
 from unit.report.clusters import COMMANDS, picture, stream
-from unit.report.mentions import Mentions
 from unit.report.playing import PLAYBOOK, Host, failure, play, steps, variables
 from unit.report.test_membership import (
     BOTH,

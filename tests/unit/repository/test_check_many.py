@@ -24,7 +24,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._repository.chec
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.new_set import link_stream
 
-from unit.report.mentions import Mentions
+from unit.mentions import Mentions
 
 from .makers import manifest
 

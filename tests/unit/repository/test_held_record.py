@@ -21,7 +21,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._repository.prun
     plan_prune,
 )
 
-from unit.report.mentions import Mentions
+from unit.mentions import Mentions
 
 SET = "20261122T101500Z"
 

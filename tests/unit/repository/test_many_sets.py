@@ -18,7 +18,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._repository.prun
     plan_prune,
 )
 
-from unit.report.mentions import Mentions
+from unit.mentions import Mentions
 
 NOW = datetime.datetime(2026, 2, 1, tzinfo=datetime.timezone.utc)
 

@@ -20,7 +20,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._repository.loca
     SafetyDirectory,
 )
 
-from unit.report.mentions import Mentions
+from unit.mentions import Mentions
 
 
 def replaced(place: SafetyDirectory, phase: str, cluster: str) -> str:

@@ -50,7 +50,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._repository.prun
     plan_prune,
 )
 
-from unit.report.mentions import Mentions
+from unit.mentions import Mentions
 from unit.repository.makers import write_set
 
 DAYS = ["20261120T020000Z", "20261121T020000Z", "20261122T020000Z"]

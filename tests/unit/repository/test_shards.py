@@ -30,7 +30,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._store.opening i
 from ansible_collections.natsops.jetstream.plugins.module_utils._store.place import Login
 from ansible_collections.natsops.jetstream.plugins.module_utils._store.store import Store
 
-from unit.report.mentions import Mentions
+from unit.mentions import Mentions
 
 from .makers import write_set
 

@@ -13,7 +13,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._nats.model impo
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks import suspect
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.report import SnapshotReport
 
-from unit.report.mentions import Mentions
+from unit.mentions import Mentions
 
 BEFORE = StreamState({"messages": 300, "first_seq": 1, "last_seq": 300, "first_ts": "2026-11-27T10:00:00Z"})
 NOW = 1795777200.0  # 2026-11-27T11:00:00Z

@@ -24,7 +24,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._repository.loca
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.selection import Selector
 
-from unit.report.mentions import Mentions
+from unit.mentions import Mentions
 
 ONE, TWO = "20261120T020000Z", "20261121T020000Z"
 AT = "2026-11-20T02:10:00.000000Z"

@@ -11,7 +11,7 @@ import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.errors import PathError
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local import safety, wrong_path
 
-from unit.report.mentions import Mentions
+from unit.mentions import Mentions
 from unit.repository.makers import write_set
 
 SET = "20261120T020000Z"

@@ -21,7 +21,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._restore.account
 from ansible_collections.natsops.jetstream.plugins.module_utils._restore.errors import nothing_done
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.rewrite.selection import Selection
 
-from unit.report.mentions import Mentions
+from unit.mentions import Mentions
 from unit.repository.makers import write_set
 
 SET = "20261120T020000Z"

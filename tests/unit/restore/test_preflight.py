@@ -25,7 +25,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._restore.preflig
 )
 
 from unit.archive import samples
-from unit.report.mentions import Mentions
+from unit.mentions import Mentions
 from unit.repository.makers import backup, manifest, record, stream
 
 THREE = {"cluster": "C", "connect_urls": ["a", "b", "c"]}

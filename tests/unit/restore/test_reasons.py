@@ -17,7 +17,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.codec.
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.reader import Consumer
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.v2.reader import Message
 
-from unit.report.mentions import Mentions
+from unit.mentions import Mentions
 
 from ..archive import writers
 from ..repository.makers import STATE, backup, consumer, stream

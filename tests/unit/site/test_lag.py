@@ -20,7 +20,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._sites.mirrors.l
 from ansible_collections.natsops.jetstream.plugins.module_utils._sites.records import Origin, Promotion, StreamRecord
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.ranges import Ranges
 
-from unit.report.mentions import Mentions
+from unit.mentions import Mentions
 
 AT, LATER = "2026-11-27T10:00:00Z", "2026-11-27T10:00:09.5Z"
 MIRROR = {"name": "S", "external": {"api": "$JS.A.API"}}

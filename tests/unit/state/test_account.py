@@ -24,7 +24,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._nats.fields imp
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.release_lines import Line
 
 from integration.state.samples import CONSUMER, STREAM, filled
-from unit.report.mentions import Mentions
+from unit.mentions import Mentions
 
 LINES = [Line.of(version) for version in ("2.10.29", "2.12.15", "2.14.10", "2.15.3")]
 

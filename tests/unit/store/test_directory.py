@@ -18,7 +18,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._store import di
 from ansible_collections.natsops.jetstream.plugins.module_utils._store.cloud import CloudStore
 from ansible_collections.natsops.jetstream.plugins.module_utils._store.place import Login, StoreError, parse_place
 
-from unit.report.mentions import Mentions
+from unit.mentions import Mentions
 
 KILLED = """
 import os, sys, obstore

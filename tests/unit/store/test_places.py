@@ -21,7 +21,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._store.place imp
     parse_place,
 )
 
-from unit.report.mentions import Mentions
+from unit.mentions import Mentions
 
 BUCKET = parse_place("s3://b/p")
 

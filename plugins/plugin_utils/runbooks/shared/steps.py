@@ -70,7 +70,8 @@ class StepRunner(t.Generic[V_co, D_co]):
         self.step(name, server, lambda: self._stop(server, dead=dead), tolerated=tolerated)
 
     def _stop(self, server: str, *, dead: bool) -> str:
-        _need_no_problem(self.decision.get("fences", {}).get(server))
+        decision: BaseDecision = self.decision
+        _need_no_problem(decision.get("fences", {}).get(server))
         return self.supervisor.stop(server, dead=dead)
 
     def try_stop(self, server: str, picture: Picture) -> None:
