@@ -30,11 +30,11 @@ help:
 
 ##@ For every change
 
-demo: ## clusters lose a server, their quorum or everything, and come back (VERB=node_loss: one chapter)
+demo: ## local clusters lose a server, their quorum or all data, and recover (VERB=node_loss runs one scenario)
 	@$(call small-environment,demo)
 	@PYTHONPATH=tests .cache/venv-demo/bin/python -m demo.demo $(VERB)
 
-test: ## the quick tier: unit tests, every module and three playbooks on real servers (PYTEST_ARGS for more words)
+test: ## the quick tier: unit tests, every module and three playbooks on real servers (PYTEST_ARGS adds arguments)
 	@$(call small-environment,test)
 	@PYTHONPATH=tests .cache/venv-test/bin/python -m tools.tests quick $(PYTEST_ARGS)
 
@@ -44,20 +44,20 @@ test-ci: venv ## what .ci/run adds to `make test`: static checks, the tarball, a
 lint: venv ## the static checks (LINT_ARGS='typing codeqa' for some of them)
 	@$(RUN) -m tools.lint $(LINT_ARGS)
 
-format: venv ## bring all Python files into shape
+format: venv ## format and autofix all Python files
 	@$(VENV)/bin/ruff format
 	@$(VENV)/bin/ruff check --fix
 
-unit: venv ## the unit tests (PYTEST_ARGS for more words)
+unit: venv ## the unit tests (PYTEST_ARGS adds arguments)
 	@$(RUN) -m tools.tests unit $(PYTEST_ARGS)
 
-integration: venv ## the integration tests, against real servers (NATSOPS_TEST_VERSION chooses the line)
+integration: venv ## the integration tests, against real servers (NATSOPS_TEST_VERSION selects the version)
 	@$(RUN) -m tools.tests integration $(PYTEST_ARGS)
 
-molecule: venv ## the molecule scenarios, one a runbook (MOLECULE_ARGS names some of them)
+molecule: venv ## the molecule scenarios, one per runbook (MOLECULE_ARGS selects some)
 	@$(RUN) -m tools.molecule $(MOLECULE_ARGS)
 
-generate: venv ## write all that is made from the code: READMEs of roles, content for a controller, tables, the diagram
+generate: venv ## regenerate the role READMEs, the AWX content, the field tables and the package diagram
 	@$(RUN) -m tools.role_readmes
 	@$(RUN) -m tools.awx.content
 	@$(RUN) -m tools.awx.page
@@ -68,12 +68,12 @@ generate: venv ## write all that is made from the code: READMEs of roles, conten
 docs: venv ## build the documentation site in .cache/site/html, and check its links
 	@$(RUN) -m tools.site.build
 
-build: venv ## build the collection; run it from the tarball and in its execution environment; have Galaxy read it
+build: venv ## build the tarball; test it, its execution environment and the Galaxy import
 	@$(RUN) -m tools.build
 	@$(RUN) -m tools.galaxy
 	@$(RUN) -m tools.ee
 
-clean: ## remove everything that was made here
+clean: ## remove .cache
 	rm -rf .cache
 
 ##@ Longer tests
@@ -84,13 +84,13 @@ test-full: venv ## everything, in parts; resumes after a failure (PARTS='unit se
 sanity: venv ## ansible-test sanity, all tests
 	@$(RUN) -m tools.sanity
 
-test-slow: venv ## the integration tests marked `slow` (PYTEST_ARGS for more words)
+test-slow: venv ## the integration tests marked `slow` (PYTEST_ARGS adds arguments)
 	@$(RUN) -m tools.tests integration -m slow $(PYTEST_ARGS)
 
 test-lines: venv ## the quick tier and the tests marked `lines`, on every supported server version
 	@$(RUN) -m tools.full 'server-*'
 
-test-cores: venv ## a short real round on every supported ansible-core (CORES='2.16 2.22' for some of them)
+test-cores: venv ## a smoke test on every supported ansible-core (CORES='2.16 2.22' for some of them)
 	@$(RUN) -m tools.cores $(CORES)
 
 test-network: venv ## partitions and lost packets, in network namespaces
@@ -99,28 +99,28 @@ test-network: venv ## partitions and lost packets, in network namespaces
 	@$(RUN) -m servers.binaries 2.15.3 cli >/dev/null
 	@unshare --map-root-user --net $(VENV)/bin/python -m pytest tests/chaos/test_network.py $(PYTEST_ARGS)
 
-test-kubernetes: venv ## the runbooks on a real API server of Kubernetes, which micromamba installs (PYTEST_ARGS for more words)
+test-kubernetes: venv ## the runbooks on a real API server of Kubernetes, which micromamba installs (PYTEST_ARGS adds arguments)
 	@python="$$($(PYTHONS))" && "$$python" tests/tools/environment.py .cache/venv-kubernetes tests/requirements/kubernetes.txt
 	@$(RUN) -m k8s.programs
 	@$(RUN) -m servers.binaries 2.15.3 2.14.10 >/dev/null
 	@$(RUN) -m pytest tests/k8s -n 2 $(PYTEST_ARGS)
 
-test-main: venv ## a short round with nats-server from its main branch (REF=latest takes another one)
+test-main: venv ## a smoke test with nats-server from its main branch (REF=latest takes another one)
 	@$(RUN) -m tools.upstream $(REF)
 
 twin: venv ## play random applications on twins, one of which is lost and restored (TWIN_ARGS: --seconds, --seed, --help)
 	@$(RUN) -m twin.run $(TWIN_ARGS)
 
-chaos: venv ## every verb with every fault (CHAOS=operations, places, answers or soak plays another game; CHAOS_ARGS=--help)
+chaos: venv ## inject every fault into every operation (CHAOS=operations, places, answers or soak; CHAOS_ARGS=--help)
 	@$(RUN) -m chaos.$(or $(CHAOS),matrix) $(CHAOS_ARGS)
 
-histories: venv ## back up streams with random histories (HISTORIES_ARGS for more words: --count, --first, --version, --cluster, --shrink)
+histories: venv ## back up streams with random histories (HISTORIES_ARGS: --count, --first, --version, --cluster, --shrink)
 	@$(RUN) -m integration.histories.run $(HISTORIES_ARGS)
 
 quotas: venv ## restore into random quotas, tiers and mixes of versions (QUOTAS_ARGS: --count, --first, --cluster)
 	@$(RUN) -m integration.restore.quotas $(QUOTAS_ARGS)
 
-fuzz: venv ## look at 10,000 spoilt backups (FUZZ_ARGS for more words: --cases, --first, --seed, --seconds)
+fuzz: venv ## verify 10,000 corrupted backups (FUZZ_ARGS: --cases, --first, --seed, --seconds)
 	@$(RUN) -m tools.fuzz $(FUZZ_ARGS)
 
 coverage: venv ## measure all tests but the `slow` ones of the full tier, and print each tier's branch coverage; fails below 90 %
@@ -133,12 +133,12 @@ coverage: venv ## measure all tests but the `slow` ones of the full tier, and pr
 tiers: venv ## choose the quick and ci tiers from the measurements of `make coverage`
 	@$(RUN) -m tiers.choose
 
-mutants: venv ## break the code that decides in small ways, and count what the unit tests notice (MUTANTS_ARGS: files)
+mutants: venv ## mutation tests of the decision logic (MUTANTS_ARGS: files)
 	@$(RUN) -m tools.mutants $(MUTANTS_ARGS)
 
 ##@ Measurements
 
-bench: venv ## measure against the nats command line (BENCH_ARGS for more words)
+bench: venv ## benchmark against the nats CLI (BENCH_ARGS=--help)
 	@$(RUN) tests/bench/run.py $(BENCH_ARGS)
 
 bench-scale: venv ## time and memory at 100, 1,000 and 10,000 streams (BENCH_ARGS: --streams, --accounts, --sets)
@@ -163,11 +163,11 @@ add-release: venv ## keep the interface, results and files of a release for the 
 requirements: venv ## lock the test requirements with hashes (REQUIREMENTS_ARGS=--upgrade takes the newest versions)
 	@$(RUN) -m tools.requirements $(REQUIREMENTS_ARGS)
 
-recordings: venv ## record the answers of each server line, for the contract tests
+recordings: venv ## record the responses of each server version, for the contract tests
 	@$(RUN) -m servers.recordings
 
 record: venv ## record the terminal session that README.md shows, from real runs, and draw it
 	@$(RUN) -m demo.record
 
-venv: ## make the environment of the tools in .cache/venv
+venv: ## install the development tools into .cache/venv
 	@python="$$($(PYTHONS))" && "$$python" tests/tools/environment.py $(VENV) tests/requirements/tools.txt

@@ -127,7 +127,8 @@ options:
     description:
       - Directory for safety backups on the managed node. Each is stored in
         C(<safety_path>/<account>/<stream>/replaced-<time>), and can be restored with
-        M(natsops.jetstream.jetstream_stream_restore) or the C(nats) CLI.
+        M(natsops.jetstream.jetstream_stream_restore). The C(nats) CLI can restore it too, except that a merge of a
+        stream above 8 MiB can add incremental backups.
       - If O(path) is in a writable object store, safety backups are stored there by default, with the same
         encryption as the backup sets.
       - Otherwise the default is C(/var/lib/natsops/safety) for root, and C(~/.local/state/natsops/safety) for other

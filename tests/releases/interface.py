@@ -29,7 +29,7 @@ _OF_OPTION = ("type", "elements", "default", "choices", "aliases", "required", "
 _SHARED = re.compile(r"(jetstream|natsops|report)_\w+")
 _JINJA = NativeEnvironment(undefined=jinja2.ChainableUndefined)
 _JINJA.filters["natsops.jetstream.runbook_store"] = lambda _copies, _repository: {}
-_WORDS = {"Warnings": "warning", "Problems of a backup": "problem", "Problems of a repository": "problem"}
+_WORDS = {"Warnings": "warning", "Backup problems": "problem", "Repository problems": "problem"}
 
 # The options that each module really takes. Its documentation is only what it says.
 _SPECS = """
@@ -256,7 +256,7 @@ def _words(root):
     for section in (root / "docs" / "errors.md").read_text(encoding="utf-8").split("\n## "):
         title = section.partition("\n")[0]
         words = set(re.findall(r"^\| `(\w+)` \|", section, re.MULTILINE)) - {"error", "id", "kind"}
-        if title != "Retired words":
+        if title not in ("Retired codes", "Glossary"):
             yield from ((f"{_WORDS.get(title, 'error')} {word}", {}) for word in words & known)
     yield from ((f"finding {word}", {}) for word in re.findall(r'(?:[fF]inding|_Loss)\(\s*"(\w+)"', code))
     for word in re.findall(r'Finding\(\s*f"\{kind\}(\w+)"', code):

@@ -77,10 +77,10 @@ def anchors(page: Path) -> set[str]:
 
 
 def test_readme_lists_every_playbook_beside_its_guide() -> None:
-    rows = re.findall(r"^\| \[\w+\]\((docs/\w+\.md)\) \|.*\| (`.*`) \|$", README.read_text("utf-8"), re.MULTILINE)
+    rows = re.findall(r"^\| \[[\w ]+\]\((docs/\w+\.md)\) \|.*\| (`.*`) \|$", README.read_text("utf-8"), re.MULTILINE)
     listed = {name: page for page, names in rows for name in re.findall(r"\w+", names)}
     names = {path.stem: yaml.safe_load(path.read_text(encoding="utf-8"))[-1]["name"] for path in PLAYBOOKS}
-    assert set(listed) == {playbook for playbook, name in names.items() if "(deprecated" not in name}
+    assert set(listed) == {playbook for playbook, name in names.items() if "(alias of" not in name}
     for playbook, page in listed.items():
         assert playbook in (ROOT / page).read_text(encoding="utf-8")
 
@@ -104,6 +104,30 @@ def test_every_guide_is_in_the_index() -> None:
         (index.parent / link).resolve() for link in re.findall(r"\]\(([^)#\s]+)", index.read_text(encoding="utf-8"))
     }
     assert {page for page in (ROOT / "docs").rglob("*.md") if page != index} <= linked
+
+
+def test_the_manual_and_the_changelog_stay_short():
+    assert sum(page.stat().st_size for page in (README, *ROOT.glob("docs/**/*.md"))) <= 230_000
+    assert (ROOT / "CHANGELOG.md").stat().st_size < 15_000
+
+
+@pytest.mark.parametrize(
+    "topic",
+    ["point-in-time", "to s3", "retention", "dead node", "lost quorum", "new cluster", "permissions", "error codes"],
+)
+def test_the_readme_links_a_common_task_to_its_heading(topic):
+    links = re.findall(r"\[([^]]+)\]\((docs/[^)#]+)#?([^)]*)\)", README.read_text(encoding="utf-8"))
+    page, anchor = next((page, anchor) for label, page, anchor in links if topic in label.lower())
+    title = (ROOT / page).read_text(encoding="utf-8").partition("\n")[0]
+    assert topic.replace(" ", "-") in (anchor or title.lower().replace(" ", "-"))
+
+
+def test_sections_that_the_code_names_exist():
+    shipped = [path for path in checkout.tracked_files() if path.parts[0] != "tests" and (ROOT / path).is_file()]
+    texts = ((ROOT / path).read_text(encoding="utf-8") for path in shipped)
+    named = {found for text in texts for found in re.findall(r"(docs/[\w/]+\.md)#([\w-]+)", text)}
+    assert named
+    assert {(page, anchor) for page, anchor in named if anchor not in anchors(ROOT / page)} == set()
 
 
 def test_every_runbook_links_to_the_shared_variables() -> None:

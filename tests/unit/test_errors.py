@@ -62,7 +62,8 @@ def rows(text: str) -> list[list[str]]:
 
 
 _PARTS = re.split(
-    "## Retired words|## Warnings|## Notices|## Problems of a backup|## Problems of a repository", DOCUMENT
+    "## Retired codes|## Warnings|## Notices|## Backup problems|## Repository problems",
+    DOCUMENT.partition("## Glossary")[0],
 )
 ERRORS, RETIRED, WARNINGS, OF_NOTICES, PROBLEMS, OF_REPOSITORY = (rows(part) for part in _PARTS)
 

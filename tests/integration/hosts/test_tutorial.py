@@ -33,7 +33,7 @@ from servers.oracle import Cli
 
 STEPS = [one for one in blocks("sh", "ini", "yaml", "text") if one.page == "docs/tutorial.md"]
 HOST = "backup.example.net"
-REPOSITORY = "/var/backups/nats"
+S2_MAGIC = b"\xff\x06\x00\x00S2sTwO"
 TIMES_AND_SIZES = re.compile(r"\bTIME\b|\d{8}T\d{6}Z|\b[\d.]+ (?:ms|s|min|B|[KM]iB)\b")
 
 
@@ -163,16 +163,16 @@ def test_the_tutorial_works_as_printed(
         assert sorted(one["unit"] for one in timers) == [f"{unit}.timer" for unit in units]
         for unit in units:
             host.run("systemctl", "is-enabled", f"{unit}.timer")
-        (snapshot,) = host.path(f"{REPOSITORY}/APP/latest/ORDERS").glob("stream*")
-        assert snapshot.read_bytes() in decrypted(s3, tmp_path / "recovery-key.txt")
+        objects = decrypted(s3, tmp_path / "recovery-key.txt")
+        assert sum(one.startswith(S2_MAGIC) for one in objects) == 1
 
         nats_cli.run(cluster, *publish)
         for name in ("backup", "verify", "assess"):
             host.run("systemctl", "start", f"natsops-{name}")
 
-        # Only the off-site copy remains for the scheduled drill.
+        # Only the bucket remains for the scheduled drill.
         cluster.kill()
-        host.run("rm", "-r", f"{REPOSITORY}/APP")
+        assert not host.path("/var/backups/nats/APP").exists()
         host.run("systemctl", "start", "natsops-drill")
         report = json.loads(max(host.path("/var/log/natsops").glob("drill-*.json")).read_text())
         assert report["outcome"] == "done"

@@ -22,7 +22,7 @@ SYSTEM, ACCOUNT = 1, 2
 
 def rights(runbook: str, column: int) -> list[str]:
     """The subjects in the table about servers, with those of the runbooks and modules that a cell refers to."""
-    table = DOCUMENT.partition("## The runbooks about servers\n")[2].partition("\n#")[0]
+    table = DOCUMENT.partition("## Repair runbooks\n")[2].partition("\n#")[0]
     (row,) = [line for line in table.splitlines() if line.startswith(f"| [{runbook}]")]
     cell = row.strip("|").split("|")[column]
     found = re.findall(r"`(\$[^`]+)`", cell)

@@ -22,13 +22,13 @@ DOCUMENT = (checkout.ROOT / "docs" / "permissions.md").read_text(encoding="utf-8
 
 def listed() -> list[str]:
     """The subjects of the section about these runbooks."""
-    section = DOCUMENT.partition("## The runbooks about sites\n")[2].partition("\n#")[0]
+    section = DOCUMENT.partition("## Site runbooks\n")[2].partition("\n#")[0]
     return re.findall(r"^(\$\S+)$", section, re.MULTILINE)
 
 
 def of_modules(column: int) -> list[str]:
     """What site_sync (2) and site_info (3) always need on either site."""
-    section = DOCUMENT.partition("## A second site\n")[2].partition("\n#")[0]
+    section = DOCUMENT.partition("## Mirroring\n")[2].partition("\n#")[0]
     rows = [[cell.strip(" `") for cell in line.strip("|").split("|")] for line in section.splitlines()]
     return [row[0] for row in rows if len(row) == 4 and row[column] in ("yes", "to check the link")]
 

@@ -29,6 +29,7 @@ TOP_PAGES = {"README.md": "index.md", "CHANGELOG.md": "changelog.md"}
 
 # The guides that people need first. The others follow by name.
 FIRST = (
+    "tutorial",
     "setup",
     "permissions",
     "backup",
