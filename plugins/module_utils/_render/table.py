@@ -91,7 +91,7 @@ def _widths(columns: t.Sequence[Column], cells: list[list[list[str]]], width: in
             sizes = [[size for size in cell if size <= _WIDEST_WORD] for cell in sizes]
         widths.append(min(width, max(sum(cell) + len(cell) - 1 for cell in sizes)))
         least.append(_NARROWEST_TEXT if column.kind == "text" else max(itertools.chain(*sizes)))
-    for _ in range(_total(widths) - width):
+    for _cell in range(_total(widths) - width):
         loose = [at for at in range(len(columns)) if widths[at] > least[at]]
         if loose:
             widths[max(loose, key=lambda at: (columns[at].kind == "names", widths[at]))] -= 1
