@@ -462,7 +462,8 @@ def test_more_replicas_than_servers(module: str, replicas: int, place: Place) ->
     with untouched(endpoint=place.server):
         for check in (False, True):
             args = arguments(module, place, replicas=replicas, on_conflict="replace")
-            fails(module, args, "replicas_unsupported", f"{replicas} replicas", check=check)
+            value = "3 replicas" if replicas == 3 else f"not {replicas}"
+            fails(module, args, "replicas_unsupported", "replicas", value, check=check)
 
 
 def test_more_replicas_than_servers_of_a_cluster(cluster: Any, place: Place) -> None:
