@@ -65,9 +65,9 @@ def table(columns: t.Sequence[Column], rows: t.Sequence[t.Sequence[str]], width:
     return lines
 
 
-def has_command(text: str) -> bool:
-    """Whether a text contains a command that users may paste."""
-    return re.search(rf"\b(?:{_PROGRAMS}) ", text) is not None
+def before_command(text: str) -> str:
+    """The text up to the first command that users may paste, or all of it if there is none."""
+    return re.split(rf"\b(?:{_PROGRAMS}) ", text, maxsplit=1)[0]
 
 
 def display_width(text: str) -> int:

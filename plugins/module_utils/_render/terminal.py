@@ -12,7 +12,7 @@ import typing as t
 from .._base import text
 from .._base.text import shown
 from .report import NO_OBJECT, TABLES, Json, about_names, as_text, only_perhaps
-from .table import WIDTH, Column, has_command, table
+from .table import WIDTH, Column, before_command, table
 
 #: The most rows of a table on a terminal, and the most warnings or facts. A plan has a limit of its own.
 MOST_ROWS = 20
@@ -20,6 +20,7 @@ MOST_STEPS = 60
 _LONGEST_TEXT = 720
 _MOST_COMMANDS = 4
 _LONGEST_COMMAND = 4000
+_OMITTED_COMMAND = "(this command is too long for a terminal; copy it from the report)"
 #: The statuses of results that are findings.
 _FINDINGS = ("critical", "warning")
 _BAD = ("failed", "lost", "missing", "refused", "different", "invalid")
@@ -123,7 +124,7 @@ def _with_ending(tables: list[str], report: t.Mapping[str, t.Any], place: str, m
         lines += _prefixed("fact", report["evidence"], most)
     # A part of a command must never be pasted.
     closing = [
-        "next: (this command is too long for a terminal; copy it from the report)"
+        f"next: {_OMITTED_COMMAND}"
         if place and len(command) > _LONGEST_COMMAND
         else f"next: {shown(command)}"
         for command in report["next"][:_MOST_COMMANDS]
@@ -151,8 +152,11 @@ def shortened(sentences: str, width: int) -> str:
 
 
 def _cut(sentences: str) -> str:
+    line = shown(" ".join(sentences.split()))
+    prose = before_command(line)
     # A command that has lost options from its middle would do something else.
-    return shortened(shown(" ".join(sentences.split())), _LONGEST_COMMAND if has_command(sentences) else _LONGEST_TEXT)
+    rest = line[len(prose) :]
+    return shortened(prose, _LONGEST_TEXT) + (rest if len(rest) <= _LONGEST_COMMAND else _OMITTED_COMMAND)
 
 
 def _loss(entry: Json) -> _Row:

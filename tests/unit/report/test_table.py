@@ -157,3 +157,12 @@ def test_the_width_follows_the_terminal(
 def test_a_command_in_a_long_warning_is_not_cut():
     command = f"ansible-playbook natsops.jetstream.restore{' -e restore_exclude=A' * 40}"
     assert command in terminal(report(warnings=[f"{TEXT} Run: {command}"]))[0]
+
+
+def test_no_part_of_an_overlong_command_is_printed():
+    command = f"ansible-playbook natsops.jetstream.restore{' -e restore_exclude=A' * 400}"
+    line = terminal(report(warnings=[f"APP > B is missing. Run: {command}"]))[0]
+    assert "APP > B" in line
+    assert "report" in line
+    assert "ansible-playbook" not in line
+    assert "restore_exclude" not in line
