@@ -128,6 +128,14 @@ def test_an_empty_repository_says_so(tmp_path: Path) -> None:
     assert caught.value.error == "set_not_found"
 
 
+def test_the_only_set_is_named_if_its_set_file_is_damaged(tmp_path):
+    write_set(tmp_path, DAYS[0], {"A": b"a"})
+    (tmp_path / f"{DAYS[0]}.json").write_text("{")
+    with pytest.raises(PathError) as caught:
+        choose(sets_of(str(tmp_path)), str(tmp_path))
+    assert (caught.value.error, caught.value.message) == ("set_not_found", Mentions(f"{DAYS[0]}.json"))
+
+
 def test_a_set_without_its_file_is_never_chosen_nor_removed(account: Path) -> None:
     (account / f"{DAYS[2]}.json").unlink()
     assert choose(sets_of(str(account)), str(account)).name == DAYS[1]

@@ -24,7 +24,6 @@ from ..._base.choices import InputError
 from ..._base.files import SET_FILE, UnreadableError, read_optional
 from ..._base.locks import hold
 from ..._base.lookup import entries, is_dir, is_link, names_in, require_readable
-from ..._base.text import count, is_or_are
 from .. import formats
 from ..errors import InvalidBackupError, NewerBackupError, PathError
 from .directory import check_directory_path, looks_like_backup
@@ -212,8 +211,8 @@ def _choose(sets: t.Sequence[BackupSet], path: str, wanted: str, before: str) ->
     there = ", ".join(f"{one.name} (finished {one.finished_at})" for one in whole[-10:]) or "none"
     there = f"... {there}" if len(whole) > 10 else there
     if not whole:
-        half = f" {count(len(sets), 'set')} {is_or_are(len(sets))} unfinished." if sets else ""
-        raise PathError(f"{path} contains no finished backup set.{half} Run a backup first.", error="set_not_found")
+        advice = f"{_unfinished(sets[-1])} Use an off-site copy, or run a backup." if sets else "Run a backup first."
+        raise PathError(f"{path} contains no finished backup set. {advice}", error="set_not_found")
     if before:
         if not fitting:
             raise PathError(
@@ -226,12 +225,12 @@ def _choose(sets: t.Sequence[BackupSet], path: str, wanted: str, before: str) ->
         if one.about and (one.name == wanted or one.about.stands_for(wanted, one.name)):
             return one
         if one.name == wanted:
-            raise PathError(
-                f"Backup set {one.path} is unfinished: {one.trouble.rstrip('.') or 'its set file is missing'}. "
-                f"Available sets: {there}.",
-                error="set_not_found",
-            )
+            raise PathError(f"{_unfinished(one)} Available sets: {there}.", error="set_not_found")
     raise PathError(f"Backup set {wanted!r} does not exist in {path}. Available sets: {there}.", error="set_not_found")
+
+
+def _unfinished(one: BackupSet) -> str:
+    return f"Backup set {one.path} is unfinished: {one.trouble.rstrip('.') or 'its set file is missing'}."
 
 
 def in_ns(text: str) -> int:
