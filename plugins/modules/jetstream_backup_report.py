@@ -50,7 +50,6 @@ extends_documentation_fragment:
   - natsops.jetstream.result
   - natsops.jetstream.identity
   - natsops.jetstream.store
-  - natsops.jetstream.identity
   - natsops.jetstream.attributes
 attributes:
   check_mode:
