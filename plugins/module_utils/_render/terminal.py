@@ -124,9 +124,7 @@ def _with_ending(tables: list[str], report: t.Mapping[str, t.Any], place: str, m
         lines += _prefixed("fact", report["evidence"], most)
     # A part of a command must never be pasted.
     closing = [
-        f"next: {_OMITTED_COMMAND}"
-        if place and len(command) > _LONGEST_COMMAND
-        else f"next: {shown(command)}"
+        f"next: {_OMITTED_COMMAND}" if place and len(command) > _LONGEST_COMMAND else f"next: {shown(command)}"
         for command in report["next"][:_MOST_COMMANDS]
     ]
     if len(report["next"]) > _MOST_COMMANDS:
