@@ -150,7 +150,7 @@ def play(case: Case, version: str) -> bool:
             assert not left, f"leftovers: {left}"
         except AssertionError as failure:
             raise AssertionError(
-                f"{step}: {failure}\n    first run: {first['msg'] if first else 'killed'}"
+                f"{step}: {failure}\n    first run: {first.get('msg') if first else 'killed'}"
             ) from failure
     return reached
 

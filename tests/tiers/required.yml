@@ -106,6 +106,7 @@ ci:
   - integration/site/test_declarations_after_moves.py::test_consumers_keep_their_deliver_policies_and_positions[2.15.3-1]
   # Regression tests for data loss.
   - integration/connection/test_account_limits.py::test_a_site_without_a_free_connection_is_alive
+  - integration/chaos/test_sample.py::test_each_module_that_changes_something_has_a_scene
   - integration/chaos/test_sample.py::test_faults_that_were_found
   - integration/chaos/test_sample.py::test_every_replica_has_the_messages_when_a_restore_ends
   - integration/backup/test_last_good_copy.py

@@ -38,7 +38,8 @@ async def operate(context: Context) -> Outcome:
     server_store.require_space(store, store if wipes else os.path.dirname(store))
     if context.check_mode:
         return Outcome(True, {"store": store})
-    target = server_store.move_aside(store) if wipes else server_store.copy_aside(store)
+    with server_store.locked(store):
+        target = server_store.move_aside(store) if wipes else server_store.copy_aside(store)
     return Outcome(bool(target), {"store": store, "target": target})
 
 

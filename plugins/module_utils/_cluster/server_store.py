@@ -11,13 +11,15 @@ import errno
 import gzip
 import hashlib
 import io
+import itertools
 import os
 import re
 import tarfile
+import typing as t
 
 from .._base.directories import lacking_room, remove_path
-from .._base.files import ANY, copy_file, make_directories, make_directory, open_file
-from .._base.lookup import files_below, is_dir, names_in
+from .._base.files import ANY, copy_file, make_directories, make_directory, open_directory, open_file, take_lock
+from .._base.lookup import exists, files_below, is_dir, names_in
 from .._base.times import now
 from .._nats.errors import NatsError
 
@@ -79,6 +81,22 @@ def require_space(store: str, directory: str) -> None:
         )
 
 
+@contextlib.contextmanager
+def locked(store: str) -> t.Iterator[None]:
+    """Exclude other wipes and copies, which would leave a running copy incomplete. A module can outlive its play."""
+    descriptor = open_directory(store)
+    try:
+        try:
+            take_lock(descriptor)
+        except BlockingIOError as exc:
+            raise ServerStoreError(
+                f"Another run is copying or wiping {store}. Wait until it ends, then run again.", error="locked"
+            ) from exc
+        yield
+    finally:
+        os.close(descriptor)
+
+
 def move_aside(store: str) -> str:
     """Move the data into a new directory, and return its path; empty if there is no data.
 
@@ -87,14 +105,13 @@ def move_aside(store: str) -> str:
     names = [name for name in names_in(store) if not name.startswith(_NOT_DATA)]
     if not names:
         return ""
-    aside = _timestamped("wiped")
     try:
-        return _move(store, names, os.path.join(os.path.dirname(store), aside))
+        return _move(store, names, _unused_path(os.path.dirname(store), "wiped"))
     except OSError as exc:
         if exc.errno not in (errno.EXDEV, errno.EROFS, errno.EACCES):
             raise
     # The parent is another file system, or not ours. A server ignores a directory that is named after no account.
-    return _move(store, names, os.path.join(store, aside))
+    return _move(store, names, _unused_path(store, "wiped"))
 
 
 def _move(store: str, names: list[str], target: str) -> str:
@@ -110,9 +127,8 @@ def _move(store: str, names: list[str], target: str) -> str:
 
 def copy_aside(store: str) -> str:
     """Copy the store into a new directory beside it, and return its path. The server may run meanwhile."""
-    partial, target = (
-        os.path.join(os.path.dirname(store), name) for name in (f"{_STORE}.partial-copy", _timestamped("copy"))
-    )
+    parent = os.path.dirname(store)
+    partial, target = os.path.join(parent, f"{_STORE}.partial-copy"), _unused_path(parent, "copy")
     remove_path(partial)
     make_directory(partial, like=os.stat(store))
     try:
@@ -126,8 +142,11 @@ def copy_aside(store: str) -> str:
     return target
 
 
-def _timestamped(kind: str) -> str:
-    return f"{_STORE}.{kind}-{re.sub('[-:]', '', now(0))}"
+def _unused_path(directory: str, kind: str) -> str:
+    """A timestamped path. It also gets a number if a run in the same second has taken it."""
+    path = os.path.join(directory, f"{_STORE}.{kind}-{re.sub('[-:]', '', now(0))}")
+    numbered = (f"{path}-{number}" for number in itertools.count(2))
+    return next(one for one in itertools.chain([path], numbered) if not exists(one))
 
 
 def pack(store: str, first: int) -> tuple[bytes, int | None]:

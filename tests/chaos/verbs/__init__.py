@@ -9,7 +9,7 @@ from collections.abc import Callable
 from functools import partial
 
 from chaos.scenes import Scene, Stage
-from chaos.verbs import backups, clusters, files, sites, streams
+from chaos.verbs import backups, clusters, files, sites, stores, streams
 
 VERBS: dict[str, Callable[[Stage], Scene]] = {
     "backup": partial(backups.backup, sets=True),
@@ -62,6 +62,8 @@ VERBS: dict[str, Callable[[Stage], Scene]] = {
     "metrics": partial(files.describe, module="backup_metrics", name="nats.prom"),
     "report": partial(files.describe, module="backup_report", name="page.html"),
     "runbook_files": files.runbook_files,
+    "wipe_store": stores.wipe,
+    "copy_store": stores.copy,
 }
 #: The first release line that can do a verb.
 #: On 2.10, the recreated stream of `recover_unheld` has another time of creation.

@@ -1,7 +1,7 @@
 # Copyright (c) 2026, The natsops.jetstream authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A sample of `make chaos`, and each fault that it has found. docs/development.md describes them."""
+"""A sample of `make chaos`, and each fault that it has found. tests/README.md describes them."""
 
 from __future__ import annotations
 
@@ -39,6 +39,7 @@ replace restore.trial.delete:STREAM.DELETE#1 timeout
 recreate_stream restore.delete.delete_if_there:STREAM.DELETE.answer#1 timeout
 restore_chain restore.selective.scratch:open#1 ENOSPC
 fetch repository.set_file.store:fsync#2 kill
+wipe_store cluster.server_store.move:rename#2 kill
 """
 SLOW = """
 undo restore.configuration.update:STREAM.UPDATE#1 kill

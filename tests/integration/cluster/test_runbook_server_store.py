@@ -8,7 +8,13 @@ import os
 import shutil
 import sys
 
+import pytest
+
+from chaos.driver import drive
+from chaos.scenes import Stage
+from chaos.verbs import stores
 from integration.versions.controller import Controller
+from servers.ansible import run_module
 
 
 def test_a_refused_wipe_moves_nothing(make_server, tmp_path):
@@ -21,3 +27,19 @@ def test_a_refused_wipe_moves_nothing(make_server, tmp_path):
     played = Controller(sys.executable, tmp_path).play(tasks, {})
     assert [one["error"] for one in played.results] == ["store_invalid", "store_invalid", "no_space"]
     assert (sorted(os.listdir(store)), os.listdir(store.parent)) == (before, ["jetstream"])
+
+
+@pytest.mark.parametrize("operation", ["copy", "wipe"])
+def test_a_second_run_cannot_disturb_a_copy(operation, server_version):
+    errors = []
+
+    def interfere(point, _running):
+        if point.name.endswith("copy_aside:write#1"):
+            errors.append(run_module(scene.module, {**scene.options, "operation": operation}).get("error"))
+        return ""
+
+    with Stage(server_version) as stage:
+        scene = stores.copy(stage)
+        assert drive(scene.module, scene.options, interfere)["changed"]
+        scene.done()
+    assert errors == ["locked"]

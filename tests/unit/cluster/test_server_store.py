@@ -49,6 +49,16 @@ def test_a_second_wipe_changes_nothing(store):
     assert sorted(path.read_text() for path in kept.glob("*/1.blk")) == ["APP", "SYS"]
 
 
+@pytest.mark.parametrize("operation", [server_store.move_aside, server_store.copy_aside])
+def test_runs_in_the_same_second_keep_their_data_apart(store, monkeypatch, operation):
+    monkeypatch.setattr(server_store, "now", lambda _digits: "2026-01-01T00:00:00Z")
+    targets = []
+    for content in "abc":
+        (store / "file").write_text(content)
+        targets.append(store / operation(str(store)))
+    assert [(one / "file").read_text() for one in targets] == ["a", "b", "c"]
+
+
 def test_a_copy_replaces_the_rest_of_a_killed_one(store):
     (store.parent / "jetstream.partial-copy" / "OLD").mkdir(parents=True)
     copy = store / server_store.copy_aside(str(store))

@@ -74,6 +74,7 @@ errors:
   invalid_picture: test_jetstream_cluster_info.py::test_tags_unknown_servers_and_a_bad_last_picture
   is_meta_leader: test_words_through_each.py::test_before_a_loss
   leader_known: test_words_cut_groups.py::test_a_leader_that_answers_its_followers_only
+  locked: test_runbook_server_store.py::test_a_second_run_cannot_disturb_a_copy
   membership_change_pending: test_words_rare.py::test_a_server_joins_while_the_quorum_is_lost
   newer_version: test_newer_versions.py::test_pictures_and_accepted_losses
   no_leader: test_words_cut_groups.py::test_a_stream_that_cannot_elect
