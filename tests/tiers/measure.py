@@ -66,7 +66,7 @@ class Recorder:
         """Only the first test sets a shared fixture up, but all that use it need its programs."""
         before = len(binaries.requested)
         result = yield
-        self.fixture_programs[fixturedef.argname] = binaries.requested[before:]
+        self.fixture_programs[fixturedef.argname] = list(binaries.requested)[before:]
         return result
 
     @pytest.hookimpl(wrapper=True, tryfirst=True)
