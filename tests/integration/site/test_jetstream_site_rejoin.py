@@ -43,7 +43,10 @@ def test_a_split_brain_is_shown_saved_and_ended(sites: Sites, tmp_path: Path) ->
     kit.publish(b, "split.b", 200, 201, 202, 203)
     sites.link.resume()
     sites.wait_joined()
+    # Subscriptions cross a leafnode connection only after it is established.
+    wait_for(lambda: "split.>" in json.dumps(a.monitor("/leafz?subs=1")), 20, "the subscription of site B")
     kit.publish(a, "split.both", 300)
+    wait_for(lambda: len(payloads(b, "SPLIT")) == 25, 20, "the message on site B")
 
     before = oracle.picture(a, ["SPLIT"]), oracle.picture(b, ["SPLIT"])
     plan = kit.run("rejoin", b, a, tmp_path, check=True)
