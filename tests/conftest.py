@@ -89,7 +89,8 @@ def pytest_configure(config):
         config.addinivalue_line("markers", marker)
     # xdist stops if two workers name one test differently, so all need the same order of sets.
     os.environ.setdefault("PYTHONHASHSEED", SEED or "0")
-    config.option.hypothesis_seed = config.option.hypothesis_seed or SEED
+    # The mutation tests run without the plugin that defines this option.
+    config.option.hypothesis_seed = config.getoption("hypothesis_seed", None) or SEED
     # How long an example takes says more of the machine than of the code.
     untimed = {"deadline": None, "suppress_health_check": [HealthCheck.too_slow]}
     settings.register_profile("natsops", derandomize=not config.option.hypothesis_seed, database=None, **untimed)
