@@ -99,7 +99,7 @@ def skipped_sets(sets: t.Iterable[BackupSet], used: BackupSet, before: str = "")
     return [
         Note(
             "repository_damaged",
-            f"The newer backup set {one.path} is unusable ({one.trouble.rstrip('.') or 'its set file is missing'}), "
+            f"The newer backup set {one.path} is unusable ({one.unfinished_reason}), "
             f"so this run uses {used.name}. Newer messages may be missing.",
             cause="newer_set_unusable",
         )

@@ -67,6 +67,11 @@ class BackupSet:
         return self.about is not None
 
     @property
+    def unfinished_reason(self) -> str:
+        """Why an unfinished set has no usable set file, as a clause."""
+        return self.trouble.rstrip(".") or "its set file is missing"
+
+    @property
     def complete(self) -> bool:
         """Whether it is finished, and every stream that the run was to back up is current."""
         return self.about is not None and self.about.complete
@@ -230,7 +235,7 @@ def _choose(sets: t.Sequence[BackupSet], path: str, wanted: str, before: str) ->
 
 
 def _unfinished(one: BackupSet) -> str:
-    return f"Backup set {one.path} is unfinished: {one.trouble.rstrip('.') or 'its set file is missing'}."
+    return f"Backup set {one.path} is unfinished: {one.unfinished_reason}."
 
 
 def in_ns(text: str) -> int:

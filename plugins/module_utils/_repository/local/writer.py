@@ -50,7 +50,7 @@ class DirectoryWriter(SetWriter):
         unfinished = [
             Note(
                 "repository_damaged",
-                f"Backup set {one.path} is unfinished ({one.trouble.rstrip('.') or 'its set file is missing'}). It is "
+                f"Backup set {one.path} is unfinished ({one.unfinished_reason}). It is "
                 "ignored and left unchanged.",
                 cause="set_unfinished",
             )
