@@ -14,6 +14,7 @@ import ast
 import gc
 import importlib
 import os
+import signal
 import sys
 import tempfile
 import time
@@ -32,17 +33,17 @@ import yaml
 from tools import checkout
 
 PLANS = "cluster/test_plans.py cluster/test_advice.py cluster/test_quorum.py cluster/test_room.py"
-SETS = "repository/test_many_sets.py repository/test_sets.py repository/test_vanished.py"
-FIELDS = "state/test_changes.py state/test_tables.py"
+SETS = "repository/test_many_sets.py repository/test_sets.py repository/test_vanished.py repository/test_prune_plan.py"
+FIELDS = "state/test_changes.py state/test_normal.py state/test_tables.py"
 JUDGES = {
     "_cluster/changes/plan.py": PLANS,
     "_cluster/changes/removal.py": PLANS,
     "_cluster/changes/evacuation.py": f"{PLANS} cluster/test_move.py cluster/test_proof.py cluster/test_several.py",
     "_cluster/changes/rescue.py": PLANS,
     "_cluster/quorum.py": PLANS,
-    "_restore/preflight/checks.py": "restore/test_preflight.py",
+    "_restore/preflight/checks.py": "restore/test_preflight.py restore/test_placement.py",
     "_restore/verify/counts.py": "restore/test_compare_state.py",
-    "_restore/verify/reasons.py": "restore/test_reasons.py",
+    "_restore/verify/reasons.py": "restore/test_reasons.py restore/test_later_messages.py",
     "_repository/local/retention.py": "repository/test_retention.py",
     "_repository/prune.py": SETS,
     "_nats/normal.py": FIELDS,
@@ -56,6 +57,7 @@ OTHER: dict[type, type] = {
     for one, other in (pair, pair[::-1])
 }
 GOAL = 0.85
+TIMEOUT = 60
 
 
 def _nodes(parent: ast.AST, place: str = "") -> Iterator[tuple[ast.AST, ast.AST, str]]:
@@ -171,7 +173,10 @@ class Swapping:
         for one in functions:
             one.__code__ = changed.get(one.__code__, one.__code__)
         for item in items:
+            # SIGPROF ends the process. pytest's timeout interrupts only one of several tasks in an endless loop.
+            signal.setitimer(signal.ITIMER_PROF, TIMEOUT)
             item.ihook.pytest_runtest_protocol(item=item, nextitem=None)
+            signal.setitimer(signal.ITIMER_PROF, 0)
             if item.session.testsfailed:
                 return 1
         return 0
@@ -180,7 +185,7 @@ class Swapping:
 def _pytest(judges: str, *plugins: object) -> int:
     os.dup2(os.open(os.devnull, os.O_WRONLY), 1)
     os.environ["PYTEST_DISABLE_PLUGIN_AUTOLOAD"] = "1"
-    words = ["-xq", "--tb=no", "--timeout=60", "-p", "pytest_timeout", "-p", "pytest_asyncio.plugin"]
+    words = ["-xq", "--tb=no", f"--timeout={TIMEOUT}", "-p", "pytest_timeout", "-p", "pytest_asyncio.plugin"]
     with tempfile.TemporaryDirectory() as scratch:
         files = [f"tests/unit/{name}" for name in judges.split()]
         return pytest.main([*words, f"--basetemp={scratch}", *files], [Steady(), *plugins])

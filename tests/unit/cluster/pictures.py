@@ -5,6 +5,8 @@
 
 from __future__ import annotations
 
+import dataclasses
+
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.model import (
     Consumer,
     Picture,
@@ -63,6 +65,18 @@ def group(wanted: int, *peers: str, alive: frozenset[str], last: int = 10, leads
     plain = Group(wanted, replicas)
     leader = next((one.peer for one in replicas if one.alive), "") if leads and plain.has_quorum else ""
     return Group(wanted, replicas, leader, leader)
+
+
+def with_replica(of, name, **fields):
+    """The group, with these fields changed in the replica on the server `name`."""
+    replicas = (dataclasses.replace(one, **fields) if one.name == name else one for one in of.replicas)
+    return dataclasses.replace(of, replicas=tuple(replicas))
+
+
+def with_servers(of, *names, **fields):
+    """The picture, with these fields changed in the servers `names`."""
+    servers = (dataclasses.replace(one, **fields) if one.name in names else one for one in of.servers)
+    return dataclasses.replace(of, servers=tuple(servers))
 
 
 def stream(name: str, on: Group, *consumers: Group, **fields: object) -> Stream:

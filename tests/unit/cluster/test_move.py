@@ -18,6 +18,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.quorum 
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.answers import peer_id
 
 from unit.cluster import pictures as make
+from unit.mentions import Mentions
 
 FOUR = make.NAMES[:4]
 ALIVE = frozenset(FOUR)
@@ -44,13 +45,11 @@ def test_the_only_copy_gets_a_second_one_before_the_first_is_given_up() -> None:
 
 def test_a_copy_counts_when_it_has_what_the_leader_had() -> None:
     group = on(2, "n3", "n2")
-    late = tuple(dataclasses.replace(one, last_seq=7) if one.peer == N2 else one for one in group.replicas)
-    behind = dataclasses.replace(group, replicas=late)
+    behind = make.with_replica(group, "n2", last_seq=7)
     marks = Marks()
     assert steps(make.stream("S", behind, declared=1), marks=marks) == [("wait", "APP > S")]
     assert steps(make.stream("S", group, declared=1), marks=marks) == [("lower", "APP > S")]
-    missing = tuple(dataclasses.replace(one, present=one.peer != N2) for one in group.replicas)
-    assert steps(make.stream("S", dataclasses.replace(group, replicas=missing), declared=1)) == [("wait", "APP > S")]
+    assert steps(make.stream("S", make.with_replica(group, "n2", present=False), declared=1)) == [("wait", "APP > S")]
     headless = dataclasses.replace(group, leader="")
     assert steps(make.stream("S", headless, declared=1)) == [("wait", "APP > S")]
 
@@ -101,3 +100,23 @@ def test_a_consumer_gives_up_its_first_copy_when_another_one_leads(group: Group,
 
 def test_a_stream_keeps_its_first_copy_until_its_consumers_have_a_second_one() -> None:
     assert steps(make.stream("S", on(2, "n3", "n2"), on(2, "n3"), declared=1)) == [("wait", "APP > S > c0")]
+
+
+def test_moves_in_progress_come_before_new_ones():
+    new = [make.stream(f"S{number}", on(1, "n2")) for number in range(8)]
+    assert steps(*new, make.stream("Z", on(2, "n3", "n2"), declared=1))[0] == ("lower", "APP > Z")
+
+
+@pytest.mark.parametrize(
+    ("fields", "reason"), [({"present": False}, Mentions("n3")), ({"last_seq": 7}, Mentions("n3", "7 of 10"))]
+)
+def test_a_wait_names_the_lagging_replica(fields, reason):
+    group = make.with_replica(on(2, "n2", "n3"), "n3", **fields)
+    picture = make.picture(FOUR, ALIVE, (make.stream("S", group, declared=1),))
+    (step,) = next_steps(picture, {N2}, Marks(), everything=True)
+    assert (step.do, step.why) == ("wait", reason)
+
+
+def test_a_stream_on_another_dead_server_needs_no_credentials():
+    alive = ALIVE - {"n4"}
+    assert not by_account(make.picture(FOUR, alive, (make.stream("S", make.group(1, "n4", alive=alive)),)), {N2})

@@ -25,10 +25,15 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.changes
     resolve,
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.changes.removal import (
+    only_accepted,
     plan_removal,
     plan_stream_removal,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.changes.rescue import known_states, plan_rescue
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.changes.rescue import (
+    behind,
+    known_states,
+    plan_rescue,
+)
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.changes.wait import progress
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.errors import LastPictureError, RefusedError
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.holdings import (
@@ -699,3 +704,50 @@ def test_a_stream_without_a_quorum_is_not_moved() -> None:
     picture = make.picture(FOUR, alive, (make.stream("S", make.group(2, "n2", "n3", alive=alive)),))
     (refusal,) = evacuation(picture).refusals
     assert refusal.why == Mentions("no quorum", "APP > S", "Restart n3")
+
+
+@pytest.mark.parametrize("results", [None, {"removed": []}])
+def test_a_refusal_carries_the_results(results):
+    plan = removal(make.picture(FOUR, frozenset(FOUR)))
+    with pytest.raises(RefusedError) as refused:
+        plan.check(results)
+    assert refused.value.values == (results or plan.values())
+
+
+@pytest.mark.parametrize(
+    ("unknown", "accepted", "codes"),
+    [
+        ([], [], {"data_loss"}),
+        ([], ["APP > OTHER"], {"data_loss"}),
+        ([], ["APP > S > durable"], set()),
+        ([], ["APP > S"], set()),
+        (["APP"], ["APP"], set()),
+        (["APP"], ["APP > S"], {"unknown_holdings"}),
+    ],
+)
+def test_a_removal_loses_only_what_was_accepted(unknown, accepted, codes):
+    lost = Held("APP", "S", "durable"), Held("APP", "S", "ephemeral", ephemeral=True)
+    assert words(only_accepted(Plan(make.server("n2"), True, lost=lost), unknown, accepted)) == codes
+    assert words(only_accepted(Plan(make.server("n2"), False, lost=lost), unknown, accepted)) == set()
+
+
+@pytest.mark.parametrize(("version", "warns"), [("2.14.10", True), ("2.15.2", False)])
+def test_a_removal_warns_of_an_older_meta_leader(version, warns):
+    picture = make.picture(FOUR, DEAD_N2, (make.stream("S", make.group(3, *THREE, alive=DEAD_N2)),))
+    mixed = make.with_servers(picture, "n1", version=version)
+    assert ("old_meta_leader" in [one.cause for one in removal(mixed).warnings]) is warns
+
+
+def test_a_rescue_reports_the_lost_sequences():
+    alive = frozenset({"n1"})
+    picture = make.picture(THREE, alive, (make.stream("S", make.group(3, *THREE, alive=alive, last=10)),))
+    (stale,), (absent,) = behind(picture, {"APP": {"S": 15, "GONE": 7}})
+    assert (stale.sequences, absent.sequences) == ((11, 15), (1, 7))
+
+
+def test_a_dead_server_can_be_evacuated_only_as_a_whole():
+    picture = make.picture(FOUR, DEAD_N2, (make.stream("S", make.group(3, *THREE, alive=DEAD_N2)),))
+    plan = evacuation(picture)
+    assert (plan.refusals, [one.cause for one in plan.warnings]) == ((), ["still_member"])
+    (refusal,) = plan_evacuation(picture, [(picture.server(N2), NOTHING)], everything=False).refusals
+    assert (refusal.word, refusal.why) == ("unsupported_by_server", Mentions("n2", "individual streams"))

@@ -9,7 +9,11 @@ import dataclasses
 from typing import Any
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.changes.evacuation import not_proven, remember
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.changes.evacuation import (
+    left_unproven,
+    not_proven,
+    remember,
+)
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.model import Copy, Picture, Stream
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.answers import peer_id
 
@@ -61,3 +65,22 @@ def test_the_newest_picture_counts_unless_it_went_back() -> None:
     assert not_proven(again, holding("n2", 0, 1, 0, ack=0), {N1}).keys() == {"APP > S", "APP > S > c0"}
     # Messages that somebody deleted while it was there are not missed.
     assert not_proven(remember(had, holding("n1", 30, 1, 50), {N1}), holding("n2", 30, 1, 50), {N1}) == {}
+
+
+def test_streams_of_other_servers_need_no_proof():
+    assert remember({}, holding("n2", 50, 1, 50), {N1}) == {}
+
+
+def test_a_partial_evacuation_proves_only_what_has_left():
+    had = remember({}, BEFORE, {N1})
+    assert left_unproven(had, BEFORE, {N1}) == {}
+    assert left_unproven(had, holding("n2", 40, 1, 40), {N1}) == {"APP > S": Mentions("n2", "40 of 50")}
+
+
+@pytest.mark.parametrize("fields", [{"alive": False}, {"present": False}, {"pending": True}])
+def test_a_replica_that_is_not_ready_proves_nothing(fields):
+    (stream,) = holding("n2", 50, 1, 50).streams
+    now = make.picture(
+        THREE, ALIVE, (dataclasses.replace(stream, group=make.with_replica(stream.group, "n2", **fields)),)
+    )
+    assert not_proven(remember({}, BEFORE, {N1}), now, {N1}) == {"APP > S": Mentions("no replica")}

@@ -5,6 +5,8 @@
 
 from __future__ import annotations
 
+import dataclasses
+
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import quorum
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.changes.removal import plan_removal
@@ -126,3 +128,41 @@ def test_selectors() -> None:
     assert select(tagged, ["tag:az:2"]) == make.ids("n2")
     with pytest.raises(UnknownServerError, match="Servers: n1, n2; tags: AZ:2, az:1"):
         select(tagged, ["tag:az:3"])
+
+
+def group_with(**follower):
+    """A healthy group at sequence 100, except for these fields of its second replica."""
+    return make.with_replica(make.group(2, "n1", "n2", alive=frozenset({"n1", "n2"}), last=100), "n2", **follower)
+
+
+@pytest.mark.parametrize(
+    ("last_seq", "current", "behind"),
+    [(100, False, False), (99, False, True), (90, True, False), (89, True, True), (None, False, False)],
+)
+def test_a_lagging_replica(last_seq, current, behind):
+    assert [one.name for one in group_with(last_seq=last_seq, current=current).behind] == ["n2"] * behind
+
+
+def test_a_fully_replicated_group():
+    assert group_with().whole
+    for follower in ({"alive": False}, {"present": False}, {"pending": True}):
+        assert not group_with(**follower).whole, follower
+    for fields in ({"leader": ""}, {"wanted": 3}, {"desired": {"replicas": []}}):
+        assert not dataclasses.replace(group_with(), **fields).whole, fields
+
+
+def test_only_a_rescue_lowers_the_quorum_of_a_view():
+    view = quorum.MetaView(peer_id("n1"), make.ids(*make.NAMES), size=5, quorum_needed=1)
+    assert (view.needed, dataclasses.replace(view, rescue=True).needed) == (3, 1)
+
+
+def test_only_the_views_of_voters_count():
+    sizes = {"n1": 3, "n2": 4, "n3": 5}
+    views = [quorum.MetaView(peer_id(name), make.ids(*make.NAMES[:size]), size, 3) for name, size in sizes.items()]
+    meta = quorum.Meta(make.ids(*sizes), make.ids("n1", "n2"), 3, views=tuple(views))
+    assert (meta.size, meta.differing) == (4, make.ids("n2"))
+
+
+@pytest.mark.parametrize("model", [quorum.Replica, quorum.MetaView, quorum.Meta])
+def test_no_state_is_assumed_unless_a_server_reports_it(model):
+    assert [field.name for field in dataclasses.fields(model) if field.default is True] == []

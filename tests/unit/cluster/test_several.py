@@ -8,9 +8,12 @@ from __future__ import annotations
 import dataclasses
 from typing import Any
 
+import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.changes.evacuation import (
     Marks,
+    by_account,
     by_steps,
+    most_copies,
     next_steps,
     plan_evacuation,
     sources_at_risk,
@@ -95,16 +98,75 @@ def test_servers_that_get_no_copies_need_neither_accounts_nor_more_replicas() ->
     five = seen(SEVEN, "n1", "n2", "n3", "n4", "n7")
     assert words(five, "n6", "n7", accounts=()) == ["accounts_needed", "no_suitable_peers"]
     assert plan(five, "n6", "n7").refusals[0].why == Mentions("APP > S (6 replicas)", "!jetstream", "n6, n7")
-    servers = (dataclasses.replace(one, tags=("!jetstream",)) if one.name == "n6" else one for one in five.servers)
-    tagged = dataclasses.replace(five, servers=tuple(servers))
+    tagged = make.with_servers(five, "n6", tags=("!jetstream",))
     assert words(tagged, "n6", "n7", accounts=()) == []
     assert not by_steps(tagged, make.ids("n6", "n7"))
 
 
 def test_single_copies_with_sources_are_at_risk_before_2_15() -> None:
     new = seen(SEVEN, "n1")
-    old = dataclasses.replace(new, servers=tuple(dataclasses.replace(one, version="2.14.10") for one in new.servers))
+    old = make.with_servers(new, *SEVEN, version="2.14.10")
     one, three = new.streams[0], seen(SEVEN, "n1", "n2", "n3").streams[0]
     kinds = {"SOURCED": (one, "sources"), "MIRROR": (one, "mirror"), "THREE": (three, "sources")}
     streams = [dataclasses.replace(stream, name=name, origin=origin) for name, (stream, origin) in kinds.items()]
     assert (sources_at_risk(old, streams), sources_at_risk(new, streams)) == (["APP > SOURCED"], [])
+
+
+@pytest.mark.parametrize(
+    ("on", "fields", "leaving", "expected"),
+    [
+        # No evacuated server is free, so the cluster can only choose a remaining one.
+        ("n1 n6 n7", {}, "n6 n7", ("move", "stream", 0)),
+        ("n6 n7", {"consumer": ("n6", "n7")}, "n6 n7", ("move", "stream", 0)),
+        ("n1 n2 n7", {"consumer": ("n1",)}, "n7", ("move", "stream", 0)),
+        ("n1 n2 n7", {}, "n6 n7", ("raise", "stream", 4)),
+        # A move must not take along every replica of a consumer.
+        ("n6 n7", {"consumer": ("n6",)}, "n6 n7", ("raise", "stream", 3)),
+        ("n1 n6 n7", {"consumer": ("n6", "n7")}, "n6 n7", ("raise", "consumer", 3)),
+        # A resumed run does not know the order of the peers, so scaling down could keep n7.
+        ("n1 n2 n3 n7", {"declared": 3}, "n5 n6 n7", ("move", "stream", 0)),
+    ],
+)
+def test_the_first_step(on, fields, leaving, expected):
+    (step,) = next_steps(seen(SEVEN, *on.split(), **fields), make.ids(*leaving.split()), Marks(), everything=True)
+    assert (step.do, step.item.kind, step.copies) == expected
+
+
+def test_a_stream_gets_no_more_replicas_than_the_plan_allowed_for():
+    picture = make.with_servers(seen(SEVEN, "n1", "n2", "n5", "n6", declared=3), "n5", tags=("!jetstream",))
+    leaving = make.ids("n5", "n6", "n7")
+    assert most_copies(picture, picture.streams[0], leaving, everything=True) == 4
+    assert [step.do for step in next_steps(picture, leaving, Marks(), everything=True)] == ["move"]
+
+
+@pytest.mark.parametrize(("tags", "replicas"), [((), 3), (("!jetstream",), 2)])
+def test_a_single_replica_may_spread_to_every_eligible_evacuated_server(tags, replicas):
+    picture = make.with_servers(seen(SEVEN, "n7"), "n6", tags=tags)
+    assert most_copies(picture, picture.streams[0], make.ids("n6", "n7"), everything=True) == replicas
+
+
+@pytest.mark.parametrize(("on", "successor"), [(("n7", "n1"), ""), (("n7", "n6", "n1"), peer_id("n1"))])
+def test_a_successor_is_named_only_if_an_evacuated_server_could_win(on, successor):
+    (step,) = next_steps(seen(SEVEN, *on, declared=1), make.ids("n6", "n7"), Marks(), everything=True)
+    assert (step.do, step.peer) == ("step_down", successor)
+
+
+def test_the_limit_of_five_replicas():
+    assert words(seen(SEVEN, "n1", "n2", "n3", "n7"), "n6", "n7") == []
+    assert words(seen(SEVEN, *SEVEN[2:]), *SEVEN[2:], everything=False) == ["no_suitable_peers"]
+    # This stream has already left, and only scales down.
+    assert words(seen((*SEVEN, "n8"), *SEVEN[:5], declared=4), "n6", "n7", "n8") == []
+
+
+def test_a_resumed_move_needs_no_further_server():
+    assert words(seen(SEVEN[:4], *SEVEN[:4], declared=3), "n4") == []
+
+
+@pytest.mark.parametrize(("third", "accounts"), [("n3", set()), ("n7", {"APP"})])
+def test_only_streams_on_the_evacuated_servers_need_credentials(third, accounts):
+    assert by_account(seen(SEVEN, "n1", "n2", third), make.ids("n6", "n7")) == accounts
+
+
+def test_older_servers_need_credentials_for_a_single_replica():
+    (refusal,) = plan(make.with_servers(seen(SEVEN, "n7"), *SEVEN, version="2.14.10"), "n7", accounts=()).refusals
+    assert (refusal.word, refusal.why) == ("accounts_needed", Mentions("n7 stores", "APP > S"))

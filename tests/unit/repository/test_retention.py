@@ -13,6 +13,8 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._repository.loca
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.set_file import SetFile
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.sets import BackupSet
 
+from unit.mentions import Mentions
+
 NOW = datetime.datetime(2026, 12, 31, 12, 0, tzinfo=datetime.timezone.utc)
 
 
@@ -85,3 +87,8 @@ def test_durations(one: str, same: str) -> None:
 
 def test_more_days_than_the_calendar_has() -> None:
     assert len(kept(DAILY, days=10**7)) == len(DAILY)
+
+
+@pytest.mark.parametrize(("days", "period"), [(1, "1 day"), (1.5, "1.5 days")])
+def test_the_reason_names_the_period(days, period):
+    assert kept_by(DAILY, Keep(days=days), NOW)[DAILY[-1].name] == [Mentions(period)]

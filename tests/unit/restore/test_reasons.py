@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import dataclasses
+import time
 from types import SimpleNamespace
 from unittest.mock import AsyncMock
 
@@ -73,6 +74,8 @@ def test_a_message_expires_by_the_clock_of_the_server(config, header, expired):
         ({"max_bytes": 1025, "storage": "memory"}, {}, 1, True),
         ({"max_bytes": 1026, "storage": "memory"}, {}, 1, False),
         ({"max_bytes": 1040}, {"messages": 0, "bytes": 0, "first_seq": 99, "last_seq": 98}, 1, False),
+        ({"max_msgs": 9}, {}, 2, False),
+        ({"max_bytes": 1100}, {"first_seq": 11, "last_seq": 19}, 10, False),
         # Messages that came after the backup were pushed out too.
         ({"max_bytes": 1100}, {"first_seq": 20, "last_seq": 28}, 10, True),
         ({"max_bytes": 1200}, {"first_seq": 20, "last_seq": 28}, 10, False),
@@ -147,3 +150,15 @@ async def test_a_backup_counts_as_what_its_archive_has(tmp_path, sequences):
 async def test_messages_that_come_back_are_a_difference(tmp_path, live, differences):
     found = await compared(tmp_path, [one for one in range(1, 11) if one != 4], 9, live)
     assert found.everything == differences
+
+
+def test_expiry_allows_for_clock_skew():
+    config = {"max_age": 10 * SECOND}
+    assert OwnReasons(dataclasses.replace(stream(config), answered_at="1970-01-01T00:00:09.9Z"), 10).expired(message(1))
+    # Without a time in the response, the clock of this host decides.
+    assert OwnReasons(stream({"max_age": time.time_ns() + SECOND}), 10).expired(message(1))
+
+
+def test_a_stream_that_was_full_earlier_has_discarded_its_oldest_message():
+    assert OwnReasons(stream({"max_msgs": 10}, first_seq=2, messages=9), 10).pushed_out(message(1), more=1)
+    assert OwnReasons(stream({"max_bytes": 1040}, first_seq=2, messages=9), 10).pushed_out(message(1), more_bytes=1)

@@ -50,8 +50,7 @@ class DirectoryWriter(SetWriter):
         unfinished = [
             Note(
                 "repository_damaged",
-                f"Backup set {one.path} is unfinished ({one.unfinished_reason}). It is "
-                "ignored and left unchanged.",
+                f"Backup set {one.path} is unfinished ({one.unfinished_reason}). It is ignored and left unchanged.",
                 cause="set_unfinished",
             )
             for one in sets
