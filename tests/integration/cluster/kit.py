@@ -84,7 +84,7 @@ class App:
             connect_timeout=2,
         )
 
-    def call(self, work: Any, timeout: float = 60.0) -> Any:
+    def call(self, work: Any, timeout: float | None = 60.0) -> Any:
         """Run a coroutine to its end."""
         return asyncio.run_coroutine_threadsafe(work, self._loop).result(timeout)
 
@@ -174,14 +174,15 @@ class App:
 
     def lost(self, name: str) -> list[int]:
         """Acknowledged numbers that a plain client does not find in the stream."""
-        found = self.call(self._read(name), 120)
+        # The timeout is per message: on a slower machine, the publishers run longer and each read takes longer too.
+        found = self.call(self._read(name), None)
         return [number for number in self.acknowledged[name] if number not in found]
 
     async def _read(self, name: str) -> set[int]:
         # A consumer could be placed on a dead server, or need a meta leader. This needs only the stream's leader.
         found: set[int] = set()
         sequence = 1
-        while message := await self._next_message(name, sequence):
+        while message := await asyncio.wait_for(self._next_message(name, sequence), 120):
             found.add(int(base64.b64decode(message["data"])))
             sequence = message["seq"] + 1
         return found
