@@ -203,6 +203,8 @@ def test_a_slow_server_is_not_dead(
         seen = kit.run("cluster_info", cluster, servers=[proxy.url])
         assert not seen.get("failed"), seen["msg"]
         assert [one["name"] for one in seen["servers"] if one["alive"]] == MOST, seen["msg"]
-        removal = kit.start("peer_remove", cluster, servers=[proxy.url], peer="n3", accept_data_loss=True, wait=False)
+        # The meta leader is refused for another reason.
+        peer = "n2" if cluster.wait_meta_leader().name == "n3" else "n3"
+        removal = kit.start("peer_remove", cluster, servers=[proxy.url], peer=peer, accept_data_loss=True, wait=False)
         assert refusal(removal) == "server_online"
         assert kit.members(cluster) == MOST
