@@ -7,5 +7,5 @@
     __node_loss_recovered: {}
     __common_steps: {}
 
-- name: "{{ (__common_plan.decision.action == 'evacuate') | ternary('Keep the place of the server', 'Bring back what it held') }}"
+- name: "{{ (__common_plan.decision.action == 'evacuate') | ternary('Evacuate the dead server', 'Repair the cluster') }}"
   ansible.builtin.include_tasks: "{{ __common_plan.decision.action }}.yml"
