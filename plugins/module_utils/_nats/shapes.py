@@ -55,11 +55,10 @@ _ORIGIN = s.record(
 _CONFIG = _by(lambda config: wrong_in_config(config, choices=False), "name")
 _STATE = _by(wrong_in_state)
 STREAM = s.record(
-    {"config": _CONFIG},
+    {"config": _CONFIG, "created": s.moment},
     {
         "state": _STATE,
-        "created": s.text,
-        "ts": s.text,
+        "ts": s.moment,
         "cluster": CLUSTER,
         "mirror": _ORIGIN,
         "sources": s.listed(_ORIGIN),
@@ -68,16 +67,15 @@ STREAM = s.record(
 _PAIR = s.record({}, {"consumer_seq": s.count, "stream_seq": s.count})
 _CONSUMER: dict[str, s.Shape] = {
     "config": _by(wrong_in_consumer),
-    "created": s.text,
     "delivered": _PAIR,
     "ack_floor": _PAIR,
     **_opt(s.count, "num_ack_pending num_redelivered num_pending num_waiting"),
     "cluster": CLUSTER,
     "priority_groups": s.listed(s.mapping),
 }
-CONSUMER = s.record({"name": s.name}, _CONSUMER)
+CONSUMER = s.record({"name": s.name, "created": s.moment}, _CONSUMER)
 # A consumer whose servers are all offline has an entry without a name.
-_LISTED_CONSUMER = s.record({"name": s.text}, _CONSUMER)
+_LISTED_CONSUMER = s.record({"name": s.text, "created": s.moment}, _CONSUMER)
 _LIMITS = s.record(
     {},
     {
@@ -92,7 +90,7 @@ ACCOUNT = s.record(
     {**_USE, "tiers": s.mapped(s.record({}, _USE)), "domain": s.text, "api": s.record({}, {"level": s.count})},
 )
 MESSAGE = s.record(
-    {"message": s.record({"seq": s.count, "subject": s.text, "time": s.text}, _opt(s.text, "hdrs data"))}
+    {"message": s.record({"seq": s.count, "subject": s.text, "time": s.moment}, _opt(s.text, "hdrs data"))}
 )
 SNAPSHOT = s.record({"config": _CONFIG, "state": _STATE})
 USER = s.record(
