@@ -162,14 +162,20 @@ def _jobs_again(scene, warning):
 
 @ORDINARY_MERGE.rule("messages_redelivered", "finished_again", excuses="work_again")
 def _finished_again(scene, warning):
-    """A consumer goes back if the server cannot send it single messages, or if its pending ones are unknown."""
-    found, offset = set(), scene.offset(warning.stream)
+    """A consumer goes back if the server cannot send it single messages, or if its pending ones are unknown.
+
+    A recreated one cannot skip restored messages that are ahead of its position.
+    """
+    found, offset, live = set(), scene.offset(warning.stream), scene.before[warning.stream]
+    if scene.reborn(warning.stream) and live.messages and warning.consumer in live.consumers:
+        position = max(live.consumers[warning.consumer]["delivered"]["stream_seq"], min(live.messages))
+        found = {seq for seq in scene.returned(warning.stream) if seq > position + offset}
     for picture, info, memory in scene.states(warning):
         rewinds = info["config"]["ack_policy"] != "explicit" or info["config"]["max_deliver"] == 1
         own = (
             {*memory.seen, *picture.messages} if rewinds or _beside_snapshot(picture, info) else from_first_open(memory)
         )
-        found |= {seq + offset for seq in own} if picture is scene.before[warning.stream] else own
+        found |= {seq + offset for seq in own} if picture is live else own
     return found
 
 

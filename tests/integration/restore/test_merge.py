@@ -305,6 +305,22 @@ def test_a_stream_that_was_set_back_and_used(scene):
     assert scene.messages() == old + moved(new, 4)
 
 
+def test_a_consumer_that_was_rolled_back_reports_the_messages_it_repeats(scene):
+    scene.create()
+    create_consumers(scene.endpoint, "S", ["W"])
+    scene.send(3)
+    scene.back_up(path=str(scene.home / "older"))
+    scene.send(2)
+    assert scene.drain("W") == [1, 2, 3, 4, 5]
+    scene.send(1)
+    scene.back_up()
+    works(RESTORE, scene.args("older", on_conflict="replace"))
+    done = scene.merge()
+    assert done["merge"]["consumers"] == [{"name": "W", "returned": 0, "repeated": 2}]
+    assert "messages_redelivered" in done["warning_kinds"]
+    assert scene.drain("W") == [1, 2, 3, 4, 5, 6]
+
+
 def bucket(scene, history):
     config = {"subjects": ["$KV.B.>"], "max_msgs_per_subject": history, "allow_rollup_hdrs": True, "deny_delete": True}
     scene.create("KV_B", **config, discard="new", allow_direct=True)

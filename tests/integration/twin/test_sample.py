@@ -88,6 +88,14 @@ def test_it_also_warns_after_an_incremental_backup():
     require_equal_twins("unwanted-copy-own-consumer")
 
 
+def test_a_merge_warns_of_acknowledged_messages_ahead_of_a_recreated_consumer():
+    require_equal_twins("recreated-mirror")
+
+
+def test_accepting_the_loss_after_a_partial_merge_releases_the_backup_set():
+    require_equal_twins("merge-over-limit")
+
+
 def require_equal_twins(name, **changes):
     path = Path(__file__).with_name("cases") / f"{name}.json"
     case = Case(**json.loads(path.read_text(encoding="utf-8")) | changes)

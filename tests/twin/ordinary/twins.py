@@ -185,7 +185,10 @@ async def merge(twins, backup, busy, noticed_late):
         await twins.backup("incremental")
     live = second.pictures
     # What a limit has removed on the first twin stays out, and that needs consent.
-    limited = any("max_msgs" in one or one.get("max_msgs_per_subject", 0) > 1 for one in twins.case.streams)
+    with_limits = {
+        one["name"] for one in twins.case.streams if "max_msgs" in one or one.get("max_msgs_per_subject", 0) > 1
+    }
+    limited = bool(with_limits)
     await twins.recover(backup, ORDINARY_MERGE, on_conflict="merge", allow_data_loss=limited)
     # The operator follows the warning about skipped work, so in the end none may be lost.
     if skipped := [name for name in live if twins.excuses.granted("work_lost", name)]:
@@ -196,3 +199,11 @@ async def merge(twins, backup, busy, noticed_late):
         for name in skipped:
             returned = backup.pictures[name].messages.keys() - live[name].messages.keys()
             twins.requested |= {(name, consumer): returned for consumer in live[name].consumers}
+    # A set stays protected while limits keep some of its messages out, until the operator accepts that loss.
+    partial = [
+        name
+        for name in twins.lost & with_limits
+        if backup.pictures[name].messages.keys() - second.pictures[name].messages.keys()
+    ]
+    if partial:
+        await twins.backup("full", given_up=sorted(partial))

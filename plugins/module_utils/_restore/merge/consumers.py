@@ -75,6 +75,7 @@ class Placed:
     `repeats`: up to so many finished ones come again too. `lost`: the live stream did not have the consumer.
     `skipped`, `unproven`: returning messages that it had not finished in the backup, and does not get. The former were
     never delivered to it. It may have finished the latter.
+    `acked_ahead`: up to so many more were acknowledged in the backup, but are ahead of its position.
     """
 
     consumer: Consumer
@@ -83,6 +84,7 @@ class Placed:
     lost: bool = False
     skipped: Span | None = None
     unproven: Span | None = None
+    acked_ahead: int = 0
 
 
 class Consumers:
@@ -175,8 +177,16 @@ class Consumers:
             due = self._dues[one.name][1] if one.name in self._dues else Due()
             found = self._staying(own, due, others) if self._stay else self._with_due(own, due, others, now, room)
             room -= len(found.consumer.state.get("pending") or ())
-            placed.append(dataclasses.replace(found, lost=is_lost))
+            ahead = 0 if found.repeats else self._acked_ahead(own)
+            placed.append(dataclasses.replace(found, lost=is_lost, acked_ahead=ahead))
         return placed
+
+    def _acked_ahead(self, consumer: Consumer) -> int:
+        """In a recreated mirror or a rolled-back stream, a consumer can be behind its position in the backup."""
+        before = self._backed_up.get(consumer.name)
+        if before is None or not self.recreated or self.redeliver or self._retention == "workqueue":
+            return 0
+        return self._returning.after(consumer.state["delivered"]["stream_seq"]).without(_unfinished(before)).count
 
     def due_among(self, name: str, sequences: Ranges) -> Ranges:
         """Those of these sequences that can be due to a consumer. Call `place` first."""

@@ -75,7 +75,7 @@ def _consumers(plan: MergePlan) -> t.Iterator[Json]:
             # Increments and the snapshots of some clusters do not say which messages are pending.
             known, passed = states[name]["delivered"]["stream_seq"], records[name].delivered["stream_seq"]
             repeats = max(0, plan.live.held.between(known + 1, passed).count - records[name].num_ack_pending)
-        repeats += min(one.gets, unlisted.get(name, 0))
+        repeats += one.acked_ahead + min(one.gets, unlisted.get(name, 0))
         if one.gets or repeats:
             yield {"name": name, "returned": one.gets, "repeated": repeats}
 
