@@ -2,3 +2,5 @@
 minor_changes:
   - Messages and documentation use standard terms, and the terminal shows plans, findings and losses as tables. Codes are unchanged.
   - The playbooks, filters and results that 1.1.0 deprecated are supported aliases, and will not be removed.
+bugfixes:
+  - A merge warns when a consumer of a recreated mirror or a rolled-back stream will receive acknowledged messages again.
