@@ -41,6 +41,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._render.overview
 from ansible_collections.natsops.jetstream.plugins.module_utils._render.repository_page import markdown, page
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.backup import Backup, inspect
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.records import last_check, last_drill
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.errors import NewerBackupError
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local import set_file as setfile
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.prune import facts_of
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.repository import DirectoryRepository
@@ -182,7 +183,8 @@ def look_at(root: Path, streams: list[Path]) -> None:
         page(found)
         markdown(found)
     sets = sets_of(account)
-    plan_prune(facts_of(sets), Keep(last=1, days=1.0), datetime.datetime.now(datetime.timezone.utc))
+    with contextlib.suppress(NewerBackupError):
+        plan_prune(facts_of(sets), Keep(last=1, days=1.0), datetime.datetime.now(datetime.timezone.utc))
     for wanted, before in (("latest", ""), (_SET, ""), ("latest", "2026-11-23T00:00:00Z")):
         with contextlib.suppress(NatsError):
             choose(sets, account, wanted, before)

@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import datetime
 import functools
 import json
 import math
@@ -69,10 +70,11 @@ def name(value: Any, at: str) -> None:
 def moment(value: Any, at: str) -> None:
     """A time as in RFC 3339."""
     try:
-        if times.parse_datetime(value) and value[16] == ":":  # Only people leave the seconds out.
+        times.parse_datetime(value).astimezone(datetime.timezone.utc)
+        if value[16] == ":":  # Only people leave the seconds out.
             return
-    except (TypeError, ValueError):
-        pass  # Not a text, or an impossible date.
+    except (TypeError, ValueError, OverflowError):
+        pass  # Not a text, an impossible date, or one that is out of range in UTC.
     raise ShapeError(at, value, "an RFC 3339 timestamp")
 
 

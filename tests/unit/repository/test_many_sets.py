@@ -84,3 +84,12 @@ def test_each_set_has_its_reason(tmp_path: Path) -> None:
     assert [one.kept for one in decisions] == [False, True, False, True, True]
     assert decisions[2].reason == Mentions("no retention rule")
     assert list(needed_by_streams(found[1:])) == ["20260104T000000Z"]
+
+
+@pytest.mark.parametrize("time", ["9999-12-31T23:59:59-23:59", "0001-01-01T00:00:00+23:59"])
+def test_a_set_with_a_timestamp_out_of_range_does_not_block_the_prune(tmp_path, time):
+    file, *_later = (write(tmp_path, day) for day in (1, 2, 3))
+    file.write_bytes(set_file.content_of(set_file.SetFile("APP", time, True, {})))
+    damaged, old, _newest = found = sets.sets_of(str(tmp_path))
+    assert damaged.trouble == Mentions(time)
+    assert plan_prune(facts_of(found), Keep(last=1), NOW).removed == [old]
