@@ -159,7 +159,7 @@ def set_json(account: str, one: BackupSet, first: bool, pin: Pin | None, now: da
         **({"pin": {"reason": pin.reason, "until": pin.until}} if pin else {}),
     }
     if one.about is None:
-        return {**answer, "trouble": one.unfinished_reason, "damaged": one.damaged}
+        return {**answer, "trouble": one.trouble or one.unfinished_reason, "damaged": one.damaged}
     about = one.about
     answer.update(
         consistent=about.consistent,
