@@ -82,6 +82,8 @@ PLANTED = {
     ),
     "merge_skips_silently": Patch("_restore/merge/result.py", "if one.skipped:", "if False:"),
     "merge_names_too_few": Patch("_restore/merge/result.py", "sequences=span[:2],", "sequences=(span[0], span[0]),"),
+    "merge_repeats_silently": Patch("_restore/merge/result.py", "one.acked_ahead + ", ""),
+    "merge_counts_unacked": Patch("_restore/merge/consumers.py", ".without(_unfinished(before)).count", ".count"),
     "late_redeliver_does_nothing": Patch("_restore/merge/plan.py", "elif job.options.redeliver:", "elif False:"),
     "set_stays_protected": Patch("_repository/local/vanished.py", " or (name, one) in recovered", ""),
 }

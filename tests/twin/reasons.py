@@ -164,12 +164,16 @@ def _jobs_again(scene, warning):
 def _finished_again(scene, warning):
     """A consumer goes back if the server cannot send it single messages, or if its pending ones are unknown.
 
-    A recreated one cannot skip restored messages that are ahead of its position.
+    A recreated one cannot skip restored messages that are ahead of its position, even if it had finished them.
     """
     found, offset, live = set(), scene.offset(warning.stream), scene.before[warning.stream]
-    if scene.reborn(warning.stream) and live.messages and warning.consumer in live.consumers:
+    saved = scene.saved[warning.stream]
+    if scene.reborn(warning.stream) and live.messages and warning.consumer in live.consumers.keys() & saved.consumers:
         position = max(live.consumers[warning.consumer]["delivered"]["stream_seq"], min(live.messages))
-        found = {seq for seq in scene.returned(warning.stream) if seq > position + offset}
+        passed = saved.consumers[warning.consumer]["delivered"]["stream_seq"]
+        memory = scene.moment.memories[warning.stream, warning.consumer]
+        found = {seq for seq in scene.returned(warning.stream) if position + offset < seq <= passed}
+        found -= memory.seen - memory.finished
     for picture, info, memory in scene.states(warning):
         rewinds = info["config"]["ack_policy"] != "explicit" or info["config"]["max_deliver"] == 1
         own = (

@@ -5,8 +5,10 @@
 
 from __future__ import annotations
 
+import json
 import re
 from dataclasses import replace
+from pathlib import Path
 
 import pytest
 
@@ -23,6 +25,7 @@ GONE, PURGED = {"do": "everything_gone", "stream": "S1"}, {"do": "purge", "strea
 HOLD = {"do": "work", "stream": "S1", "consumer": "w", "answers": ["hold", "ack"], "round": 1}
 FULL = {"do": "full_backup", "on_conflict": "fail"}
 RESTORE = {"do": "restore", "mode": "full", "restart": "at once", "noticed_late": False}
+MIRROR = Case(**json.loads((Path(__file__).with_name("cases") / "recreated-mirror.json").read_text(encoding="utf-8")))
 
 
 def case(family, verb, loss, streams=(ORIGIN,), middle=()):
@@ -50,6 +53,9 @@ CASES = {
     "sourcing": ordinary("everything_gone", (ORIGIN, COPY)),
     "merge": ordinary("purged", do="merge", busy=False),
     "late merge": ordinary("created_again", do="merge", busy=False, noticed_late=True),
+    "within limits": ordinary("created_again", [ORIGIN | {"max_msgs": 5}], do="merge", busy=False, noticed_late=True),
+    "mirror": MIRROR,
+    "unread mirror": replace(MIRROR, early=[one for one in MIRROR.early if one["do"] != "work"]),
 }
 CAUGHT = [
     ("skips_unread", "backups", r"work_lost: S1 > w delivers \[\] instead of \[3, 4, 5\]"),
@@ -69,6 +75,9 @@ CAUGHT = [
     ("merge_names_too_few", "undo", r"work_lost: .*no warning excuses \[4, 5\]"),
     ("late_redeliver_does_nothing", "merge", "work_lost: S1 > w"),
     ("set_stays_protected", "late merge", "prune_untrue"),
+    ("set_stays_protected", "within limits", "prune_untrue"),
+    ("merge_repeats_silently", "mirror", "work_again: S2 > w1"),
+    ("merge_counts_unacked", "unread mirror", "needless_warning: .*messages_redelivered"),
 ]
 
 

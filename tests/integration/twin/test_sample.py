@@ -88,10 +88,6 @@ def test_it_also_warns_after_an_incremental_backup():
     require_equal_twins("unwanted-copy-own-consumer")
 
 
-def test_a_merge_warns_of_acknowledged_messages_ahead_of_a_recreated_consumer():
-    require_equal_twins("recreated-mirror")
-
-
 def test_accepting_the_loss_after_a_partial_merge_releases_the_backup_set():
     require_equal_twins("merge-over-limit")
 
