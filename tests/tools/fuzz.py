@@ -61,7 +61,6 @@ from tools import checkout, mutations
 MEMORY = 200 * 1024 * 1024
 SECONDS = 10
 _HANG = 120
-_MOST_SHOWN = 10
 _SET = "20261122T101500Z"
 _FIXTURES = checkout.ROOT / "tests" / "unit" / "archive" / "fixtures"
 # What Python itself may open: its library, this checkout, and what the system says of this process.
@@ -183,7 +182,7 @@ def look_at(root: Path, streams: list[Path]) -> None:
         page(found)
         markdown(found)
     sets = sets_of(account)
-    with contextlib.suppress(NewerBackupError):
+    with contextlib.suppress(NewerBackupError) if any(one.newer for one in sets) else contextlib.nullcontext():
         plan_prune(facts_of(sets), Keep(last=1, days=1.0), datetime.datetime.now(datetime.timezone.utc))
     for wanted, before in (("latest", ""), (_SET, ""), ("latest", "2026-11-23T00:00:00Z")):
         with contextlib.suppress(NatsError):
@@ -300,7 +299,7 @@ def main() -> int:
     words = parser.parse_args()
     began = time.monotonic()
     count, wrong, figures = run(words.seed, range(words.first, words.first + words.cases), words.seconds)
-    for line in wrong[:_MOST_SHOWN]:
+    for line in wrong:
         print(line)
     print(
         f"{count} of {words.cases} cases with seed {words.seed} in {time.monotonic() - began:.0f} s: {len(wrong)} went"

@@ -291,12 +291,12 @@ def _constant(word: str) -> NoReturn:
 
 
 def _object(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
-    # Thousands of documents have the same names. Without sharing, these take half of the memory.
-    found = {_shared(name): value for name, value in pairs}
-    if len(found) != len(pairs):
-        names = [name for name, _value in pairs]
-        twice = next(name for index, name in enumerate(names) if name in names[:index]) if len(names) < 1000 else ""
-        raise ValueError(f"the key {twice[:80]!r} appears twice")
+    found = {}
+    for name, value in pairs:
+        if name in found:
+            raise ValueError(f"the key {name[:80]!r} appears twice")
+        # Thousands of documents have the same names. Without sharing, these take half of the memory.
+        found[_shared(name)] = value
     return found
 
 
