@@ -4,3 +4,4 @@ minor_changes:
   - The playbooks, filters and results that 1.1.0 deprecated are supported aliases, and will not be removed.
 bugfixes:
   - A merge warns when a consumer of a recreated mirror or a rolled-back stream will receive acknowledged messages again.
+  - A restore of an R1 queue keeps messages that had reached ``max_deliver`` before a partial purge or a rollup.

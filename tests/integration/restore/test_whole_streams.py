@@ -163,6 +163,56 @@ def test_given_up_jobs_stay(scene, way, retention, deliveries, given_up):
 
 
 @pytest.mark.parametrize("way", WAYS[:3])
+@pytest.mark.parametrize("retention", ["workqueue", pytest.param("interest", marks=SLOW)])
+def test_a_job_that_reached_max_deliver_before_a_partial_purge_is_restored(scene, way, retention):
+    """The purge resets the consumer's redelivery counts. A replicated stream would then delete the job by itself."""
+    rounds.create_stream(scene.endpoint, "Q", retention=retention, num_replicas=1)
+    scene.consumer("Q", "worker", max_deliver=2)
+    scene.publish("Q.a", 1)
+    scene.begin("Q", way)
+    scene.publish("Q.a", 2, 3)
+    scene.work("Q", "worker", fail=[2])
+    scene.publish("Q.b", 4)
+    scene.ask("STREAM.PURGE.Q", {"filter": "Q.b"})
+    assert scene.ask("CONSUMER.INFO.Q.worker")["num_redelivered"] == 0
+    scene.holds("Q", [2])
+    scene.back_up("Q", way)
+    assert not rounds.warned(scene.restore("Q"), "messages_gone")
+    stays(scene, "Q", "worker", [2])
+
+
+@SLOW
+@pytest.mark.parametrize(("retention", "mode"), [("workqueue", "incremental"), ("interest", "full")])
+def test_jobs_that_are_acknowledged_during_a_backup_do_not_stay(scene, retention, mode):
+    rounds.create_stream(scene.endpoint, "Q", retention=retention, num_replicas=1)
+    names = ["first", "second"] if retention == "interest" else ["first"]
+    rounds.create_consumers(scene.endpoint, "Q", names, max_deliver=20, ack_wait=10**9)
+    scene.begin("Q", "increment")
+
+    async def work_during_backup():
+        async with await oracle.connect(scene.endpoint) as client:
+            pulls = [await oracle.bind(client, "Q", name) for name in names]
+            backup = asyncio.create_task(
+                asyncio.to_thread(rounds.backup_stream, scene.endpoint, scene.path / "Q", "Q", mode=mode)
+            )
+            while not backup.done():
+                await client.request("Q.a", b"1", timeout=10)
+                for pull in pulls:
+                    (job,) = await pull.fetch(1, timeout=10)
+                    await job.ack()
+            await backup
+
+    def drained():
+        for name in names:
+            scene.work("Q", name)
+        return scene.held("Q") == []
+
+    oracle.run(work_during_backup())
+    assert scene.restore("Q")["last_seq"] > 0
+    wait_for(drained, 20, "an empty queue")
+
+
+@pytest.mark.parametrize("way", WAYS[:3])
 def test_a_job_that_one_gave_up_and_another_still_needs(scene, way):
     if scene.endpoint.line < (2, 12):
         pytest.skip("2.10 does not keep such a job itself")

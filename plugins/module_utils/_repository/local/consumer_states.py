@@ -17,6 +17,7 @@ import functools
 import typing as t
 
 from ..._base.text import listing
+from ..._nats.account_limits import replicas_of
 from ..._nats.model import Json, StoredMessage, is_queue
 from ..._nats.subjects import takes
 from ..._snapshot.reader import Consumer, Snapshot
@@ -121,7 +122,7 @@ def completed(
     manifest = backup.manifest
     merged = bool(manifest and manifest.merged) and not backup.derived
     from_moment = getattr(snapshot, "before", None) is not None
-    clustered = bool(manifest and manifest.server.get("cluster")) or int(backup.config.get("num_replicas") or 1) > 1
+    clustered = bool(manifest and manifest.server.get("cluster")) or replicas_of(backup.config) > 1
     whole = backup.derived or not (merged or from_moment or (snapshot.format == "V2" and clustered))
     merged = merged and not from_moment
     inside = [
@@ -137,8 +138,18 @@ def completed(
     _find_starts(snapshot, [one for one in everyone if one.start_unknown], stop)
     if is_queue(backup.config):
         end = max((one.passed for one in everyone if one.suspect), default=0)
-        _find_given_up(_messages(snapshot, end, stop), everyone)
+        current = snapshot.knows_deleted and not from_moment and _deletes_on_ack(backup, everyone)
+        _find_given_up(_messages(snapshot, end, stop), everyone, current=current)
     return tuple(one.result() for one in inside), tuple(one.result() for one in outside)
+
+
+def _deletes_on_ack(backup: Backup, consumers: t.Sequence[_Candidate]) -> bool:
+    """Whether the queue deletes a message as soon as these consumers have acknowledged it."""
+    return (
+        replicas_of(backup.config) == 1
+        and len(consumers) >= backup.state.consumer_count
+        and all(one.consumer.config.get("ack_policy") == "explicit" for one in consumers)
+    )
 
 
 def with_given_up(records: t.Iterable[ConsumerRecord], messages: t.Iterable[StoredMessage]) -> tuple[Consumer, ...]:
@@ -239,15 +250,19 @@ class _Candidate:
         acknowledges = self.consumer.config.get("ack_policy", "none") != "none"
         return acknowledges and not self.consumer.config.get("sourcing") and bool(self.limit or self.most)
 
-    def look_at(self, sequence: int, *, held: bool) -> None:
-        """Note a message that this consumer has passed. `held`: another consumer explains why it is still there."""
+    def look_at(self, sequence: int, *, held: bool, unacked: bool) -> None:
+        """Note a message that this consumer has passed. `held`: another consumer explains why it is still there.
+
+        `unacked`: its presence proves that an ack is missing. That overrides the server's count, which a partial purge
+        or a rollup resets.
+        """
         if self.whole:
             # Its lists are newer than the messages: it has acknowledged those that it passed during the snapshot.
-            if not held and sequence <= self.listed and self.most != 0:
+            if not held and sequence <= self.listed and (unacked or self.most != 0):
                 self.certain.append(sequence)
         elif self.named is not None and sequence in self.named:
             self.certain.append(sequence)
-        elif self.most == 0 or self.named is not None:
+        elif not unacked and (self.most == 0 or self.named is not None):
             if not held and sequence > self.listed:
                 # Given up during the snapshot, or acknowledged and not yet deleted. A delivery settles both.
                 self.again = self.again or sequence
@@ -285,7 +300,11 @@ class _Candidate:
         return dataclasses.replace(consumer, doubt=doubt) if doubt else consumer
 
 
-def _find_given_up(messages: t.Iterable[Message | StoredMessage], everyone: t.Sequence[_Candidate]) -> None:
+def _find_given_up(
+    messages: t.Iterable[Message | StoredMessage], everyone: t.Sequence[_Candidate], *, current: bool = False
+) -> None:
+    """`current`: `messages` has none that all consumers had acknowledged when they were listed."""
+
     @functools.lru_cache(maxsize=_MOST_REMEMBERED)
     def readers(subject: str) -> list[_Candidate]:
         return [one for one in everyone if takes(one.consumer.config, subject)]
@@ -299,9 +318,11 @@ def _find_given_up(messages: t.Iterable[Message | StoredMessage], everyone: t.Se
             if (not needs(one.consumer, sequence) if one.whole else sequence <= one.passed)
         ]
         held = len(passed) < len(readers(message.subject))
+        # If a consumer still counts such messages, its count says whose they are.
+        unacked = current and not held and all(sequence <= one.listed and one.most == 0 for one in passed)
         for one in passed:
             if one.suspect:
-                one.look_at(sequence, held=held)
+                one.look_at(sequence, held=held, unacked=unacked)
 
 
 def _messages(snapshot: Snapshot, end: int, stop: Stop) -> t.Iterator[Message]:
