@@ -31,6 +31,7 @@ from .._repository.local.commit import Committer
 from .._repository.local.directory import (
     Staging,
     check_directory_path,
+    clear_interrupted,
     interrupted_below,
     looks_like_backup,
     os_errors,
@@ -462,8 +463,7 @@ def prepare_account_directory(path: str) -> None:
     with os_errors(path):
         make_directories(path)
         for name in interrupted_below(path):
-            with Staging(os.path.join(path, name)):
-                pass  # entering removes it
+            clear_interrupted(os.path.join(path, name))
 
 
 def backups_in(path: str) -> list[str]:

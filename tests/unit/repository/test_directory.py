@@ -9,7 +9,9 @@ import errno
 import fcntl
 import json
 import os
+import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
@@ -34,6 +36,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._repository.loca
     normal_path,
     path_error,
 )
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.remote.outline import scratch_account
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.results import StreamResult, failed
 
 from .makers import manifest
@@ -281,3 +284,34 @@ def test_only_the_backup_of_a_deleted_stream_is_pruned(
         warnings,
         left,
     )
+
+
+def test_a_starting_run_waits_for_another_that_mistakes_its_new_lock_file_for_debris(tmp_path, monkeypatch):
+    cleaning, waiting, others = threading.Event(), threading.Event(), []
+    clear_debris = Staging._clear_debris
+
+    def run():
+        with scratch_account(str(tmp_path), "APP") as path:
+            return os.path.isdir(path)
+
+    def preempted(descriptor):
+        monkeypatch.setattr(lock_file, "take_lock", files.take_lock)
+        (own,) = os.listdir(tmp_path)
+
+        def clear_slowly(staging):
+            if os.path.basename(staging.path) in own:
+                cleaning.set()
+                waiting.wait(10)
+            clear_debris(staging)
+
+        monkeypatch.setattr(Staging, "_clear_debris", clear_slowly)
+        others.append(pool.submit(run))
+        assert cleaning.wait(10)
+        files.take_lock(descriptor)
+
+    monkeypatch.setattr(lock_file, "take_lock", preempted)
+    monkeypatch.setattr(time, "sleep", lambda _seconds: waiting.set())
+    with ThreadPoolExecutor(1) as pool:
+        assert run()
+        assert others[0].result()
+    assert os.listdir(tmp_path) == []

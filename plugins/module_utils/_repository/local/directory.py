@@ -262,6 +262,13 @@ class Staging:
         directories.remove_tree(made, stage)
 
 
+def clear_interrupted(path: str) -> None:
+    """Remove what a killed run left beside `path`. Raises LockedError if the run is alive, and PathError."""
+    # A run that has created its lock file and not yet locked it looks killed. It waits for a brief lock.
+    with Staging(path, brief=True):
+        pass
+
+
 def interrupted_below(path: str) -> dict[str, list[str]]:
     """The backups right below `path` that a killed run did not finish, with the hidden entries of each."""
     found: dict[str, list[str]] = {}

@@ -25,7 +25,7 @@ _UNSIGNED = 5.0
 class LockFile:
     """A lock for work on `path`. `name`: of the file in the directory `parent`, a descriptor.
 
-    `brief`: this run takes the lock again and again, each time for moments. Others wait for it up to a minute.
+    `brief`: this run holds the lock only for moments. Others wait for it up to a minute.
     `like`: the directory whose owner gets the file if root creates it.
     """
 

@@ -31,7 +31,7 @@ from ..._base.times import format_ns
 from ..._nats.model import Json
 from ..errors import BackupError, LockedError, PathError
 from ..formats import require_known
-from .directory import Staging, check_directory_path, interrupted_below, looks_like_backup, os_errors
+from .directory import check_directory_path, clear_interrupted, interrupted_below, looks_like_backup, os_errors
 from .sets import holds_sets, listed_sets, newest
 
 PREFIX = "replaced-"
@@ -161,8 +161,8 @@ class SafetyDirectory:
             require_private(self.directory)
             for name in interrupted_below(self.directory):
                 # A run that is still at work holds its lock.
-                with contextlib.suppress(LockedError), Staging(os.path.join(self.directory, name)):
-                    pass
+                with contextlib.suppress(LockedError):
+                    clear_interrupted(os.path.join(self.directory, name))
 
     def new(self) -> str:
         """An unused path for a new safety backup."""

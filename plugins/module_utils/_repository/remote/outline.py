@@ -21,7 +21,7 @@ from ..._base.files import make_directories, replace_file, write_chunks, write_n
 from ..._store.place import StoreError
 from ..._store.store import Store
 from ..errors import BackupError, PathError
-from ..local.directory import MANIFEST, Staging, interrupted_below, os_errors
+from ..local.directory import MANIFEST, Staging, clear_interrupted, interrupted_below, os_errors
 from ..local.set_file import content_of, parse, set_path
 from ..local.sets import BackupSet
 from ..local.stream_directory import directory_of
@@ -49,8 +49,7 @@ def scratch_account(parent: str, account: str) -> t.Iterator[str]:
             # A run that is at work holds its lock, and that of another user is not ours to remove.
             with contextlib.suppress(BackupError):
                 if name.startswith(_NAME):
-                    with Staging(os.path.join(parent, name)):
-                        pass
+                    clear_interrupted(os.path.join(parent, name))
         yield staging.make(account)
 
 
