@@ -221,7 +221,8 @@ async def test_disk_hangs(shared_server: Server, tmp_path: Path, monkeypatch: py
     monkeypatch.setattr(stream_backup, "Worker", SlowWorker)
     monkeypatch.setattr(threads.Worker, "__exit__", lambda self, *info: self._jobs.put(None))
     with pytest.raises(Exception, match="backup disk") as info:
-        await backup(shared_server, "HUNG", tmp_path / "HUNG", stall_timeout=3)
+        # The default window adapts to the link, and can hold the entire stream.
+        await backup(shared_server, "HUNG", tmp_path / "HUNG", stall_timeout=3, window_size=4 * MIB)
     assert getattr(info.value, "error", "") == "stalled"
     assert hidden(tmp_path) == []
     await asyncio.get_running_loop().run_in_executor(None, api, shared_server, "STREAM.DELETE.HUNG")

@@ -117,6 +117,9 @@ def test_a_scheduled_backup_follows_a_killed_merge(account, point, on_conflict):
     account.night()
     account.purge()
     account.send(3, word="new")
+    if account.replicas > 1:
+        # Until its first delivery, a V1 snapshot of a cluster can lack the position that the purge gave it.
+        account.take("W", 1)
     new, options = account.messages(), account.args(path=str(repository), set="latest")
     kill_at("account_restore", options, KILLS[point])
 

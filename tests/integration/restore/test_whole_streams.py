@@ -342,7 +342,9 @@ def test_a_source_goes_on_where_it_was(scene, loss, way, origin_too):
     result = scene.restore("Q")
     scene.publish("ORIGIN.a", 12)
     scene.holds("Q", [*kept, 11, 12])
-    assert oracle.fetch(scene.endpoint, "Q")[: len(kept)] == before
+    # A restored origin has a new identity, which the header of the last sourced message needs.
+    comparable = rounds.without_identities if origin_too else list
+    assert comparable(oracle.fetch(scene.endpoint, "Q")[: len(kept)]) == comparable(before)
     assert bool(rounds.warned(result, "position_unproven", origin="ORIGIN")) == (way == "command line")
     assert scene.work("Q", "worker")[-2:] == [11, 12]
 
@@ -513,6 +515,9 @@ def test_a_killed_restore_leaves_no_placeholder(scene, at):
     rounds.delete(scene.endpoint, ["Q"])
     scene.publish("ORIGIN.a", 11)
     reached = threading.Event()
+    if scene.endpoint.line >= (2, 15) and not scene.clustered:
+        # This server deletes the placeholder itself, so the restore only looks it up.
+        at = at.replace("MSG.DELETE", "MSG.GET.Q")
 
     def passes(message):
         # The first request to delete only asks for the permission.
