@@ -6,3 +6,4 @@ bugfixes:
   - A merge warns when a consumer of a recreated mirror or a rolled-back stream will receive acknowledged messages again.
   - A restore of an R1 queue keeps messages that had reached ``max_deliver`` before a partial purge or a rollup.
   - Runs that start at the same moment on one host no longer fail with ``locked`` because of their temporary directories.
+  - A V2 snapshot with thousands of consumers no longer fails with ``restore_dropped`` on a slow server.

@@ -22,6 +22,7 @@ from .._repository.checks import compare
 from .._repository.local.safety import REPLACED
 from .._repository.manifest import source_key
 from .._repository.results import RestoreResult
+from .._snapshot.rewrite.small_blocks import with_small_blocks
 from .delivery import Delivery
 from .errors import OccupiedError
 from .finalize import finish_stream, notes_on_loss
@@ -152,11 +153,14 @@ class Execution:
                 await asyncio.sleep(requests.pause)
         config = delivery.request(self._with_starts(requests.restore))
         # Before the request: after it, the server waits only 5 s for data.
-        data = await delivery.data(config)
+        read = (await delivery.data(config)).read
+        small_blocks = self.plan.backup.format == "V2" and 0 < self.upload.chunk_size <= SMALL
         async with fitted(js, self.plan.backup.size, self.upload) as (upload, arrived):
             subject = await self._announce(config)
             answer = await Sender(js, name, subject, upload).send(
-                data.read, arrived, small=self.plan.backup.size <= SMALL
+                with_small_blocks(read, upload.chunk_size) if small_blocks else read,
+                arrived,
+                small=self.plan.backup.size <= SMALL,
             )
         self._arrived = StreamInfo.parse(read_answer(answer, f"restore of {name}", "the final restore request", STREAM))
         self.phase = Phase.FINALIZE

@@ -36,6 +36,8 @@ _PAUSE = 2.0
 # Seconds to wait for a cluster to place a stream whose old one this run has deleted. Early versions of 2.10 report
 # their free space every 30 s.
 _PLACING = 45.0
+# Unacknowledged chunks for a server that was too slow. Pings queue behind them, so more would lose the connection.
+_IN_FLIGHT = 16
 
 
 class Retries:
@@ -165,7 +167,8 @@ class Retries:
             if self._sends:
                 raise _dropped(execution.plan.name, exc) from exc
             small = min(execution.upload.chunk_size or SMALL, SMALL)
-            execution.upload = dataclasses.replace(execution.upload, chunk_size=small)
+            in_flight = min(execution.upload.in_flight or _IN_FLIGHT, _IN_FLIGHT)
+            execution.upload = dataclasses.replace(execution.upload, chunk_size=small, in_flight=in_flight)
             await asyncio.sleep(seconds_until_dropped(js))
             return True
         if ServerText.OTHER_STORE in exc.description and self._sends < _SENDS - 1:
@@ -179,7 +182,8 @@ def _dropped(stream: str, exc: ApiError) -> RestoreError:
     return RestoreError(
         f"Cannot restore stream {stream}: the server aborted the restore before all data was sent "
         f"({exc.description}). If another host or tool is restoring the stream, wait for it to finish, then run "
-        "again. Otherwise, the stream may have too many consumers for the server: set chunk_size to 1024.",
+        "again. Otherwise, the stream may have too many consumers for the server: set chunk_size to 1024 and "
+        f"in_flight to {_IN_FLIGHT}.",
         error="restore_dropped",
         err_code=exc.err_code,
     )

@@ -13,10 +13,12 @@ from typing import Any
 import nats.errors
 import pytest
 
+from integration import rounds
 from integration.faults import MIB, api, fill
 from servers import PASSWORD, Options, Server, oracle
 from servers.ansible import run_module
 from servers.fixtures import MakeServer
+from servers.gate import Gate
 from servers.process import free_ports
 from servers.server import wait_for
 
@@ -136,3 +138,24 @@ def test_chunk_that_a_hub_does_not_take_is_named(leaf: tuple[Server, Server], tm
     assert "524288 bytes" in failed["msg"]
     assert "leafnode" in failed["msg"]
     assert "chunk_size" in failed["msg"]
+
+
+def test_small_chunks_carry_few_consumers_each(make_server, tmp_path):
+    """The server aborts a restore if the consumers of one chunk take it 5 s."""
+    server = make_server(version="2.15.3")
+    fill(server, "BIG", 3 * MIB)
+    rounds.create_consumers(server, "BIG", [f"c{number}" for number in range(98)])
+    before, created = (oracle.dump(server, "BIG"), sorted(oracle.consumers(server, "BIG"))), []
+    rounds.backup_stream(server, tmp_path / "BIG", "BIG")
+    api(server, "STREAM.DELETE.BIG")
+
+    def passes(message):
+        if message.line.startswith("$JS.SNAPSHOT.RESTORE.") and 100 not in created:
+            created.append(server.monitor("/jsz")["consumers"])
+        return True
+
+    with Gate(lambda: server.port, passes) as gate:
+        rounds.restore_stream(server, tmp_path / "BIG", servers=[gate.url], chunk_size=4 * KIB, in_flight=1)
+    assert created[-1] == 100
+    assert max(after - count for count, after in zip(created, created[1:])) <= 30
+    assert (oracle.dump(server, "BIG"), sorted(oracle.consumers(server, "BIG"))) == before

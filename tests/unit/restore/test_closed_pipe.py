@@ -37,7 +37,7 @@ def fixture_sending(monkeypatch):
 
 async def test_waited_for_once_and_named_the_second_time(sending):
     assert await sending.refuse(CLOSED) is Phase.SEND
-    assert (sending.slept, sending.upload.chunk_size) == ([6.0], 16 * 1024)
+    assert (sending.slept, sending.upload.chunk_size, sending.upload.in_flight) == ([6.0], 16 * 1024, 16)
     with pytest.raises(RestoreError, match=r"another host.*chunk_size") as caught:
         await sending.refuse(CLOSED)
     assert (caught.value.error, caught.value.err_code, sending.slept) == ("restore_dropped", 10062, [6.0])
