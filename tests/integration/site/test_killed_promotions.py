@@ -61,7 +61,8 @@ def kill_when(condition: Any, process: Any, *state: Any) -> bool:
         if condition(*state):
             process.kill()
             return True
-    process.kill()
+    result = process.wait(1)
+    assert not result.get("failed"), result["msg"]
     return False
 
 

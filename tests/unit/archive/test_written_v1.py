@@ -7,7 +7,10 @@ from __future__ import annotations
 
 import dataclasses
 import io
+import itertools
 import random
+from array import array
+from unittest.mock import Mock
 
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot import reader
@@ -69,3 +72,13 @@ def test_compiled_and_plain_checksums_are_equal(monkeypatch):
         written.append(file.getvalue())
     assert written[0] == written[1]
     assert len(written[0]) > 100_000
+
+
+@pytest.mark.parametrize(("seconds_per_block", "compiled_blocks"), [(0.1, 0), (2, 3)])
+def test_slow_blocks_switch_to_compiled_code_early(monkeypatch, seconds_per_block, compiled_blocks):
+    compiled, signer = Mock(), signing.Signer()
+    monkeypatch.setattr(signing, "compiled_hashes", lambda: compiled)
+    monkeypatch.setattr(signing.time, "thread_time", itertools.count(0, seconds_per_block).__next__)
+    for _block in range(5):
+        signer.sign(bytearray(40), array("q", (0, 40, 1, 0)), (1, 2, 3, 4))
+    assert compiled.sign.call_count == compiled_blocks

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import sys
 import threading
+import time
 from array import array
 
 from . import highway_kernel, kernels
@@ -19,6 +20,8 @@ from .highway_lanes import hashes
 HASH = 8
 #: Compiling takes a few seconds. So the first bytes are always signed in plain Python.
 WORTH_COMPILING = 64 * 1024 * 1024
+# With large messages, few records are hashed at once, and those bytes would take a minute.
+_MAX_PYTHON_SECONDS = 3.0
 # More records at once would not fit into the processor's cache.
 _TOGETHER = 4096
 
@@ -28,6 +31,7 @@ class Signer:
 
     def __init__(self, compile_after: int = WORTH_COMPILING) -> None:
         self._left = compile_after
+        self._cpu_seconds = 0.0
 
     def sign(self, block: bytearray, rows: array[int], key: tuple[int, ...]) -> None:
         """Write the checksum at the end of each record.
@@ -35,8 +39,10 @@ class Signer:
         rows: start, size, size of the subject, and 1 for headers, of each record.
         """
         self._left -= len(block)
-        fast = compiled_hashes() if self._left < 0 else None
+        fast = compiled_hashes() if self._left < 0 or self._cpu_seconds > _MAX_PYTHON_SECONDS else None
+        started = time.thread_time()
         (fast.sign if fast else sign)(block, rows, key)
+        self._cpu_seconds += time.thread_time() - started
 
 
 def sign(block: bytearray, rows: array[int], key: tuple[int, ...]) -> None:
