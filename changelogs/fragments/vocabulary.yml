@@ -7,3 +7,4 @@ bugfixes:
   - A restore of an R1 queue keeps messages that had reached ``max_deliver`` before a partial purge or a rollup.
   - Runs that start at the same moment on one host no longer fail with ``locked`` because of their temporary directories.
   - A V2 snapshot with thousands of consumers no longer fails with ``restore_dropped`` on a slow server.
+  - A standalone server before 2.12.15 keeps its stream if other accounts have left no space for a rollback.

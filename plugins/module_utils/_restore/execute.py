@@ -43,7 +43,7 @@ from .origins.positions import remove_placeholders
 from .origins.sources import copying_from, same_but_starts
 from .origins.starts import continue_after_restore, note_on_start, skip_copied
 from .origins.wait import reaches_origins, wait_for_streams
-from .preflight.requests import capacity_for, plan_rollback, tried_out
+from .preflight.requests import capacity_for, plan_rollback, tried_out, try_rollback
 from .preflight.trial import trials_for, try_with_probe
 from .recover.recreated import held_subjects
 from .send import Sender, fitted
@@ -236,6 +236,7 @@ class Execution:
         self.choice = await tried_out(self._js, self._job, plan)
         if plan.deletes:
             async with trials_for(self._js, plan.name):
+                await try_rollback(self._js, plan)
                 await try_with_probe(self._js, plan.backup.consumers, plan.config, plan.existing)
 
     async def _take_up_restored(self) -> None:

@@ -56,6 +56,12 @@ def test_a_stream_returns(case, tmp_path):
     assert play(case, tmp_path) == ("rolled back" if case.breaks else "restored")
 
 
+@pytest.mark.parametrize("operation", ["replace", "merge"])
+def test_an_older_server_that_another_account_has_filled_keeps_its_stream(operation, tmp_path):
+    case = Case(("2.10.29",), share=0.3, saved=0.4, live=0.4, neighbour="stores elsewhere", rest=1, operation=operation)
+    assert play(case, tmp_path) == "refused, which check mode could not see"
+
+
 @pytest.mark.parametrize("saved", [0.02, 0.9], ids=["the rollback", "the restore"])
 def test_what_cannot_return_is_not_deleted(saved, tmp_path):
     """With max_bytes_required, a server before 2.15 needs space for the messages twice."""

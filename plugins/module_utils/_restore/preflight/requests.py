@@ -12,7 +12,7 @@ import typing as t
 from ..._base.notes import Note
 from ..._base.text import count
 from ..._base.threads import in_thread
-from ..._nats.account_limits import Need, reserved_by
+from ..._nats.account_limits import Need, in_memory, reserved_by
 from ..._nats.api import JetStream
 from ..._nats.model import ConsumerInfo, Json, StreamInfo
 from ..._nats.space import NO_PEERS, STALE_STATS
@@ -24,8 +24,9 @@ from ..model import Action, Choice, Plan
 from ..selective import accepts_v2
 from .capacity import Capacity, Load, NoSpaceError
 from .relax import Requests, keep_publishers_out, keep_readers_out, relax
+from .server_space import is_single
 from .sizing import written
-from .trial import can_place, trials_for
+from .trial import can_place, can_stage, trials_for
 
 
 def plain_requests(js: JetStream, config: Json, backup: Backup) -> Requests:
@@ -122,6 +123,22 @@ def notes_on_unproven(plan: Plan) -> list[Note]:
         "to create the stream."
     )
     return [Note("room_unproven", text, stream=plan.name)]
+
+
+async def try_rollback(js: JetStream, plan: Plan) -> None:
+    """Raise RestoreError if an older standalone server is too full to receive the safety backup."""
+    old = plan.existing
+    if old is None or plan.rollback is None or not (js.line.stages_restores and is_single(js)):
+        return
+    # Deleting the stream frees its bytes, but a snapshot can be larger than that.
+    more = plan.rollback.requests.need.sent - (0 if in_memory(old.config) else old.bytes)
+    if await can_stage(js, plan.name, more) is False:
+        raise RestoreError(
+            f"Cannot restore stream {plan.name}, because a rollback after a failure could be impossible: the server "
+            f"has less than {count(more, 'byte')} of free space. The stream is unchanged. Raise max_file_store, or "
+            "free up space in any account.",
+            error="insufficient_resources",
+        )
 
 
 async def tried_out(js: JetStream, job: RestoreJob, plan: Plan) -> Choice:

@@ -19,8 +19,11 @@ import typing as t
 from ..._nats.account_limits import reserved_by, reserved_like
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, NatsError, PermissionDeniedError, RequestTimeoutError
+from ..._nats.hops import chunk_size
 from ..._nats.model import Json, StreamInfo
+from ..._nats.shapes import read_answer
 from ..._nats.space import FULL, NO_PEERS, STALE_STATS, lacks_space
+from ..._nats.subjects import may_publish
 from ..._repository.errors import RestoreError
 from ..._repository.manifest import ConsumerRecord
 from .relax import Requests, may_create, probe_config, relax_after, trial_name
@@ -30,6 +33,7 @@ _STREAM_FULL = 10027
 NOWHERE = {"tags": ["natsops-nowhere"]}
 _EXISTS = (10058, 10130)
 _ATTEMPTS = 4
+_CHUNK = 128 * 1024
 # How many different consumers to try.
 _MOST_KINDS = 32
 _OWN = ("name", "durable_name", "filter_subject", "filter_subjects", "deliver_subject", "metadata", "opt_start_time")
@@ -118,6 +122,31 @@ async def try_with_probe(
             await _try_consumer(js, probe["name"], consumer, number, config["name"])
     finally:
         await _delete(js, probe["name"])
+
+
+async def can_stage(js: JetStream, stream: str, size: int) -> bool | None:
+    """Whether a server has space for `size` bytes of a snapshot in transit; `None` if it cannot be tried.
+
+    Only a transfer reveals the data of other accounts. This one is aborted, so it creates no stream.
+    """
+    name, chunk = trial_name(js, stream), chunk_size(js, 0, _CHUNK)
+    needed = (f"{js.prefix}.STREAM.RESTORE.{name}", f"$JS.SNAPSHOT.RESTORE.{name}.x")
+    if not all(may_publish(js.permissions, one) for one in needed):
+        return None
+    try:
+        request = {"config": {"name": name, "storage": "file"}, "state": {}}
+        subject = await js.restore(name, request, timeout=js.connection.options.request_timeout)
+    except (ApiError, PermissionDeniedError):
+        return None
+    try:
+        for start in range(0, size, chunk):
+            reply = await js.connection.request(subject, bytes(min(chunk, size - start)))
+            if reply.data:
+                read_answer(reply.data, f"free space check for stream {stream}", subject)
+    except (ApiError, PermissionDeniedError) as exc:
+        return False if isinstance(exc, ApiError) and lacks_space(exc) else None
+    await js.connection.publish(subject, b"-")  # a chunk without a reply subject ends the restore
+    return True
 
 
 async def can_place(js: JetStream, config: Json, size: int, number: int, wait: float = 0) -> bool | None:
