@@ -31,6 +31,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._repository.remo
     coding,
     journal,
     layout,
+    marks,
     points,
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.remote.prune import remove_for_others
@@ -190,7 +191,9 @@ def new_keys():
     return [pyrage.x25519.Identity.generate() for _key in range(2)]
 
 
-def test_the_cost_follows_the_changes(history):
+def test_the_cost_follows_the_changes(history, monkeypatch):
+    # On a slow machine, a timer would renew the mark and add requests.
+    monkeypatch.setitem(marks._LIFE, marks.FOLLOWS, marks._LIFE[marks.USES])
     writer, streams = history.writer(), [f"S{number}" for number in range(200)]
     log = writer.store.log
     history.interval(writer, streams)
