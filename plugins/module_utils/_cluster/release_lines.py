@@ -135,9 +135,17 @@ def stalled_by_own_leader(picture: Picture, item: Stream | Consumer) -> str:
     )
     if not newer:
         return f"{why} Upgrade {' and '.join(older)}."
-    what = ["stream", item.name] if isinstance(item, Stream) else ["consumer", item.stream, item.name]
-    step = shlex.join(["nats", what[0], "cluster", "step-down", *what[1:], "--preferred", newer[0]])
+    step = step_down_advice(picture, item, newer[0])
     return f"{why} Make {newer[0]} the {item.kind} leader: {step}. Or upgrade {' and '.join(older)}."
+
+
+def step_down_advice(picture: Picture, item: Stream | Consumer, successor: str) -> str:
+    """How to make a server the leader with the `nats` CLI."""
+    names = [item.name] if isinstance(item, Stream) else [item.stream, item.name]
+    command = shlex.join(["nats", item.kind, "cluster", "step-down", *names])
+    if stepdown_takes_placement(oldest_line(picture)):
+        return f"{command} --preferred {shlex.quote(successor)}"
+    return f"{command}. Repeat that until {successor} is the leader"
 
 
 def _asks_for_replicas(version: str) -> bool:

@@ -86,10 +86,12 @@ def test_a_copy_with_a_hole_is_found_and_healed(make_cluster: Any, nats_cli: Any
     assert left[victim.name] < MESSAGES
     assert sorted(left.values())[1:] == [MESSAGES] * 2
     # The worst case: the damaged copy leads.
-    answer = app.api("STREAM.LEADER.STEPDOWN.HOLE", {"placement": {"preferred": victim.name}})
-    if not answer.get("success"):
-        pytest.fail(f"{victim.name} does not lead: {answer}")
-    wait_for(lambda: cluster.stream_leader("HOLE").name == victim.name, 20, "the new leader")
+    request = {"placement": {"preferred": victim.name}} if cluster.line >= (2, 11) else None
+    while (leader := cluster.stream_leader("HOLE")) is not victim:
+        answer = app.api("STREAM.LEADER.STEPDOWN.HOLE", request)
+        assert answer.get("success"), answer
+        wait_for(lambda leader=leader: cluster.stream_leader("HOLE") is not leader, 20, "the new leader")
+        cluster.settle("HOLE")
     assert app.api("STREAM.INFO.HOLE")["state"]["messages"] == left[victim.name]
     missing = app.api("STREAM.MSG.GET.HOLE", {"seq": MESSAGES // 2 + 20})
     assert missing["error"]["err_code"] == 10037, missing

@@ -16,6 +16,7 @@ import typing as t
 
 from ..._snapshot.states import Key
 from ..picture.model import Copy, Picture, Stream
+from ..release_lines import step_down_advice
 from ..watch import Watch
 from .finding import CRITICAL, Finding
 
@@ -90,7 +91,7 @@ def _remedy(picture: Picture, one: Difference, most: int) -> str:
     leader = picture.server(stream.group.leader).label
     lead = ""
     if leader not in full:
-        step = f"nats stream cluster step-down {name} --preferred {shlex.quote(full[0])}"
+        step = step_down_advice(picture, stream, full[0])
         lead = f" Make {full[0]} the leader, because it has the most messages: {step}."
     edit = f"nats stream edit {name} --force --replicas"
     return (
