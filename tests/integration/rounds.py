@@ -324,7 +324,11 @@ def _comparable(one: dict[str, Any], reference: dict[str, Any], made: set[str], 
             continue
         was = reference["consumers"].get(name, consumer)
         under_way = was["delivered"]["consumer_seq"] != was["ack_floor"]["consumer_seq"]
-        consumers[name] = _consumer(consumer, first, name in made, v2_cluster and under_way, bool(last))
+        # 2.10 can hide the position until the first delivery. A restore stores it: just before the last message.
+        hidden = was["config"].get("deliver_policy") == "last" and not was["delivered"]["stream_seq"]
+        start = {"consumer_seq": 0, "stream_seq": last - 1}
+        as_before = {key: was[key] for key in ("delivered", "ack_floor") if hidden and consumer[key] == start}
+        consumers[name] = _consumer(consumer | as_before, first, name in made, v2_cluster and under_way, bool(last))
     return {"config": config, "messages": without_identities(one["messages"]), "consumers": consumers}
 
 

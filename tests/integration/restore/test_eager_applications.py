@@ -29,7 +29,7 @@ from servers.gate import Gate, Message
 slow = pytest.mark.slow
 #: A request for a restore that is meant, not one that only asks whether it is possible.
 RESTORE = r"STREAM\.RESTORE\.\S+ .*natsops\.restor"
-DATA = r"SNAPSHOT\.RESTORE\."
+DATA = r"SNAPSHOT\.RESTORE\.A\."
 
 
 class Eager:
