@@ -13,6 +13,9 @@ from pathlib import Path
 from types import TracebackType
 from typing import Any
 
+import nats.errors
+
+from . import oracle
 from .config import CLUSTER_NAME, Options, Setup
 from .server import Endpoint, PortTakenError, Server, ServerError, wait_for
 
@@ -70,6 +73,8 @@ class Cluster(Endpoint):
                 node.choose_ports()
             try:
                 self._start_all(wait, limit)
+                if wait:
+                    wait_for(self._places_on_all, timeout, "the statistics of all peers on the meta leader")
             except ServerError as exc:
                 failure = exc
             except BaseException:
@@ -83,6 +88,18 @@ class Cluster(Endpoint):
             for node in self.nodes:
                 node.wipe()
         raise failure
+
+    def _places_on_all(self) -> bool:
+        """Whether the meta leader has the statistics of all peers. Until then it calls them offline for placement.
+
+        No monitoring endpoint shows that, so this requests a stream that no server can take.
+        """
+        config = {"name": "UNPLACED", "placement": {"tags": ["no-such-tag"]}}
+        try:
+            answer = oracle.request(self, "STREAM.CREATE.UNPLACED", config, "other")
+        except (KeyError, nats.errors.Error):
+            return True  # a setup with its own authentication has no such user
+        return "peer offline" not in answer["error"]["description"]
 
     def _start_all(self, wait: bool, timeout: float) -> None:
         for node in self.nodes:
