@@ -465,3 +465,8 @@ class JetStream:
             detail = f"deliver_subject is {target!r:.120}, not a subject under $JS.SNAPSHOT.RESTORE.{stream}"
             raise ProtocolError(what, f"{self.prefix}.{subject}", detail)
         return str(target)
+
+    async def abort_restore(self, subject: str) -> None:
+        """Make the server drop a restore at once, by a chunk without a reply subject. Otherwise it times out."""
+        with contextlib.suppress(NatsError):
+            await self.connection.publish(subject, b"-")

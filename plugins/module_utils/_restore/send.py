@@ -63,7 +63,7 @@ class Sender:
 
     def __init__(self, js: JetStream, stream: str, subject: str, upload: Upload) -> None:
         self._connection = js.connection
-        self._line = js.line
+        self._js, self._line = js, js.line
         self._stream = stream
         self._subject = subject
         self._upload = upload
@@ -105,7 +105,7 @@ class Sender:
             await self._connection.publish(self._subject, b"", reply=f"{self._inbox}end")
             return await self._wait_for_the_end()
         except BaseException:
-            await self._abort()
+            await self._js.abort_restore(self._subject)
             raise
         finally:
             unwatch()
@@ -127,11 +127,6 @@ class Sender:
             await asyncio.sleep(_ASK_EVERY)
             with contextlib.suppress(NatsError):
                 await self._connection.publish(self._subject, b"", reply=f"{self._inbox}still")
-
-    async def _abort(self) -> None:
-        """Make the server drop the restore at once."""
-        with contextlib.suppress(NatsError):
-            await self._connection.publish(self._subject, b"-")  # a chunk without a reply subject ends the restore
 
     async def _send_chunks(self, read: t.Callable[[int], bytes], small: bool) -> None:
         loop = asyncio.get_running_loop()

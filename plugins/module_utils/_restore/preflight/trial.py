@@ -91,9 +91,8 @@ async def ask_restore(js: JetStream, config: Json) -> None:
         if exc.err_code in (*_EXISTS, NO_PEERS):
             return
         raise
-    # Somebody deleted the stream, so a restore has begun. A chunk without a reply subject ends it.
-    with contextlib.suppress(NatsError):
-        await js.connection.publish(subject, b"-")
+    # Somebody deleted the stream, so a restore has begun.
+    await js.abort_restore(subject)
     text = "another client deleted it during this run"
     raise ApiError(f"stream {config['name']}: {text}", err_code=10059, code=404, description=text)
 
@@ -145,7 +144,8 @@ async def can_stage(js: JetStream, stream: str, size: int) -> bool | None:
                 read_answer(reply.data, f"free space check for stream {stream}", subject)
     except (ApiError, PermissionDeniedError) as exc:
         return False if isinstance(exc, ApiError) and lacks_space(exc) else None
-    await js.connection.publish(subject, b"-")  # a chunk without a reply subject ends the restore
+    finally:
+        await js.abort_restore(subject)
     return True
 
 
