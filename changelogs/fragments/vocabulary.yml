@@ -8,3 +8,5 @@ bugfixes:
   - Runs that start at the same moment on one host no longer fail with ``locked`` because of their temporary directories.
   - A V2 snapshot with thousands of consumers no longer fails with ``restore_dropped`` on a slow server.
   - A standalone server before 2.12.15 keeps its stream if other accounts have left no space for a rollback.
+  - With numba, a switchover of a stream with large messages no longer stalls while it writes a V1 snapshot.
+  - The remedy for diverged replicas names a step-down command that nats-server 2.10 accepts.
