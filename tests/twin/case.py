@@ -44,6 +44,10 @@ class Case:
     family: str = "backups"
     away: list = field(default_factory=list)
 
+    @classmethod
+    def load(cls, path, **changes):
+        return cls(**json.loads(path.read_text(encoding="utf-8")) | changes)
+
     def __str__(self):
         """JSON with one stream or step a line."""
         parts = []

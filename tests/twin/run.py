@@ -8,7 +8,6 @@ from __future__ import annotations
 import argparse
 import collections
 import itertools
-import json
 import random
 import sys
 import tempfile
@@ -126,7 +125,7 @@ def main(words=None):
             link.symlink_to(options.collection.resolve())
         run = Run(options, directory)
         if options.case:
-            run.one(Case(**json.loads(options.case.read_text(encoding="utf-8"))), f"--case {options.case}")
+            run.one(Case.load(options.case), f"--case {options.case}")
         else:
             with ThreadPoolExecutor(options.jobs) as pool:
                 for job in [pool.submit(run.job) for _number in range(options.jobs)]:

@@ -87,11 +87,16 @@ def test_a_copy_with_a_hole_is_found_and_healed(make_cluster: Any, nats_cli: Any
     assert sorted(left.values())[1:] == [MESSAGES] * 2
     # The worst case: the damaged copy leads.
     request = {"placement": {"preferred": victim.name}} if cluster.line >= (2, 11) else None
-    while (leader := cluster.stream_leader("HOLE")) is not victim:
+
+    def victim_takes_over():
+        leader = cluster.stream_leader("HOLE")
         answer = app.api("STREAM.LEADER.STEPDOWN.HOLE", request)
         assert answer.get("success"), answer
-        wait_for(lambda leader=leader: cluster.stream_leader("HOLE") is not leader, 20, "the new leader")
+        wait_for(lambda: cluster.stream_leader("HOLE") is not leader, 20, "the new leader")
         cluster.settle("HOLE")
+        return cluster.stream_leader("HOLE") is victim
+
+    wait_for(victim_takes_over, 120, f"{victim.name} as the leader")
     assert app.api("STREAM.INFO.HOLE")["state"]["messages"] == left[victim.name]
     missing = app.api("STREAM.MSG.GET.HOLE", {"seq": MESSAGES // 2 + 20})
     assert missing["error"]["err_code"] == 10037, missing

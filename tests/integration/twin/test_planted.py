@@ -5,7 +5,6 @@
 
 from __future__ import annotations
 
-import json
 import re
 from dataclasses import replace
 from pathlib import Path
@@ -25,7 +24,7 @@ GONE, PURGED = {"do": "everything_gone", "stream": "S1"}, {"do": "purge", "strea
 HOLD = {"do": "work", "stream": "S1", "consumer": "w", "answers": ["hold", "ack"], "round": 1}
 FULL = {"do": "full_backup", "on_conflict": "fail"}
 RESTORE = {"do": "restore", "mode": "full", "restart": "at once", "noticed_late": False}
-MIRROR = Case(**json.loads((Path(__file__).with_name("cases") / "recreated-mirror.json").read_text(encoding="utf-8")))
+MIRROR = Case.load(Path(__file__).with_name("cases") / "recreated-mirror.json")
 
 
 def case(family, verb, loss, streams=(ORIGIN,), middle=()):

@@ -5,7 +5,6 @@
 
 from __future__ import annotations
 
-import json
 from pathlib import Path
 
 import pytest
@@ -94,6 +93,6 @@ def test_accepting_the_loss_after_a_partial_merge_releases_the_backup_set():
 
 def require_equal_twins(name, **changes):
     path = Path(__file__).with_name("cases") / f"{name}.json"
-    case = Case(**json.loads(path.read_text(encoding="utf-8")) | changes)
+    case = Case.load(path, **changes)
     twins, error = play(case, collections_path())
     assert error is None, f"{report(case, twins, error)}\nShrink it: make twin TWIN_ARGS='--case {path}'"

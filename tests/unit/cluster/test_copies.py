@@ -5,6 +5,8 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.findings.copies import (
     Difference,
@@ -81,3 +83,11 @@ def test_the_longest_copy_leads_before_the_others_are_replaced(counts: tuple[int
     (finding,) = findings(picture(THREE, frozenset(THREE)), differences)
     assert ("nats stream cluster step-down S --preferred n2" in finding.remedy) is first
     assert "nats stream edit S --force --replicas 1 && nats stream edit S --force --replicas 3" in finding.remedy
+
+
+def test_2_10_gets_a_step_down_without_a_preferred_server():
+    new = picture(THREE, frozenset(THREE))
+    old = replace(new, servers=tuple(replace(one, version="2.10.29") for one in new.servers))
+    (finding,) = findings(old, look((1, 10, 7), (1, 10, 10), (1, 10, 7)).values())
+    assert finding.remedy == Mentions("nats stream cluster step-down S", "until n2")
+    assert "--preferred" not in finding.remedy
