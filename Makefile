@@ -87,7 +87,7 @@ sanity: venv ## ansible-test sanity, all tests
 test-slow: venv ## the integration tests marked `slow` (PYTEST_ARGS adds arguments)
 	@$(RUN) -m tools.tests integration -m slow $(PYTEST_ARGS)
 
-test-lines: venv ## the quick tier and the tests marked `lines`, on every supported server version
+test-lines: venv ## the quick tests with a server and those marked `lines`, on every supported server version
 	@$(RUN) -m tools.full 'server-*'
 
 test-cores: venv ## a smoke test on every supported ansible-core (CORES='2.16 2.22' for some of them)

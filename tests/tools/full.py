@@ -22,6 +22,8 @@ from tools import checkout, steps, tests
 
 # Built beforehand, because a compiler beside a cluster starves its elections.
 PROGRAMS = steps.tool("programs", "servers.binaries", "lines", "cli")
+# The other tests start no server, so the part `unit` runs them once for all versions.
+WITH_SERVERS = ("tests/integration", "tests/unit/servers", "tests/unit/test_demo.py")
 
 
 def parts(seed: str) -> dict[str, list[steps.Step]]:
@@ -39,7 +41,7 @@ def parts(seed: str) -> dict[str, list[steps.Step]]:
     for version in (*LINES, *PATCHES):
         found[f"server-{version}"] = [
             steps.tool("programs", "servers.binaries", "lines", "cli", version),
-            pytest(f"{version} quick", "--tier=quick", version=version),
+            pytest(f"{version} quick", "--tier=quick", "-m", "not lines", *WITH_SERVERS, version=version),
             pytest(f"{version} lines", "-m", "lines", "tests/integration", version=version),
         ]
     for name in ("units", "integration"):
