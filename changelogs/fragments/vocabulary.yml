@@ -10,3 +10,4 @@ bugfixes:
   - A standalone server before 2.12.15 keeps its stream if other accounts have left no space for a rollback.
   - With numba, a switchover of a stream with large messages no longer stalls while it writes a V1 snapshot.
   - The remedy for diverged replicas names a step-down command that nats-server 2.10 accepts.
+  - On a 2.10 cluster, a switchover, or a restore without ``max_consumers``, no longer fails with ``invalid_config``.

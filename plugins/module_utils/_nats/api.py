@@ -454,6 +454,9 @@ class JetStream:
     async def restore(self, stream: str, request: Json, *, timeout: float) -> str:
         """Start a restore; returns the subject that takes the chunks."""
         subject, what = f"STREAM.RESTORE.{stream}", f"restore of {stream}"
+        if (config := request.get("config")) and not config.get("max_consumers"):
+            # A 2.10 cluster does not fill in this default, and then rejects every update as a change of the limit.
+            request = {**request, "config": {**config, "max_consumers": -1}}
         answer = await self.call(subject, request, timeout=timeout, what=what)
         target = answer.get("deliver_subject")
         if not target:

@@ -240,3 +240,13 @@ def test_a_cluster_names_its_room_as_unproven_and_keeps_the_old_stream(make_clus
     refused = run_module(RESTORE, wanted)
     assert (refused["error"], refused["changed"]) == ("no_suitable_peers", False), refused
     assert oracle.compare(before, oracle.picture(cluster)) == []
+
+
+def test_a_cluster_of_2_10_opens_a_stream_without_max_consumers(make_cluster, tmp_path):
+    cluster = make_cluster(version="2.10.29")
+    rounds.create_streams(cluster, ["S"], max_consumers=5)
+    rounds.backup_stream(cluster, tmp_path / "S", "S")
+    before = oracle.stream_info(cluster, "S")["config"]
+    rounds.delete(cluster, ["S"])
+    rounds.restore_stream(cluster, tmp_path / "S", config={"max_consumers": 0})
+    assert oracle.stream_info(cluster, "S")["config"] == {**before, "max_consumers": -1}
