@@ -131,7 +131,8 @@ def test_nothing_is_copied_twice_in_a_cluster(make_cluster: MakeCluster, tmp_pat
     rounds.publish(cluster, "one.x", b"newer one")
     rounds.publish(cluster, "two.x", b"newer two")
     rounds.wait_messages(cluster, "A_COPY", 47, timeout=120)
-    assert [rounds.messages(cluster, name) for name in ("B_SUM", "A_COPY")] == [47, 47]
+    sourced = [one.headers for one in oracle.fetch(cluster, "B_SUM")[43:]]
+    assert [rounds.messages(cluster, name) for name in ("B_SUM", "A_COPY")] == [47, 47], sourced
     followers = ["A_COPY", "B_SUM"]
     assert not rounds.restore_account(cluster, tmp_path / "APP", replicas=3, streams=followers)["changed"]
 

@@ -245,6 +245,11 @@ async def test_a_push_consumer_goes_on_with_its_subscriber(js: JetStream, reader
     await reader.consumer("PUSH", "c", deliver_subject="push.out")
     for heartbeat in ("11s", "12s", "13s"):
         await reader.publish("PUSH.a", 20)
+        # Without CONSUMER.RESET, only a consumer at the stream's first sequence keeps its deliver policy.
+        for _attempt in range(0 if js.line.resets_consumers else 100):
+            if not (await reader.ask("STREAM.INFO.PUSH"))["state"]["messages"]:
+                break
+            await asyncio.sleep(0.05)
         # A heartbeat has no reply subject, and none comes within this test.
         first = await make(js, "PUSH", "c", {"idle_heartbeat": heartbeat})
         assert (first.action, first.warnings) == ("recreate", ())

@@ -229,7 +229,8 @@ def test_moves_and_consumers_are_waited_for_and_a_time_out_stays_red(server_vers
                 assert late.get("error") == "not_whole", late["msg"]
         finally:
             frozen.thaw()
-        assert stream(cluster, "O", num_replicas=3)["status"] == "updated"
+        done = stream(cluster, "O", num_replicas=3)
+        assert done.get("status") == "updated", done["msg"]
         assert run_here("jetstream_consumer", {**own, "num_replicas": 3})["status"] == "updated"
         assert list(replicas(cluster, "O").values()) == [(100, 1)] * 3
         assert run_here("jetstream_consumer", {**own, "num_replicas": 3})["changed"] is False
