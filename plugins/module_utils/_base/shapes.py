@@ -31,7 +31,8 @@ _PIECE = 256 * 1024
 _SURROGATE = re.compile(r"\\u[dD][89a-fA-F]")
 # Minimum memory of a value, a name, and an object or list, without their text.
 _VALUE, _NAME, _HOLDER = 36, 50, 64
-_shared = functools.lru_cache(512)(str)
+_SHARED_NAMES = 512
+_shared = functools.lru_cache(_SHARED_NAMES)(str)
 VERSION = 1
 
 
@@ -291,6 +292,9 @@ def _constant(word: str) -> NoReturn:
 
 
 def _object(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
+    # So many names would only evict each other from the cache.
+    if len(pairs) > _SHARED_NAMES and len(large := dict(pairs)) == len(pairs):
+        return large
     found = {}
     for name, value in pairs:
         if name in found:

@@ -116,3 +116,11 @@ def test_a_certificate_in_a_comment_stays_out(tls: TlsFiles) -> None:
 
 def test_a_clean_file_is_not_copied(tls: TlsFiles) -> None:
     assert pem.pem_path(str(tls.client_key), "PRIVATE KEY") == str(tls.client_key)
+
+
+def test_a_large_object_is_parsed_and_checked_for_duplicate_keys():
+    wanted = {f"key{number}": number for number in range(2000)}
+    text = json.dumps(wanted)
+    assert parse_json(text) == wanted
+    with pytest.raises(ValueError, match="key7"):
+        parse_json(text[:-1] + ', "key7": 0}')
