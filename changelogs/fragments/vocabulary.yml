@@ -11,3 +11,4 @@ bugfixes:
   - With numba, a switchover of a stream with large messages no longer stalls while it writes a V1 snapshot.
   - The remedy for diverged replicas names a step-down command that nats-server 2.10 accepts.
   - On a 2.10 cluster, a switchover, or a restore without ``max_consumers``, no longer fails with ``invalid_config``.
+  - An incremental backup no longer reports a change in each run for a stream that never had a message.

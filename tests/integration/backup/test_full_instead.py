@@ -57,6 +57,15 @@ def test_broken_continuity_is_a_warning(server: Server, tmp_path: Path) -> None:
     assert "recreated" in broken[0]["msg"]
 
 
+def test_a_stream_that_never_had_a_message_is_unchanged_after_an_increment(server, tmp_path):
+    rounds.create_stream(server, "EMPTY")
+    rounds.ask(server, "STREAM.PURGE.EMPTY", {"keep": 1})
+    options = {"sets": True, "mode": "incremental"}
+    rounds.backup_account(server, tmp_path / "APP", **options)
+    rounds.create_consumers(server, "EMPTY", ["reader"])
+    assert [rounds.backup_account(server, tmp_path / "APP", **options)["changed"] for _run in range(2)] == [True, False]
+
+
 def test_an_unwanted_last_message_does_not_break_continuity(server: Server, tmp_path: Path) -> None:
     rounds.create_stream(server, "Q", retention="interest")
     config = {"durable_name": "w", "ack_policy": "explicit", "filter_subject": "Q.a"}

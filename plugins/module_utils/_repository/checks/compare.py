@@ -86,7 +86,8 @@ def unchanged_since(manifest: Manifest, info: StreamInfo, consumers: t.Sequence[
 
     `consumers` is `None` for a backup without consumers.
     """
-    keys = (*_STATE, "num_deleted", "num_subjects")
+    # With deleted details, a stream that never had a message can list the sequence 0.
+    keys = (*_STATE, "num_deleted", "num_subjects") if info.last_seq else _STATE
     if any(manifest.state.get(key) != info.state.get(key) for key in keys if key in manifest.state):
         return False
     if manifest.created != info.created or stream_changes(info.config, manifest.config):
