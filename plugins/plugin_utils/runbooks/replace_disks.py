@@ -211,7 +211,9 @@ def _replace(runner: Runner, server: str) -> str:
 
     def empty() -> str:
         # A server that a killed run has started may still be catching up.
-        picture = maintenance.wait_for_catch_up(runner, *runner.decision["members"])
+        picture = maintenance.wait_for_catch_up(
+            runner, *runner.decision["members"], may_restart=runner.decision["todo"]
+        )
         options = {
             "peer": server,
             "only_copies": True,
@@ -224,7 +226,7 @@ def _replace(runner: Runner, server: str) -> str:
         return f"{text.count(len(moved.get('streams') or ()), 'stream')} moved"
 
     def prove() -> str:
-        picture = maintenance.wait_for_catch_up(runner, server)
+        picture = maintenance.wait_for_catch_up(runner, server, may_restart=[server])
         if old and _disk(runner, server) == old:
             raise InputError(
                 f"{server} restarted with its old PVC. Find out what else uses that PVC, and rerun the runbook."

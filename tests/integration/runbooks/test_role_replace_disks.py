@@ -14,6 +14,7 @@ import pytest
 from integration import maintenance
 from integration.cluster import kit
 from integration.runbook import Runbooks
+from servers import wait_for
 
 ALL = ["n1", "n2", "n3"]
 
@@ -121,3 +122,22 @@ def test_kubernetes_needs_its_collection(cluster, tmp_path):
     refused = Runbooks(cluster, tmp_path, jetstream_kubernetes=where).run("replace_disks")
     assert (refused.code, refused.report["outcome"]) == (2, "refused"), refused.output
     assert "ansible-galaxy collection install kubernetes.core" in refused.report["sentence"]
+
+
+@pytest.mark.slow
+@pytest.mark.timeout(900)
+def test_an_empty_2_10_server_that_the_leader_does_not_hear_is_restarted(make_supervised, apps, tmp_path):
+    """The server has this fault by chance. Route permissions cause it here, for one start."""
+    extra = {}
+    cluster = make_supervised(tags=kit.tags(3), version="2.10.29", node_extra=extra)
+    app, runbooks = begin(cluster, apps, tmp_path)
+    node = cluster.node("n3")
+    old = node.pid
+    extra["n3"] = {"cluster": {"permissions": {"export": {"deny": ["$NRG.>"]}}}}
+    run = runbooks.start("replace_disks", replace_disks_servers=["n3"], replace_disks_confirm=["n3"])
+    wait_for(lambda: node.running and node.pid != old, 300, "the start with a new disk")
+    extra.clear()
+    done = runbooks.finish(run)
+    assert (done.code, done.report["outcome"]) == (0, "done"), done.output
+    assert [one["step"] for one in done.report["results"]][2:6] == ["wipe", "start", "stop", "start"]
+    maintenance.assert_whole(cluster, app)

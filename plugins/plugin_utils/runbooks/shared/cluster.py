@@ -271,6 +271,16 @@ def leaderless(picture: Picture) -> str:
     return f"no leader is elected for {text.listing(names)}" if names else ""
 
 
+def lacks_meta_log(picture: Picture, name: str) -> bool:
+    """Whether an empty 2.10 server is behind the meta leader.
+
+    That lasts until its next restart if its routes came up without the leader's subscriptions.
+    """
+    server = server_of(picture, name)
+    is_affected = server.get("alive") and str(server.get("version")).startswith("2.10.")
+    return bool(is_affected and picture["meta"]["leader"] and not server["streams"] and server["health"] != "ok")
+
+
 class CatchUp:
     """Says what servers lack. Under publishers no two copies are ever equal, so each copy must reach the sequence
     that the furthest one had when it was first seen."""
@@ -291,6 +301,8 @@ class CatchUp:
             return f"the streams on {text.listing(unlisted)} cannot be listed"
         if not picture["meta"]["leader"] or name not in voters(picture):
             return f"{name} has not received the meta group log"
+        if lacks_meta_log(picture, name):
+            return f"{name} has not received the meta group log (nats-server 2.10 can need a restart for that)"
         late = [f"{label} ({why})" for label, group in groups(picture) if (why := self._of_copy(label, group, name))]
         if late:
             return f"{name} has not caught up with {text.listing(late)}"
