@@ -13,3 +13,4 @@ bugfixes:
   - On a 2.10 cluster, a switchover, or a restore without ``max_consumers``, no longer fails with ``invalid_config``.
   - An incremental backup no longer reports a change in each run for a stream that never had a message.
   - The replace_disks runbook restarts an empty 2.10 server that does not receive the meta log, instead of timing out.
+  - The printed steps for diverged replicas salvage the other orphaned replicas before the first restore, which can delete them.

@@ -114,7 +114,7 @@ async def _restore_account(
             "account": account,
             "streams": [restore_json(result) for result in results],
             "summary": {name: statuses.count(name) for name in names},
-            **({"stray_copies": refused} if refused else {}),
+            **({"stray_copies": list({one["name"]: one for one in refused}.values())} if refused else {}),
             **(with_both_names({"set": chosen.name, "set_finished_at": chosen.finished_at}) if chosen else {}),
         },
         diff=restore_diff(results),

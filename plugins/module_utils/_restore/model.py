@@ -249,6 +249,8 @@ class StrayCopy:
 
     `known`: the cluster has a stream of this name. `used`: that stream has had messages, or a silent server may have
     some. `lead`: how many entries the meta log of a server with a stray copy has more than that of the meta leader.
+    `orphans`: the values of the account's other left-over streams. From 2.11 to 2.14, a server deletes them all once
+    it follows that log.
     """
 
     copies: tuple[State, ...]
@@ -257,6 +259,7 @@ class StrayCopy:
     used: bool
     lead: int
     values: Json
+    orphans: tuple[Json, ...]
 
 
 class Strays(t.Protocol):

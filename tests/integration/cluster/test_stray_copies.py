@@ -144,6 +144,12 @@ def create(cluster: Supervised, app: kit.App, *names: str, **config: Any) -> Non
         assert "error" not in app.api(f"STREAM.UPDATE.{name}", {**placed["config"], "description": "placed"})
 
 
+def extend_meta_log(app, stream):
+    config = app.api(f"STREAM.INFO.{stream}")["config"]
+    for number in range(60):
+        app.api(f"STREAM.UPDATE.{stream}", {**config, "description": str(number)})
+
+
 @pytest.mark.lines
 def test_an_empty_leader(cluster: Supervised, app: kit.App, books: Runbooks) -> None:
     create(cluster, app, "ORDERS")
@@ -172,22 +178,28 @@ def test_a_stream_that_the_cluster_does_not_know(cluster: Supervised, app: kit.A
             "failed"
         )
         fill(cluster, app, "LATE", 2)
+        create(cluster, app, "UNSAVED")
+        fill(cluster, app, "UNSAVED", 2)
+        # These versions delete orphaned replicas as soon as the new meta log is as long as their own.
+        if (2, 11) <= cluster.line <= (2, 14):
+            extend_meta_log(app, "LATE")
 
     age_disks(cluster, meanwhile)
     until_copies(cluster, "LATE", 5)
-    wait_for(lambda: strays(cluster) == {"LATE": "stream_left_over"}, 60, "the finding")
+    wait_for(lambda: strays(cluster) == dict.fromkeys(("LATE", "UNSAVED"), "stream_left_over"), 60, "the finding")
 
     refused = books.run("restore", restore_account="APP")
     assert refused.report["outcome"] == "refused", refused.output
     assert copies(cluster, "LATE") == {NEWER: 5}
 
     paste(books, cluster, refused.report["next"])
-    assert app.lost("LATE") == []
+    assert app.lost("LATE") == app.lost("UNSAVED") == []
     until_copies(cluster, "LATE", 5, 5, 5)
 
 
 @pytest.mark.slow
 @pytest.mark.lines
+@pytest.mark.timeout(900)  # a dozen playbooks
 def test_all_kinds_with_an_earlier_backup(cluster: Supervised, app: kit.App, books: Runbooks, nats_cli: Any) -> None:
     """Longer copies, a work queue, new messages on an empty leader, and a meta log that is far ahead."""
     create(cluster, app, "LONG", "USED", "BUSY", "FINE")
@@ -202,9 +214,7 @@ def test_all_kinds_with_an_earlier_backup(cluster: Supervised, app: kit.App, boo
         assert books.run("backup").code == 0
         fill(cluster, app, "LONG", 2)
         fill(cluster, app, "USED", 10)
-        config = app.api("STREAM.INFO.FINE")["config"]
-        for number in range(60):
-            app.api("STREAM.UPDATE.FINE", {**config, "description": str(number)})
+        extend_meta_log(app, "FINE")
 
     age_disks(cluster, meanwhile, "LONG", "USED", "BUSY", "FINE", "WORK")
     until_copies(cluster, "LONG", 40, 35, 35)
@@ -272,8 +282,10 @@ def test_a_backup_with_only_the_login_of_the_account(cluster: Supervised, app: k
 
 
 @pytest.mark.slow
-@pytest.mark.lines
+@pytest.mark.parametrize("server_version", ["2.10.29", "2.15.3"])
 def test_left_over_after_a_restore_that_did_not_end(cluster: Supervised, app: kit.App, books: Runbooks) -> None:
+    """The versions in between delete all orphaned replicas at the first restore."""
+
     def meanwhile() -> None:
         create(cluster, app, "BEGUN", "SAVED", "SPARE")
         fill(cluster, app, "SAVED", 4)

@@ -63,7 +63,8 @@ class _Seen:
 
     async def look(self, stream: str) -> StrayCopy | None:
         picture = await self._watch.look()
-        stray = next((one for one in (await self._strays(picture)).values() if one.stream.name == stream), None)
+        own = await self._strays(picture)
+        stray = next((one for one in own.values() if one.stream.name == stream), None)
         if stray is None or picture.meta is None:
             return None
         logs = {view.peer: view.log for view in picture.meta.views}
@@ -76,7 +77,13 @@ class _Seen:
         others = [one for peer, one in stray.stream.copies.items() if peer not in stray.copies]
         silent = any(one.member and not one.seen for one in picture.servers)
         used = known and (silent or any(one.last_seq for one in others))
-        return StrayCopy(copies, stray.word == strays.LEFT_OVER, known, used, lead, strays.values(picture, stray))
+        orphans = tuple(
+            strays.values(picture, one)
+            for one in own.values()
+            if one is not stray and one.word == strays.LEFT_OVER and one.has_more and self.confirmed(one.stream.name)
+        )
+        left_over = stray.word == strays.LEFT_OVER
+        return StrayCopy(copies, left_over, known, used, lead, strays.values(picture, stray), orphans)
 
 
 @contextlib.asynccontextmanager

@@ -177,7 +177,8 @@ def _remedy(picture: Picture, stray: Stray) -> str:
     )
     return (
         f"Stop the stream's publishers, and do not restart {server}. Salvage the replica from that server's disk "
-        f"with jetstream_salvage, then restore it.{replaces} The assess runbook prints the commands."
+        f"with jetstream_salvage, and all other diverged replicas too. Then restore it.{replaces} The assess runbook "
+        "prints the commands."
     )
 
 

@@ -94,7 +94,7 @@ def _unsaved(name: str, backup: Backup, found: StrayCopy) -> RestoreError:
         "with jetstream_salvage and replicated: true. Then restore the salvaged backup. To accept their loss "
         "instead, set on_conflict to replace and set safety_backup to false.",
         error="stray_copy",
-        values={"stray_copies": [values]},
+        values={"stray_copies": [values, *found.orphans]},
     )
 
 

@@ -39,10 +39,13 @@ def steps(strays: t.Iterable[StrayCopy], saved_in: str) -> list[str]:
     for one in strays:
         if one["storage"] != "memory":
             by_server.setdefault(str(one["server"]), []).append(one)
-    return [step for server, own in sorted(by_server.items()) for step in _of_server(server, own, saved_in)]
+    parts = [_of_server(server, own, saved_in) for server, own in sorted(by_server.items())]
+    # The first restore can make any server delete its orphaned replicas.
+    return [step for salvage, _rest in parts for step in salvage] + [step for _salvage, rest in parts for step in rest]
 
 
-def _of_server(server: str, strays: t.Sequence[StrayCopy], saved_in: str) -> list[str]:
+def _of_server(server: str, strays: t.Sequence[StrayCopy], saved_in: str) -> tuple[list[str], list[str]]:
+    """The steps that salvage, and those that restore."""
     # A later loss gets a directory of its own.
     moment = time.strftime("%Y%m%d-%H%M%S", time.gmtime(max(one["last_ns"] for one in strays) // 10**9))
     path = f"{saved_in}/{account_directory_name(server)}-{moment}"
@@ -54,7 +57,7 @@ def _of_server(server: str, strays: t.Sequence[StrayCopy], saved_in: str) -> lis
         "replicated": True,
         **({"account_names": names} if names else {}),
     }
-    found = [
+    salvage = [
         f"# Leave {server} running. If its store is on another host, copy it here and set store_dir to the copy.",
         commands.module("jetstream_salvage", options),
     ]
@@ -63,7 +66,7 @@ def _of_server(server: str, strays: t.Sequence[StrayCopy], saved_in: str) -> lis
     alike: dict[tuple[str, int], list[StrayCopy]] = {}
     for one in wanted:
         alike.setdefault((one["account"], one["num_replicas"]), []).append(one)
-    found += [_restore(path, alike[key]) for key in sorted(alike)]
+    found = [_restore(path, alike[key]) for key in sorted(alike)]
     for one in strays:
         if one not in wanted:
             edit = f"nats stream edit {shlex.quote(one['stream'])} --force --replicas"
@@ -75,7 +78,7 @@ def _of_server(server: str, strays: t.Sequence[StrayCopy], saved_in: str) -> lis
                 ),
                 f"# To replace it with the salvaged replica: {_restore(path, [one])}",
             ]
-    return found
+    return salvage, found
 
 
 def _restore(path: str, own: t.Sequence[StrayCopy]) -> str:
