@@ -19,7 +19,7 @@ import pytest
 
 from integration.cluster import kit
 from integration.runbook import Runbooks
-from servers import wait_for
+from servers import ServerError, oracle, wait_for
 from servers.ansible import playbook_environment
 from servers.supervised import Supervised
 
@@ -39,7 +39,10 @@ def copies(cluster: Supervised, stream: str) -> dict[str, int]:
 
 def until_copies(cluster: Supervised, stream: str, *counts: int) -> None:
     wanted = dict(zip(("n1", "n2", "n3"), counts))
-    wait_for(lambda: copies(cluster, stream) == wanted, 60, f"copies of {stream} with {wanted}")
+    try:
+        wait_for(lambda: copies(cluster, stream) == wanted, 60, f"copies of {stream} with {wanted}")
+    except ServerError as error:
+        pytest.fail(f"{error}, but {copies(cluster, stream)}\n{cluster.node(NEWER).tail(30)}")
 
 
 def age_disks(cluster: Supervised, meanwhile: Callable[[], Any], *streams: str) -> None:
@@ -50,7 +53,7 @@ def age_disks(cluster: Supervised, meanwhile: Callable[[], Any], *streams: str) 
         node.thaw()
     cluster.wait_ready()
     meanwhile()
-    for node in cluster.nodes:
+    for node in cluster.running:
         node.freeze()
     cluster.hold(*OLDER, NEWER)
     for name in OLDER:
@@ -183,6 +186,8 @@ def test_a_stream_that_the_cluster_does_not_know(cluster: Supervised, app: kit.A
         # These versions delete orphaned replicas as soon as the new meta log is as long as their own.
         if (2, 11) <= cluster.line <= (2, 14):
             extend_meta_log(app, "LATE")
+            # A clean stop writes a meta snapshot. Without one, 2.11 deletes them 30 s after its start.
+            subprocess.run(cluster.commands()[NEWER]["stop"], check=True, timeout=60)
 
     age_disks(cluster, meanwhile)
     until_copies(cluster, "LATE", 5)
@@ -219,9 +224,9 @@ def test_all_kinds_with_an_earlier_backup(cluster: Supervised, app: kit.App, boo
     age_disks(cluster, meanwhile, "LONG", "USED", "BUSY", "FINE", "WORK")
     until_copies(cluster, "LONG", 40, 35, 35)
     for _number in range(3):
-        app.call(app.js.publish("USED.x", b"1000"))
+        app.call(oracle.store(app.client, "USED.x", b"1000"))
     for number in range(50):
-        app.call(app.js.publish("BUSY.x", b"%d" % (1000 + number)))
+        app.call(oracle.store(app.client, "BUSY.x", b"%d" % (1000 + number)))
     app.fill("FINE", 1)
     until_copies(cluster, "USED", 30, 3, 3)
     wrong = ["APP > BUSY", "APP > LONG", "APP > USED", "APP > WORK"]
