@@ -277,7 +277,7 @@ def lacks_meta_log(picture: Picture, name: str) -> bool:
     That lasts until its next restart if its routes came up without the leader's subscriptions.
     """
     server = server_of(picture, name)
-    is_affected = server.get("alive") and str(server.get("version")).startswith("2.10.")
+    is_affected = server.get("alive") and server.get("listed") and str(server.get("version")).startswith("2.10.")
     return bool(is_affected and picture["meta"]["leader"] and not server["streams"] and server["health"] != "ok")
 
 
