@@ -97,8 +97,8 @@ class Cluster(Endpoint):
         config = {"name": "UNPLACED", "placement": {"tags": ["no-such-tag"]}}
         try:
             answer = oracle.request(self, "STREAM.CREATE.UNPLACED", config, "other")
-        except (KeyError, nats.errors.Error):
-            return True  # a setup with its own authentication has no such user
+        except (KeyError, nats.errors.Error, oracle.OracleError):
+            return True  # some setups lack this user, or JetStream for it
         return "peer offline" not in answer["error"]["description"]
 
     def _start_all(self, wait: bool, timeout: float) -> None:
