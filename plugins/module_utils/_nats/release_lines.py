@@ -231,6 +231,16 @@ class Line:
         return self.version >= (2, 11, 0)
 
     @property
+    def can_miss_meta_log(self) -> bool:
+        """An empty server sometimes gets no meta log until it restarts (seen in 1 of 21 starts of 2.10.29)."""
+        return (2, 10, 0) <= self.version < (2, 11, 0)
+
+    @property
+    def answers_repeated_end(self) -> bool:
+        """A restore takes a second empty chunk, which ends the transfer. Older versions do not expect one."""
+        return self.version >= (2, 12, 0)
+
+    @property
     def strict_json(self) -> bool:
         """Unknown fields of a request are an error (10025) instead of being ignored."""
         return self.version >= (2, 12, 0)

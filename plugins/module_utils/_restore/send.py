@@ -63,7 +63,7 @@ class Sender:
 
     def __init__(self, js: JetStream, stream: str, subject: str, upload: Upload) -> None:
         self._connection = js.connection
-        self._js, self._line = js, js.line
+        self._js = js
         self._stream = stream
         self._subject = subject
         self._upload = upload
@@ -123,7 +123,7 @@ class Sender:
             asking.cancel()
 
     async def _keep_asking(self) -> None:
-        while self._line.version >= (2, 12, 0):  # older versions do not expect a second end
+        while self._js.line.answers_repeated_end:
             await asyncio.sleep(_ASK_EVERY)
             with contextlib.suppress(NatsError):
                 await self._connection.publish(self._subject, b"", reply=f"{self._inbox}still")

@@ -165,3 +165,14 @@ def test_a_quorum_without_the_survivor_is_no_success(after, reason):
 )
 def test_what_is_not_caught_up(state, reason):
     assert CatchUp("n3")(state) == reason
+
+
+@pytest.mark.parametrize(("version", "restarts"), [("2.10.29", 2), ("2.11.17", 0)])
+def test_an_empty_server_without_the_meta_log_is_restarted_at_most_twice(version, restarts, pauses):
+    stalled = picture(version=version)
+    stalled["servers"][2] |= {"streams": 0, "health": "not current"}
+    host = host_with(WHOLE, WHOLE, WHOLE, STOPPED, stalled)
+    taken, failed = act("replace_disks", host, **LAST, wait_timeout=600)
+    assert taken == "evacuate n3, stop n3, wipe n3, start n3, " + "stop n3, start n3, " * restarts + "catch_up n3"
+    assert failed == Mentions("600 s", "n3")
+    assert sum(pauses) == 600

@@ -13,6 +13,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base import tex
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError, one_of
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.notes import Note
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.release_lines import Line
 
 from ..report import sentence_of
 from .facts import ClusterFacts
@@ -272,12 +273,9 @@ def leaderless(picture: Picture) -> str:
 
 
 def lacks_meta_log(picture: Picture, name: str) -> bool:
-    """Whether an empty 2.10 server is behind the meta leader.
-
-    That lasts until its next restart if its routes came up without the leader's subscriptions.
-    """
+    """Whether an empty server is behind the meta leader, in a version where that can last until its next restart."""
     server = server_of(picture, name)
-    is_affected = server.get("alive") and server.get("listed") and str(server.get("version")).startswith("2.10.")
+    is_affected = server.get("alive") and server.get("listed") and Line.of(server["version"]).can_miss_meta_log
     return bool(is_affected and picture["meta"]["leader"] and not server["streams"] and server["health"] != "ok")
 
 

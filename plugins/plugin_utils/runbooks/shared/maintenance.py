@@ -6,7 +6,6 @@
 
 from __future__ import annotations
 
-import time
 import typing as t
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._base import text
@@ -27,8 +26,6 @@ from .variables import ClusterVariables
 _ROUNDS = 3
 # Seconds for a stopped server to fall silent, and for the elections that follow.
 _SILENCE = 120
-# Seconds after which a server that still lacks the meta log is restarted, and how often.
-_STALLED, _RESTARTS = 60, 2
 
 
 class MaintenanceVariables(ClusterVariables, total=False):
@@ -159,23 +156,8 @@ def wait_for_catch_up(runner: Runner, *servers: str, may_restart: t.Sequence[str
 
     `may_restart`: servers whose stop and start the operator has confirmed.
     """
-    remedy = "No other server was stopped. Check the server log, or allow more time. Then rerun the runbook."
-    catch_up, restarts = cluster.CatchUp(*servers), dict.fromkeys(may_restart, 0)
-    since: dict[str, float] = {}
-
-    def lacks(picture: Picture) -> str:
-        for server in may_restart:
-            now = time.monotonic()
-            if not cluster.lacks_meta_log(picture, server):
-                since.pop(server, None)
-            elif now - since.setdefault(server, now) > _STALLED and restarts[server] < _RESTARTS:
-                restarts[server] += 1
-                del since[server]
-                runner.stop(server)
-                runner.start(server)
-        return catch_up(picture)
-
-    return runner.wait(lacks, runner.own["wait_timeout"], remedy)
+    remedy = "Check the server log, or allow more time. Then rerun the runbook."
+    return runner.wait_for_catch_up(servers, runner.own["wait_timeout"], remedy, may_restart)
 
 
 def _unsettled(runner: Runner, picture: Picture, server: str) -> str:

@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import collections
 import functools
 import time
 import typing as t
@@ -22,6 +23,8 @@ from .supervisors import supervisor_of
 from .variables import ClusterVariables
 
 _PAUSE = 2.0
+# Seconds after which a server that still lacks the meta log is restarted, and how often in one run.
+_STALLED, _RESTARTS = 60, 2
 #: The statuses of steps on a dead server that have failed without ending the run.
 NOT_STOPPED, NOT_STARTED, UNREACHABLE = "not stopped", "not started", "unreachable"
 #: Says what a picture still lacks; nothing when it is as wanted.
@@ -50,6 +53,7 @@ class StepRunner(t.Generic[V_co, D_co]):
         self.supervisor = supervisor_of(ask, own)
         self.done: Done = {"steps": []}
         self._say = say
+        self._restarts: collections.Counter[str] = collections.Counter()
 
     def step(self, name: str, target: str, work: t.Callable[[], str], *, tolerated: str = "") -> None:
         """Do one step. `work` returns its detail, or raises InputError. `tolerated`: the status for a HostError."""
@@ -132,8 +136,29 @@ class StepRunner(t.Generic[V_co, D_co]):
         """As `watch`, but it raises InputError with `remedy` when the time is over."""
         picture, why = self.watch(lacks, seconds, **options)
         if why:
-            raise InputError(f"Timed out after {seconds:g} s: {why}. {remedy}")
+            raise _timed_out(seconds, why, remedy)
         return picture
+
+    def wait_for_catch_up(
+        self, servers: t.Sequence[str], seconds: float, remedy: str, may_restart: t.Sequence[str] = ()
+    ) -> Picture:
+        """Wait until `servers` have all their replicas. Restart those of `may_restart` that never get the meta log."""
+        lacks, deadline = cluster.CatchUp(*servers), time.monotonic() + seconds
+        while True:
+            picture, why = self.watch(lacks, min(_STALLED, deadline - time.monotonic()))
+            if not why:
+                return picture
+            if time.monotonic() >= deadline:
+                raise _timed_out(seconds, why, remedy)
+            for server in may_restart:
+                if cluster.lacks_meta_log(picture, server) and self._restarts[server] < _RESTARTS:
+                    self._restarts[server] += 1
+                    self.stop(server)
+                    self.start(server)
+
+
+def _timed_out(seconds: float, why: str, remedy: str) -> InputError:
+    return InputError(f"Timed out after {seconds:g} s: {why}. {remedy}")
 
 
 def _need_no_problem(preview: Preview | None) -> None:
