@@ -15,8 +15,18 @@ from .binaries import LINES
 
 FOLDER = Path(__file__).with_name("recorded")
 #: Servers leave these out while they are 0, or they depend on who leads.
-NOW_AND_THEN = ("lag", "inflight", "pending", "snapshot", "desired", "ha_assets", "traffic_account", "system_account")
-NOW_AND_THEN += ("streams_leader", "consumers_leader")
+NOW_AND_THEN = (
+    "lag",
+    "inflight",
+    "pending",
+    "snapshot",
+    "desired",
+    "ha_assets",
+    "traffic_account",
+    "system_account",
+    "streams_leader",
+    "consumers_leader",
+)
 STREAM = {"name": "A", "subjects": ["a"], "num_replicas": 3}
 DETAILS = dict.fromkeys(("accounts", "streams", "consumer", "config", "raft"), True)
 

@@ -90,11 +90,13 @@ def test_a_copy_with_a_hole_is_found_and_healed(make_cluster: Any, nats_cli: Any
 
     def victim_takes_over():
         leader = cluster.stream_leader("HOLE")
+        if leader is victim:
+            return True
         answer = app.api("STREAM.LEADER.STEPDOWN.HOLE", request)
         assert answer.get("success"), answer
         wait_for(lambda: cluster.stream_leader("HOLE") is not leader, 20, "the new leader")
         cluster.settle("HOLE")
-        return cluster.stream_leader("HOLE") is victim
+        return False
 
     wait_for(victim_takes_over, 120, f"{victim.name} as the leader")
     assert app.api("STREAM.INFO.HOLE")["state"]["messages"] == left[victim.name]
