@@ -46,6 +46,7 @@ from .shared.inventory import (
     read_backups,
     read_last_picture,
     streams_without_copy,
+    unassigned_streams,
     vanished,
 )
 
@@ -84,7 +85,7 @@ async def info(context: Context) -> Outcome:
                 raise
             return await _of_account(context, watch.system.connection, exc, place, lists=lists)
         differences = await copies.lasting(watch, picture, params["sample_interval"])
-        astray = await _strays(watch, picture, params["sample_interval"])
+        astray = await _strays(context, watch, picture, params["sample_interval"])
         of_origins = await sourcing.findings(watch, picture, params["sample_interval"])
         known = newest_known(context, place)
         held = await _held_by(context, picture, known, without_jetstream(picture))
@@ -142,11 +143,16 @@ def _with_merge_times(picture: Picture, known: Known) -> Picture:
     return dataclasses.replace(picture, streams=tuple(streams)) if known[0] else picture
 
 
-async def _strays(watch: Watch, picture: Picture, interval: float) -> list[strays.Stray]:
-    async def look() -> dict[Key, strays.Stray]:
-        return strays.strays_in(await watch.look())
+async def _strays(context: Context, watch: Watch, picture: Picture, interval: float) -> list[strays.Stray]:
+    async def found_in(now: Picture) -> dict[Key, strays.Stray]:
+        return strays.strays_in(now, await unassigned_streams(context, now))
 
-    return list((await strays.lasting(strays.strays_in(picture), look, watch.sleep, interval)).values())
+    async def look() -> dict[Key, strays.Stray]:
+        return await found_in(await watch.look())
+
+    if not interval:
+        return []  # a single sample confirms nothing
+    return list((await strays.lasting(await found_in(picture), look, watch.sleep, interval)).values())
 
 
 def _lists_streams(given: t.Any) -> bool:

@@ -22,6 +22,7 @@ from ..._base.paths import account_of, is_address
 from ..._base.times import parse_ns
 from ..._cluster.errors import LastPictureError
 from ..._cluster.findings.losses import Accepted, Earlier, Older
+from ..._cluster.findings.strays import meta_log_lead
 from ..._cluster.picture.holdings import AccountNames, LastPicture
 from ..._cluster.picture.inventory import (
     Inventory,
@@ -158,6 +159,23 @@ async def _names_of_accounts(
     return names, silent
 
 
+async def _stream_names(api: JetStream, account: str) -> AccountNames:
+    return AccountNames(account, await list_streams(api, account))
+
+
+async def unassigned_streams(context: Context, picture: Picture) -> set[Key]:
+    """Streams that their accounts do not list, on servers whose meta log is ahead of the leader's.
+
+    Nothing else tells an orphaned R1 stream from an ordinary one.
+    """
+    suspects = {(one.account, one.name) for one in picture.streams if meta_log_lead(picture, one.copies) > 0}
+    if not suspects:
+        return set()
+    names, _silent = await _names_of_accounts(context, picture, _stream_names)
+    listed = {one.account: one.streams for one in names}
+    return {(account, stream) for account, stream in suspects if account in listed and stream not in listed[account]}
+
+
 async def streams_without_copy(
     context: Context, watch: Watch, picture: Picture
 ) -> tuple[list[Key], list[str], dict[str, str]]:
@@ -166,17 +184,13 @@ async def streams_without_copy(
 
     Somebody may create or delete a stream between the two questions. So it counts only if a second look shows the same.
     """
-
-    async def ask(api: JetStream, name: str) -> AccountNames:
-        return AccountNames(name, await list_streams(api, name))
-
     meta = picture.meta
     if meta is None or not (meta.has_quorum and meta.leader) or meta.members - picture.usable:
         # The missing streams may be on the servers that do not answer.
         return [], [], {}
     found: set[Key] | None = None
     while True:
-        names, silent = await _names_of_accounts(context, picture, ask)
+        names, silent = await _names_of_accounts(context, picture, _stream_names)
         live = {(stream.account, stream.name) for stream in picture.streams}
         bare = {(one.account, stream) for one in names for stream in one.streams} - live
         if found is not None or not bare:

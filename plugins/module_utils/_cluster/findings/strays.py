@@ -110,7 +110,19 @@ def _left_over(picture: Picture, stream: Stream) -> Stray | None:
         return None
     # A healthy server has every copy that the meta group has given to it.
     without = [picture.server(one.peer) for one in group.voters if one.alive and not one.present]
-    return Stray(LEFT_OVER, stream, copies) if any(one.seen and one.health == "ok" for one in without) else None
+    # An unfinished restore makes servers unhealthy. Then a longer meta log shows where the assignment comes from.
+    ahead = meta_log_lead(picture, copies) > 0
+    return (
+        Stray(LEFT_OVER, stream, copies) if any(one.seen and (ahead or one.health == "ok") for one in without) else None
+    )
+
+
+def meta_log_lead(picture: Picture, peers: t.Iterable[str]) -> int:
+    """How many entries the longest meta log of these peers has more than that of the meta leader."""
+    if picture.meta is None:
+        return 0
+    logs = {view.peer: view.log for view in picture.meta.views}
+    return max((logs.get(peer, 0) for peer in peers), default=0) - logs.get(picture.meta.leader, 0)
 
 
 async def lasting(
