@@ -49,6 +49,16 @@ options:
     type: bool
     default: false
     version_added: 1.1.0
+  accept_loss_of:
+    description:
+      - Other streams whose orphaned replicas the restore may destroy. Each entry is an account or
+        V(ACCOUNT > STREAM), as in the C(name) fields of RV(ignore:stray_copies). It has no effect without O(system).
+      - A replica needs no entry if its messages are in an intact backup in the same local repository or salvage
+        directory as O(path).
+    type: list
+    elements: str
+    default: []
+    version_added: 1.2.0
   system:
     description:
       - Connection options for the system account. If they do not specify how to reach the servers, those settings
@@ -57,6 +67,8 @@ options:
         replicas (unknown to the cluster). Without it, a restore can destroy such a replica, or receive no response.
       - If the backup contains that replica's messages, the module clears the replica. Otherwise it fails with error
         code V(stray_copy), unless both O(on_conflict=replace) and O(safety_backup=false) are set.
+      - The module also fails with V(stray_copy) if it could make a server delete the orphaned replica of another
+        stream, in any account. See O(accept_loss_of).
     type: dict
     version_added: 1.1.0
     suboptions:

@@ -46,6 +46,7 @@ from .origins.sources import origins, sourced
 from .origins.wait import wait_for_names
 from .plan import look_at_target
 from .preflight.capacity import all_fit
+from .preflight.orphans import orphans_at_risk
 from .selective import why_rewrite
 from .stream import restore_stream
 
@@ -83,7 +84,10 @@ class AccountRestore:
         target = await with_hubs(self._session.js, await look_at_target(self._session.js))
         also = sourced(member.config for member in members)
         target = dataclasses.replace(target, sourced=target.sourced | also, coming=tuple(m.config for m in members))
-        if len(members) > 1:
+        discarded = {one.name for one in members if self._options.of(one.name, increments=False).discards}
+        target = dataclasses.replace(target, orphans=await orphans_at_risk(self._options.stream, self._path, discarded))
+        # Its trial stream could destroy an orphaned replica.
+        if len(members) > 1 and all(one.expendable for one in target.orphans):
             target = dataclasses.replace(target, spare_space=await self._all_fit(members, target))
         if target.spare_space is False:
             self._ahead = asyncio.Semaphore(1)

@@ -60,6 +60,8 @@ class RestoreOptions:
     preflight: bool = True
     critical: Critical = dataclasses.field(default_factory=Critical)
     strays: Strays | None = None
+    #: Accounts and streams whose orphaned replicas the restore of another stream may destroy.
+    accept_loss_of: tuple[str, ...] = ()
     edit: t.Callable[[Snapshot], Snapshot] | None = None
     redeliver: bool = False
     allow_data_loss: bool = False
@@ -81,6 +83,11 @@ class RestoreOptions:
         if self.repository is None:
             return SafetyDirectory(self.safety_path or default_root(), account, stream)
         return self.repository.safety(self.safety_path, account, stream)
+
+    @property
+    def discards(self) -> bool:
+        """Whether the user allows to lose the messages that the servers have for this stream."""
+        return self.on_conflict == "replace" and not self.safety_backup
 
     def replaces(self, existing: StreamInfo | None) -> bool:
         """Whether the user allows to replace this stream if it differs."""
@@ -136,6 +143,8 @@ class Target:
     unlisted_domain: bool = False
     #: The streams that have got opt_start_seq in this run so far, or would have.
     pinned: frozenset[str] = frozenset()
+    #: The orphaned replicas that any restore could destroy.
+    orphans: tuple[Orphan, ...] = ()
     seen_at: float = dataclasses.field(default_factory=time.monotonic, compare=False)
 
     def with_stream(self, name: str, info: StreamInfo | None) -> Target:
@@ -249,8 +258,6 @@ class StrayCopy:
 
     `known`: the cluster has a stream of this name. `used`: that stream has had messages, or a silent server may have
     some. `lead`: how many entries the meta log of a server with a stray copy has more than that of the meta leader.
-    `orphans`: the values of the account's other left-over streams. From 2.11 to 2.14, a server deletes them all once
-    it follows that log.
     """
 
     copies: tuple[State, ...]
@@ -259,11 +266,30 @@ class StrayCopy:
     used: bool
     lead: int
     values: Json
-    orphans: tuple[Json, ...]
+
+
+@dataclasses.dataclass(frozen=True)
+class Orphan:
+    """The orphaned `copies` of a stream in any account. `values`: the same for a result.
+
+    `expendable`: a backup has all their messages, or the user accepts their loss.
+    """
+
+    stream: str
+    own_account: bool
+    copies: tuple[State, ...]
+    values: Json
+    expendable: bool = False
+
+    def is_of(self, stream: str) -> bool:
+        return self.own_account and self.stream == stream
 
 
 class Strays(t.Protocol):
     """What the system account sees of the copies of one account."""
+
+    #: The orphaned replicas on servers that did not follow the meta log at the start of the run.
+    at_risk: tuple[Orphan, ...]
 
     def confirmed(self, stream: str) -> bool:
         """Whether the stream had stray copies in all looks at the start of the run."""

@@ -93,7 +93,7 @@ class Run:
                 await self.replaced.note_end(js, KEPT)
                 self._merge = None
         job = self._job.rewritten_as("V1") if self._retries.as_v1 else self._job
-        cleared = await clear_strays(js, job.backup, job.options, check=job.check)
+        cleared = await clear_strays(js, job)
         if cleared and job.check:
             return cleared
         if self._losses != js.connection.losses and not job.may_be_empty:

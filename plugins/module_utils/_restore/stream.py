@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import dataclasses
+import os
 
 from .._base.notes import Note
 from .._base.text import count
@@ -28,6 +29,7 @@ from .model import RestoreOptions, Target
 from .origins.conclusion import conclude
 from .origins.hubs import with_hubs
 from .plan import look_at_target
+from .preflight.orphans import orphans_at_risk, refusal_for
 from .rollback import end_reservation, roll_back
 from .run import Run
 from .safety_backup import ReplacedStream
@@ -51,10 +53,13 @@ async def restore_stream(
     account: Target = await session.run(look_at_target) if target is None else target
     if target is None and options.origins:
         account = await with_hubs(session.js, account)
+    if target is None:
+        account = dataclasses.replace(account, orphans=await orphans_at_risk(options, os.path.dirname(backup.path)))
     job = RestoreJob(backup, options, account, replaced, check, turn, may_be_empty=target is not None)
     async with contextlib.AsyncExitStack() as files:
         files.callback(directory.release)
         job = dataclasses.replace(job, backup=await interrupted_backup(job, files) or backup)
+        await _protect_orphans(session, job)
         result = await _after_unfinished_merges(session, job)
         if result.status in ("created", "replaced"):
             await log.note_restore(job)
@@ -64,6 +69,14 @@ async def restore_stream(
     if target is None:
         (result,) = await conclude(session, account, [result], options.settle_timeout, check=check)
     return result
+
+
+async def _protect_orphans(session: Session, job: RestoreJob) -> None:
+    """Raise RestoreError if the restore would change anything while other streams have unsaved orphaned replicas."""
+    refusal = refusal_for(job.name, job.target.orphans)
+    # In check mode, because even the trial streams of a preflight extend the meta log.
+    if refusal and (await _after_unfinished_merges(session, dataclasses.replace(job, check=True))).changed:
+        raise refusal
 
 
 async def _after_unfinished_merges(session: Session, job: RestoreJob) -> RestoreResult:

@@ -120,12 +120,19 @@ def saved(directory: Path, stream: str) -> int:
 
 @pytest.fixture(name="cluster")
 def supervised(make_supervised: Any) -> Supervised:
-    return make_supervised()
+    return make_supervised(tags=kit.tags(3))
 
 
 @pytest.fixture(name="app")
 def application(cluster: Supervised) -> Iterator[kit.App]:
     app = kit.App(cluster)
+    yield app
+    app.close()
+
+
+@pytest.fixture(name="other")
+def application_of_another_account(cluster):
+    app = kit.App(cluster, "other")
     yield app
     app.close()
 
@@ -151,6 +158,13 @@ def extend_meta_log(app, stream):
     config = app.api(f"STREAM.INFO.{stream}")["config"]
     for number in range(60):
         app.api(f"STREAM.UPDATE.{stream}", {**config, "description": str(number)})
+
+
+def keep_orphans(cluster, app, stream):
+    """A server can delete its orphaned replicas as soon as the new meta log is as long as its own."""
+    extend_meta_log(app, stream)
+    # A clean stop writes a meta snapshot. Without one, 2.11 deletes them 30 s after its start.
+    subprocess.run(cluster.commands()[NEWER]["stop"], check=True, timeout=60)
 
 
 @pytest.mark.lines
@@ -183,11 +197,7 @@ def test_a_stream_that_the_cluster_does_not_know(cluster: Supervised, app: kit.A
         fill(cluster, app, "LATE", 2)
         create(cluster, app, "UNSAVED")
         fill(cluster, app, "UNSAVED", 2)
-        # These versions delete orphaned replicas as soon as the new meta log is as long as their own.
-        if (2, 11) <= cluster.line <= (2, 14):
-            extend_meta_log(app, "LATE")
-            # A clean stop writes a meta snapshot. Without one, 2.11 deletes them 30 s after its start.
-            subprocess.run(cluster.commands()[NEWER]["stop"], check=True, timeout=60)
+        keep_orphans(cluster, app, "LATE")
 
     age_disks(cluster, meanwhile)
     until_copies(cluster, "LATE", 5)
@@ -287,10 +297,8 @@ def test_a_backup_with_only_the_login_of_the_account(cluster: Supervised, app: k
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("server_version", ["2.10.29", "2.15.3"])
+@pytest.mark.lines
 def test_left_over_after_a_restore_that_did_not_end(cluster: Supervised, app: kit.App, books: Runbooks) -> None:
-    """The versions in between delete all orphaned replicas at the first restore."""
-
     def meanwhile() -> None:
         create(cluster, app, "BEGUN", "SAVED", "SPARE")
         fill(cluster, app, "SAVED", 4)
@@ -298,6 +306,7 @@ def test_left_over_after_a_restore_that_did_not_end(cluster: Supervised, app: ki
         assert not kit.run("account_backup", cluster, "app", path=str(books.home / "early")).get("failed")
         fill(cluster, app, "BEGUN", 5)
         fill(cluster, app, "SPARE", 1)
+        keep_orphans(cluster, app, "SAVED")
 
     age_disks(cluster, meanwhile)
     until_copies(cluster, "BEGUN", 5)
@@ -312,22 +321,77 @@ def test_left_over_after_a_restore_that_did_not_end(cluster: Supervised, app: ki
         path = str(books.home / "early" / stream)
         return kit.run("stream_restore", cluster, "app", path=path, system=cluster.auth("sys"), **options)
 
-    assert restore("SAVED", check=True)["status"] == "would_create"
+    assert restore("SAVED")["error"] == "stray_copy"
+    assert restore("SPARE", on_conflict="replace", accept_loss_of=["APP"])["error"] == "stray_copy"
+    assert restore("SPARE", on_conflict="replace", safety_backup=False)["error"] == "stray_copy"
+    assert [copies(cluster, name)[NEWER] for name in ("BEGUN", "SAVED", "SPARE")] == [5, 4, 2]
+    told = books.run("assess").report
+    assert found(told, "stream_left_over") == ["APP > BEGUN", "APP > SAVED", "APP > SPARE"], told["details"]["findings"]
+    paste(books, cluster, [one for one in told["next"] if "jetstream_salvage" in one])
+
+    salvaged = {"accept_loss_of": ["APP > BEGUN", "APP > SPARE"]}
+    assert restore("SAVED", check=True, **salvaged)["status"] == "would_create"
     assert copies(cluster, "SAVED") == {NEWER: 4}
-    created = restore("SAVED")
+    created = restore("SAVED", **salvaged)
     assert created.get("status") == "created", created["msg"]
     until_copies(cluster, "SAVED", 4, 4, 4)
     assert restore("SAVED")["status"] == "unchanged"
-    assert restore("SPARE", on_conflict="replace")["error"] == "stray_copy"
     assert restore("SPARE", on_conflict="replace", safety_backup=False)["changed"]
     until_copies(cluster, "SPARE", 1, 1, 1)
 
-    told = books.run("assess").report
-    assert found(told, "stream_left_over") == ["APP > BEGUN"], told["details"]["findings"]
-    paste(books, cluster, told["next"])
-    assert app.lost("BEGUN") == []
+    paste(books, cluster, [one for one in told["next"] if "jetstream_salvage" not in one])
+    assert app.lost("BEGUN") == app.lost("SPARE") == []
     until_copies(cluster, "BEGUN", 5, 5, 5)
     assert strays(cluster) == {}
+
+
+@pytest.mark.lines
+def test_a_restore_does_not_destroy_the_orphans_of_another_account(cluster, app, other, books):
+    for name in ("DELETED", "INTACT"):
+        other.stream(name, 3)
+        other.fill(name, 2)
+    backup = str(books.repository / "OTHER")
+    assert not kit.run("account_backup", cluster, "other", path=backup, sets=True).get("failed")
+    assert other.api("STREAM.DELETE.DELETED")["success"]
+    wait_for(lambda: not copies(cluster, "DELETED"), 30, "the deletion")
+    create(cluster, app, "KNOWN")
+
+    def meanwhile():
+        create(cluster, app, "ORPHAN")
+        fill(cluster, app, "ORPHAN", 3)
+        keep_orphans(cluster, app, "KNOWN")
+
+    age_disks(cluster, meanwhile, "KNOWN")
+    wait_for(lambda: strays(cluster) == {"ORPHAN": "stream_left_over"}, 60, "the finding")
+
+    result = kit.run("account_restore", cluster, "other", path=backup, set="latest", system=cluster.auth("sys"))
+    assert result.get("error") == "stray_copy", result
+    assert {one["stream"]: one["status"] for one in result["streams"]} == {"DELETED": "failed", "INTACT": "unchanged"}
+    assert [one["name"] for one in result["stray_copies"]] == ["APP > ORPHAN"]
+    refused = books.run("restore", restore_account="OTHER").report
+    assert refused["outcome"] == "refused"
+    assert copies(cluster, "ORPHAN") == {NEWER: 3}
+
+    paste(books, cluster, refused["next"])
+    assert books.run("restore", restore_account="OTHER").code == 0
+    assert app.lost("ORPHAN") == other.lost("DELETED") == []
+
+
+@pytest.mark.lines
+def test_an_orphaned_stream_with_one_replica_is_salvaged_with_the_others(cluster, app, books):
+    def meanwhile():
+        app.stream("SINGLE", 1, on=NEWER)
+        app.fill("SINGLE", 2)
+        create(cluster, app, "ORPHAN")
+        fill(cluster, app, "ORPHAN", 3)
+        keep_orphans(cluster, app, "ORPHAN")
+
+    age_disks(cluster, meanwhile)
+    wait_for(lambda: "ORPHAN" in strays(cluster), 60, "the finding")
+    told = books.run("assess").report
+    assert found(told, "stream_left_over") == ["APP > ORPHAN", "APP > SINGLE"], told["details"]["findings"]
+    paste(books, cluster, told["next"])
+    assert app.lost("ORPHAN") == app.lost("SINGLE") == []
 
 
 @pytest.mark.slow

@@ -23,7 +23,7 @@ from ..._nats.errors import NatsError
 from ..._nats.options import make_options
 from ..._nats.session import Session
 from ..._nats.system import System
-from ..._restore.model import StrayCopy
+from ..._restore.model import Orphan, StrayCopy
 from ..._snapshot.states import Key, State
 from ..module import Context
 
@@ -32,58 +32,66 @@ _INTERVAL = 1.0
 
 
 class _Seen:
-    """The stray copies of the account of a session."""
+    """The stray copies of the account of a session, and the orphaned replicas of all accounts."""
 
     def __init__(self, watch: Watch, session: Session) -> None:
         self._watch = watch
         self._session = session
         self._confirmed: set[str] = set()
+        self.at_risk: tuple[Orphan, ...] = ()
 
     async def start(self) -> None:
         """Look until it is clear which streams have some."""
+        picture = await self._watch.look()
 
         async def look() -> dict[Key, strays.Stray]:
-            return await self._strays(await self._watch.look())
+            nonlocal picture
+            picture = await self._watch.look()
+            return await self._strays(picture)
 
-        found = await strays.lasting(await look(), look, self._watch.sleep, _INTERVAL)
-        self._confirmed = {name for _account, name in found}
+        found = await strays.lasting(await self._strays(picture), look, self._watch.sleep, _INTERVAL)
+        own = self._account(picture)
+        self._confirmed = {name for account, name in found if account == own}
+        self.at_risk = tuple(
+            Orphan(name, account == own, _states(one), strays.values(picture, one))
+            for (account, name), one in found.items()
+            if one.word == strays.LEFT_OVER and one.has_more and strays.meta_log_lead(picture, one.copies) > 0
+        )
+
+    def _account(self, picture: Picture) -> str:
+        return picture.accounts.get(self._session.account, self._session.account)
 
     async def _strays(self, picture: Picture) -> dict[Key, strays.Stray]:
-        js, ident = self._session.js, self._session.account
+        js, account = self._session.js, self._account(picture)
         here = any(one.server_id == js.connection.info.get("server_id") for one in picture.servers)
         if not (picture.meta and (js.domain == picture.domain if js.linked else here)):
             return {}  # a restore into another cluster
-        account = picture.accounts.get(ident, ident)
         names = await self._session.run(lambda api: list_streams(api, account))
         unknown = {(account, one.name) for one in picture.streams if one.name not in names}
-        return {key: one for key, one in strays.strays_in(picture, unknown).items() if key[0] == account}
+        found = strays.strays_in(picture, unknown)
+        return {key: one for key, one in found.items() if key[0] == account or one.word == strays.LEFT_OVER}
 
     def confirmed(self, stream: str) -> bool:
         return stream in self._confirmed
 
     async def look(self, stream: str) -> StrayCopy | None:
         picture = await self._watch.look()
-        own = await self._strays(picture)
-        stray = next((one for one in own.values() if one.stream.name == stream), None)
-        if stray is None or picture.meta is None:
+        stray = (await self._strays(picture)).get((self._account(picture), stream))
+        if stray is None:
             return None
-        logs = {view.peer: view.log for view in picture.meta.views}
-        lead = max(logs.get(peer, 0) for peer in stray.copies) - logs.get(picture.meta.leader, 0)
-        copies = tuple(
-            State("", stream, one.messages, one.first_seq, one.last_seq, one.first_ts, one.last_ts)
-            for one in stray.copies.values()
-        )
         known = stream in await self._session.run(lambda api: list_streams(api, stray.stream.account))
         others = [one for peer, one in stray.stream.copies.items() if peer not in stray.copies]
         silent = any(one.member and not one.seen for one in picture.servers)
         used = known and (silent or any(one.last_seq for one in others))
-        orphans = tuple(
-            strays.values(picture, one)
-            for one in own.values()
-            if one is not stray and one.word == strays.LEFT_OVER and one.has_more and self.confirmed(one.stream.name)
-        )
-        left_over = stray.word == strays.LEFT_OVER
-        return StrayCopy(copies, left_over, known, used, lead, strays.values(picture, stray), orphans)
+        left_over, lead = stray.word == strays.LEFT_OVER, strays.meta_log_lead(picture, stray.copies)
+        return StrayCopy(_states(stray), left_over, known, used, lead, strays.values(picture, stray))
+
+
+def _states(stray: strays.Stray) -> tuple[State, ...]:
+    return tuple(
+        State("", stray.stream.name, one.messages, one.first_seq, one.last_seq, one.first_ts, one.last_ts)
+        for one in stray.copies.values()
+    )
 
 
 @contextlib.asynccontextmanager

@@ -17,14 +17,14 @@ from ..._base.waiting import Deadline
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, RequestTimeoutError
 from ..._nats.model import Json, StreamInfo
-from ..._repository.checks.backup import Backup
 from ..._repository.checks.compare import MARKER
 from ..._repository.errors import ConflictError, RestoreError
 from ..._repository.local.open_data import require_digest
 from ..._repository.results import RestoreResult
 from ..._snapshot.states import State, is_recreated, of_backup, time_ns
+from ..job import RestoreJob
 from ..live.marker import marker_of
-from ..model import RestoreOptions, StrayCopy, Strays, wanted_config
+from ..model import StrayCopy, Strays, wanted_config
 from .permissions import require_rights
 from .relax import probe_name
 
@@ -44,12 +44,12 @@ def has_all(backup: State, copy: State) -> bool:
     return same_end and backup.messages >= copy.messages
 
 
-async def clear_strays(js: JetStream, backup: Backup, options: RestoreOptions, *, check: bool) -> RestoreResult | None:
+async def clear_strays(js: JetStream, job: RestoreJob) -> RestoreResult | None:
     """Make the way free for a restore. Raises RestoreError, before any change, if that would lose messages.
 
-    If it deletes a left-over stream, or would with `check`, it returns what the restore then does.
+    If it deletes a left-over stream, or would in check mode, it returns what the restore then does.
     """
-    strays, name = options.strays, options.stream or backup.stream
+    backup, options, strays, name = job.backup, job.options, job.options.strays, job.name
     found = await strays.look(name) if strays is not None and strays.confirmed(name) else None
     if strays is None or found is None:
         return None
@@ -62,11 +62,11 @@ async def clear_strays(js: JetStream, backup: Backup, options: RestoreOptions, *
             )
         return None
     saved = all(has_all(of_backup("", name, backup.state, {}), copy) for copy in found.copies)
-    if not saved and (options.safety_backup or options.on_conflict != "replace"):
-        raise _unsaved(name, backup, found)
+    if not saved and not options.discards:
+        raise _unsaved(job, found)
     config = wanted_config(backup, options)
     require_rights(js, name, replaces=True, keeps=False)
-    if not check:
+    if not job.check:
         await require_digest(backup)
         await _clear(js, strays, config, max(options.settle_timeout, _PATIENCE), deletes=deletes)
     if not deletes:
@@ -86,15 +86,17 @@ async def clear_strays(js: JetStream, backup: Backup, options: RestoreOptions, *
     )
 
 
-def _unsaved(name: str, backup: Backup, found: StrayCopy) -> RestoreError:
-    values = found.values
+def _unsaved(job: RestoreJob, found: StrayCopy) -> RestoreError:
+    name, backup, values = job.name, job.backup, found.values
+    # The restore of the salvaged backup would destroy these too.
+    others = [one.values for one in job.target.orphans if not one.is_of(name)]
     return RestoreError(
         f"Cannot restore stream {name}: a diverged replica has unreplicated messages that are not in backup "
         f"{backup.path}. {values['detail']} Salvage the messages from {values['store_dir']} on {values['server']} "
         "with jetstream_salvage and replicated: true. Then restore the salvaged backup. To accept their loss "
         "instead, set on_conflict to replace and set safety_backup to false.",
         error="stray_copy",
-        values={"stray_copies": [values, *found.orphans]},
+        values={"stray_copies": [values, *others]},
     )
 
 

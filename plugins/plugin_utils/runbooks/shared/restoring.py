@@ -55,6 +55,7 @@ OPTIONS = (
     "consumers_ahead",
     "redeliver",
     "allow_data_loss",
+    "accept_loss_of",
     "temp_path",
     "parallel",
     "settle_timeout",

@@ -134,6 +134,7 @@ class StrayCopy(t.TypedDict, total=False):
     account: str
     account_id: str
     stream: str
+    finding: str
     server: str
     store_dir: str
     storage: str

@@ -22,8 +22,9 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import 
 from .results import StrayCopy
 from .variables import BaseVariables
 
+_ORPHANED = "stream_left_over"
 #: The findings about such copies.
-STRAYS = ("stream_copy_ahead", "stream_left_over")
+STRAYS = ("stream_copy_ahead", _ORPHANED)
 
 
 def place(own: BaseVariables) -> str:
@@ -39,13 +40,20 @@ def steps(strays: t.Iterable[StrayCopy], saved_in: str) -> list[str]:
     for one in strays:
         if one["storage"] != "memory":
             by_server.setdefault(str(one["server"]), []).append(one)
-    parts = [_of_server(server, own, saved_in) for server, own in sorted(by_server.items())]
+    orphans = [one for own in by_server.values() for one in own if one["finding"] == _ORPHANED]
+    parts = []
+    for server, own in sorted(by_server.items()):
+        # A restore verifies only the backups in its own directory.
+        elsewhere = sorted({one["name"] for one in orphans if is_address(saved_in) or one not in own})
+        parts.append(_of_server(server, own, saved_in, elsewhere))
     # The first restore can make any server delete its orphaned replicas.
     return [step for salvage, _rest in parts for step in salvage] + [step for _salvage, rest in parts for step in rest]
 
 
-def _of_server(server: str, strays: t.Sequence[StrayCopy], saved_in: str) -> tuple[list[str], list[str]]:
-    """The steps that salvage, and those that restore."""
+def _of_server(
+    server: str, strays: t.Sequence[StrayCopy], saved_in: str, elsewhere: t.Sequence[str]
+) -> tuple[list[str], list[str]]:
+    """The steps that salvage, and those that restore. `elsewhere`: orphaned replicas that other steps salvage."""
     # A later loss gets a directory of its own.
     moment = time.strftime("%Y%m%d-%H%M%S", time.gmtime(max(one["last_ns"] for one in strays) // 10**9))
     path = f"{saved_in}/{account_directory_name(server)}-{moment}"
@@ -66,7 +74,7 @@ def _of_server(server: str, strays: t.Sequence[StrayCopy], saved_in: str) -> tup
     alike: dict[tuple[str, int], list[StrayCopy]] = {}
     for one in wanted:
         alike.setdefault((one["account"], one["num_replicas"]), []).append(one)
-    found = [_restore(path, alike[key]) for key in sorted(alike)]
+    found = [_restore(path, alike[key], elsewhere) for key in sorted(alike)]
     for one in strays:
         if one not in wanted:
             edit = f"nats stream edit {shlex.quote(one['stream'])} --force --replicas"
@@ -76,19 +84,20 @@ def _of_server(server: str, strays: t.Sequence[StrayCopy], saved_in: str) -> tup
                     f"# {one['name']} has at least as many messages as the salvaged replica. To keep the live stream: "
                     f"{keep}"
                 ),
-                f"# To replace it with the salvaged replica: {_restore(path, [one])}",
+                f"# To replace it with the salvaged replica: {_restore(path, [one], elsewhere)}",
             ]
     return salvage, found
 
 
-def _restore(path: str, own: t.Sequence[StrayCopy]) -> str:
+def _restore(path: str, own: t.Sequence[StrayCopy], elsewhere: t.Sequence[str]) -> str:
+    accepted = {"accept_loss_of": elsewhere} if elsewhere else {}
     variables = {
         "restore_repository": path,
         "restore_account": own[0]["account"],
         "restore_streams": sorted(glob.escape(one["stream"]) for one in own),
         "restore_on_conflict": "replace",
         # What jetstream_salvage saves has one replica.
-        "restore_options": {"replicas": own[0]["num_replicas"]},
+        "restore_options": {"replicas": own[0]["num_replicas"], **accepted},
         "restore_replace_confirm": sorted(one["name"] for one in own),
     }
     return commands.run("restore", variables)
