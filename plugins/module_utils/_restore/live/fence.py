@@ -16,7 +16,7 @@ import contextlib
 
 from ..._base.waiting import Deadline
 from ..._nats.api import JetStream
-from ..._nats.errors import ApiError, NatsError, PermissionDeniedError
+from ..._nats.errors import ApiError, NatsError, PermissionDeniedError, RequestTimeoutError
 from ..._nats.metadata import with_note
 from ..._nats.model import StreamInfo
 from ..._nats.unfinished import HOLD, MERGING_SET, REPLACING, with_own_subjects
@@ -31,8 +31,14 @@ async def take_subjects(js: JetStream, info: StreamInfo, merging_set: str = "") 
     if not config.get("subjects") or config.get("sealed") or HOLD.key in (config.get("metadata") or {}):
         return False
     fenced = REPLACING.close(config)
+    fenced = with_note(fenced, MERGING_SET, merging_set) if merging_set else fenced
     try:
-        await js.update_stream(with_note(fenced, MERGING_SET, merging_set) if merging_set else fenced)
+        if js.clustered and not (info.cluster or {}).get("leader"):
+            # Only a leader responds. A stalled restore can leave a stream without one, until an update creates the
+            # missing replica.
+            with contextlib.suppress(RequestTimeoutError):
+                await js.update_stream(fenced)
+        await js.update_stream(fenced)
     except (ApiError, PermissionDeniedError):
         return False
     except BaseException:
