@@ -177,6 +177,8 @@ class SystemAccountError(JetStreamUnavailableError):
 
 
 CONSUMER_NOT_FOUND = 10014
+#: The deliver policy of a consumer does not allow CONSUMER.RESET to this sequence.
+INVALID_RESET = 10204
 #: The account has tiers, and none for this number of replicas.
 NO_TIER = 10120
 #: The account's tiers or limits allow no further consumer of this kind.

@@ -17,7 +17,14 @@ from ..._base.text import count
 from ..._base.times import SECOND, ZERO, format_time, parse_ns
 from ..._base.waiting import until
 from ..._nats.api import JetStream
-from ..._nats.errors import CONSUMER_NOT_FOUND, ApiError, NatsError, PermissionDeniedError, RequestTimeoutError
+from ..._nats.errors import (
+    CONSUMER_NOT_FOUND,
+    INVALID_RESET,
+    ApiError,
+    NatsError,
+    PermissionDeniedError,
+    RequestTimeoutError,
+)
 from ..._nats.known_fields import supported_consumer_config
 from ..._nats.metadata import starting_at
 from ..._nats.model import ConsumerInfo, Json, Listing, StreamInfo
@@ -288,9 +295,15 @@ async def create_at(js: JetStream, stream: str, config: Json, sequence: int) -> 
     name = config["name"]
     until = format_time(time.time_ns() + _PAUSE, 0)
     await js.create_consumer(stream, {**config, "pause_until": until})
-    info = await js.reset_consumer(stream, name, sequence, new=True)
-    if int(info.ack_floor.get("stream_seq") or 0) != sequence - 1:
-        raise RequestTimeoutError(f"Could not reposition consumer {stream} > {name} to sequence {sequence}.")
+    try:
+        info = await js.reset_consumer(stream, name, sequence, new=True)
+    except ApiError as exc:
+        # Servers refuse a sequence before the first message that has the start time, also if the earlier ones are gone.
+        if exc.err_code != INVALID_RESET or not await _start_time_skips_nothing(js, stream, config):
+            raise
+    else:
+        if int(info.ack_floor.get("stream_seq") or 0) != sequence - 1:
+            raise RequestTimeoutError(f"Could not reposition consumer {stream} > {name} to sequence {sequence}.")
     own = str(config.get("pause_until") or ZERO)
     request = {"pause_until": own} if parse_ns(own) > time.time_ns() else {}
     try:
@@ -298,6 +311,14 @@ async def create_at(js: JetStream, stream: str, config: Json, sequence: int) -> 
     except (ApiError, PermissionDeniedError, RequestTimeoutError) as exc:
         return Difference(Change.PAUSED, str(exc), until)
     return None
+
+
+async def _start_time_skips_nothing(js: JetStream, stream: str, config: Json) -> bool:
+    """Whether the consumer starts at a time, and the stream has no older message."""
+    if config.get("deliver_policy") != "by_start_time":
+        return False
+    state = (await js.stream_info(stream)).state
+    return not state.messages or parse_ns(state.first_ts) >= parse_ns(config["opt_start_time"])
 
 
 def _why_absent(record: ConsumerRecord) -> str:
