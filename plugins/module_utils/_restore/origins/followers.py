@@ -61,6 +61,10 @@ class Follower:
             return self.info.last_seq
         return max((copied.sequence for copied in self.copied.values()), default=0)
 
+    def has_copied(self, sequence: int) -> bool:
+        """Whether each of its sources is known to have reached this sequence of the origin."""
+        return all(key in self.copied and self.copied[key].sequence >= sequence for key in self.keys)
+
     @property
     def may_be_further(self) -> bool:
         """Whether it may have copied more than its messages show, because it has lost some."""

@@ -105,7 +105,7 @@ async def skip_copied(
                     sequences=(1, follower.last),
                 )
             )
-        if not (follower.complete or (plan and plan.created)):
+        if not (follower.complete or (plan and (plan.created or follower.has_copied(plan.backup.up_to)))):
             warnings.append(
                 Note(
                     "duplicates_possible",
