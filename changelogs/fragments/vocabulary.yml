@@ -13,4 +13,9 @@ bugfixes:
   - On a 2.10 cluster, a switchover, or a restore without ``max_consumers``, no longer fails with ``invalid_config``.
   - An incremental backup no longer reports a change in each run for a stream that never had a message.
   - The replace_disks runbook restarts an empty 2.10 server that does not receive the meta log, instead of timing out.
-  - The printed steps for diverged replicas salvage the other orphaned replicas before the first restore, which can delete them.
+  - The assess runbook also finds orphaned R1 streams, and orphaned replicas during an unfinished restore.
+  - A replacement no longer times out on an empty stream that a stalled restore left without a leader.
+  - After a promotion on a 2.15 cluster, a restart no longer makes sourcing streams copy all messages again.
+  - From 2.14, a recreated consumer keeps its ``by_start_time`` policy if its next message is gone.
+breaking_changes:
+  - A restore with ``system`` refuses to destroy the unsaved orphaned replicas of other streams. Salvage them, or set ``accept_loss_of``.

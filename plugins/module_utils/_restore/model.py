@@ -73,6 +73,8 @@ class RestoreOptions:
     places_sources: bool = True
     #: Look for streams of other accounts that copy from it. Between two sites, the mirrors would be taken for such.
     unseen_followers: bool = True
+    #: Streams will source from it, although none does yet.
+    is_origin: bool = False
     #: Has the backup, and keeps merge logs and safety backups. Without it, all of them are in local directories.
     repository: Repository | None = None
     #: The module's options for an object store, which a printed command needs too.

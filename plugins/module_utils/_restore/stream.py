@@ -55,6 +55,8 @@ async def restore_stream(
         account = await with_hubs(session.js, account)
     if target is None:
         account = dataclasses.replace(account, orphans=await orphans_at_risk(options, os.path.dirname(backup.path)))
+    if options.is_origin:
+        account = dataclasses.replace(account, sourced=account.sourced | {replaced.stream})
     job = RestoreJob(backup, options, account, replaced, check, turn, may_be_empty=target is not None)
     async with contextlib.AsyncExitStack() as files:
         files.callback(directory.release)

@@ -74,6 +74,20 @@ def test_the_twins_stay_equal_when_streams_move(name):
     require_equal_twins(name)
 
 
+def test_a_consumer_keeps_its_start_time_if_its_next_message_has_expired():
+    require_equal_twins("start-time-expired")
+
+
+@pytest.mark.slow
+def test_a_cluster_sources_nothing_twice_from_an_origin_that_was_promoted_by_a_restore():
+    require_equal_twins("promoted-origin")
+
+
+@pytest.mark.slow
+def test_a_merge_does_not_warn_of_duplicates_if_the_source_has_passed_all_restored_messages():
+    require_equal_twins("source-passed-the-merge")
+
+
 def test_a_restored_interest_stream_does_not_copy_again_what_nobody_wanted():
     require_equal_twins("unwanted-copy")
 

@@ -59,7 +59,9 @@ def ways(base: Requests, state: StreamState, consumers: Consumers, line: Line, *
     alone = [
         dataclasses.replace(one, restore={**one.restore, "num_replicas": 1}, identity_splits=False) for one in direct
     ]
-    return [*alone, *direct] if splits or _may_be_empty_mirror(config, state) else [*direct, *alone]
+    # A promotion can make a mirror the origin of other streams, without another restore.
+    promotable = bool(config.get("mirror")) and line.source_identity
+    return [*alone, *direct] if splits or promotable or _may_be_empty_mirror(config, state) else [*direct, *alone]
 
 
 def _byte_limits(config: Json, need: Need, messages: int) -> t.Iterator[Json]:

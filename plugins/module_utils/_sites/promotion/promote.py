@@ -36,6 +36,7 @@ from .restore_as import back_up, follower_notes, restore_as
 from .sourcing import (
     Sourcing,
     drop_starts,
+    future_origins,
     keys_at_risk,
     misleading_copies,
     misled_notes,
@@ -58,10 +59,12 @@ async def promote(
     *,
     interest: bool,
     root: SafetyRoot,
+    is_origin: bool,
 ) -> tuple[StreamInfo, list[Note]]:
     """Promote the mirror `info`; returns the stream, and warnings. Publishers can use it at once.
 
     `interest`: it has consumers. `root`: the location for its backup, if a restore has to promote it.
+    `is_origin`: as in `RestoreOptions`.
     """
     js, taken = session.js, unfenced_config(origin.config)
     mirror = {**info.config, **await fitting_limits(js, info, taken)}
@@ -85,7 +88,7 @@ async def promote(
     async def by_restore() -> list[Note]:
         backup, config = await back_up(session, info.name, root), {**wanted, **fixed}
         notes = await restore_promoted(
-            session, backup, config, sourcing, root, slots, until=until, last_ts=origin.last_ts
+            session, backup, config, sourcing, root, slots, until=until, last_ts=origin.last_ts, is_origin=is_origin
         )
         return [*notes, *_set_back_notes(info.name, ahead)]
 
@@ -146,6 +149,7 @@ async def restore_promoted(
     *,
     until: int | None,
     last_ts: str,
+    is_origin: bool,
 ) -> list[Note]:
     """Restore a mirror from its backup, as a stream of its own. Returns warnings.
 
@@ -168,7 +172,9 @@ async def restore_promoted(
         return dataclasses.replace(snapshot, state=snapshot.state.replace(last_ts=last_ts)) if timeless else snapshot
 
     edit = edited if declared or until is not None else None
-    result = await restore_as(session, backup, {**dict.fromkeys(backup.config), **wanted}, root, slots, edit=edit)
+    result = await restore_as(
+        session, backup, {**dict.fromkeys(backup.config), **wanted}, root, slots, edit=edit, is_origin=is_origin
+    )
     own = [one for one in result.warnings if isinstance(one, Note) and one.stream == backup.stream]
     notes = [one for one in own if one.kind == "restart_needed"]
     notes += [one for one in own if one.origin and one.kind in ("duplicates_possible", "position_unproven")]
@@ -204,7 +210,8 @@ async def finish_restores(
     for member in members:
         if member.half_restored and member.promotion is not None:
             sourcing = await recorded_sourcing(bucket, member.promotion, {one.origin_name: one.name for one in members})
-            await _restore(session, member.name, member.promotion, sourcing, root, slots)
+            is_origin = member.name in await future_origins(bucket)
+            await _restore(session, member.name, member.promotion, sourcing, root, slots, is_origin=is_origin)
             record = dataclasses.replace(member.promotion, state="promoted")
             revision = await bucket.store(record, member.revision)
             info = await session.js.stream_info(member.name)
@@ -214,7 +221,14 @@ async def finish_restores(
 
 
 async def _restore(
-    session: Session, name: str, promotion: Promotion, sourcing: Sourcing, root: SafetyRoot, slots: asyncio.Semaphore
+    session: Session,
+    name: str,
+    promotion: Promotion,
+    sourcing: Sourcing,
+    root: SafetyRoot,
+    slots: asyncio.Semaphore,
+    *,
+    is_origin: bool,
 ) -> None:
     directory = await root.directory(session.account, name)
     paths = directory.paths()
@@ -231,6 +245,14 @@ async def _restore(
     wanted.update(fixed_at_creation(backup.config, taken))
     until = promotion.origin.last_seq if promotion.sources else 0 if taken.get("allow_msg_schedules") else None
     await restore_promoted(
-        session, backup, wanted, sourcing, root, slots, until=until, last_ts=promotion.origin.last_ts
+        session,
+        backup,
+        wanted,
+        sourcing,
+        root,
+        slots,
+        until=until,
+        last_ts=promotion.origin.last_ts,
+        is_origin=is_origin,
     )
     await drop_starts(session.js, await session.js.stream_info(name), sourcing)

@@ -49,11 +49,12 @@ async def restore_as(
     *,
     until: int = 0,
     edit: t.Callable[[Snapshot], Snapshot] | None = None,
+    is_origin: bool = False,
 ) -> RestoreResult:
     """Replace the stream by its backup with `changes` of the configuration. If that fails, the old one is put back.
 
     A field that is `None` in `changes` is taken away.
-    `until`: the last sequence to restore, 0 for all. `edit`: as in `RestoreOptions`.
+    `until`: the last sequence to restore, 0 for all. `edit`, `is_origin`: as in `RestoreOptions`.
     """
     options = RestoreOptions(
         on_conflict="replace",
@@ -65,6 +66,7 @@ async def restore_as(
         unseen_followers=False,
         consumers_ahead="leave_out",
         edit=edit,
+        is_origin=is_origin,
     )
     if until:
         options = dataclasses.replace(options, selection=Selection(until_seq=until))

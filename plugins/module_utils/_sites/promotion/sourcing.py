@@ -27,6 +27,7 @@ from ..notes import about
 from ..records import Promotion
 from .candidates import Ready
 from .declaration import declared_stream
+from .plan import local_sources
 from .replaced import Replaced
 
 _REACH = 10.0
@@ -65,6 +66,15 @@ class Sourcing:
 async def mirrors_by_origin(bucket: SiteBucket, chosen: t.Mapping[str, str]) -> dict[str, str]:
     """The names here of the streams of the other site. A source need not be among the `chosen` ones of this run."""
     return {**{one.origin.name: name for name, one in (await bucket.stream_records()).items()}, **chosen}
+
+
+async def future_origins(bucket: SiteBucket) -> frozenset[str]:
+    """The mirrors that other streams will source from once they are promoted too, if a restore has to know that."""
+    if not (bucket.js.clustered and bucket.js.line.source_identity):
+        return frozenset()
+    records = await bucket.stream_records()
+    sourced = {name for one in records.values() for name in local_sources(one.origin.config)}
+    return frozenset(name for name, one in records.items() if one.origin.name in sourced)
 
 
 def named_here(source: Json, mirrors: t.Mapping[str, str]) -> Json | None:

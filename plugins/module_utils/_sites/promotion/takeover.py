@@ -47,7 +47,7 @@ from .plan import Lost, local_sources, lost_at_least, lost_exactly
 from .promote import promote
 from .restore_as import back_up
 from .result import Promoted
-from .sourcing import Sourcing, drop_starts, find_sourcing, recorded_sourcing
+from .sourcing import Sourcing, drop_starts, find_sourcing, future_origins, recorded_sourcing
 
 _AT_ONCE = 16
 _LOOK_EVERY = 0.1
@@ -77,6 +77,7 @@ class TakeOver:
         self._restores = asyncio.Semaphore(js.line.parallel_restores(js.clustered))
         self._revisions = {one.name: one.revision for one in members}
         self._copies = _by_source(members)
+        self._origins: frozenset[str] | None = None
         self.stand_ins = StandIns(js, members)
         self.early: dict[str, Deletions] = {}
 
@@ -208,6 +209,8 @@ class TakeOver:
             await free_subjects(js, ready.record.origin.config)
         placed = await place_consumers(js, info, ready.record.consumers, ready.undelivered)
         unkept = await self.stand_ins.add(info, ready.record.origin)
+        if self._origins is None:
+            self._origins = await future_origins(self._bucket)
         stream, warnings = await promote(
             self._session,
             info,
@@ -216,6 +219,7 @@ class TakeOver:
             self._restores,
             interest=any(not one.failed for one in placed) or self.stand_ins.has(member.name),
             root=self._root,
+            is_origin=member.name in self._origins,
         )
         await self.note(ready, "promoted", last_seq, sourcing)
         declared = {**declared_stream(ready.record), "sources": [*sourcing.sources, *sourcing.left_out]}
