@@ -146,6 +146,9 @@ class FrameParser:
             if self._skipping:
                 taken = min(self._skipping, end - pos)
                 self._skipping -= taken
+            elif self._kind < 0 and not self._head and (stored := self._stored_chunk(view, pos)):
+                frames.append(stored)
+                taken = stored.length
             elif self._kind < 0:
                 taken = min(_HEADER - len(self._head), end - pos)
                 self._head += view[pos : pos + taken]
@@ -173,6 +176,16 @@ class FrameParser:
             raise FormatError("archive_empty", "the snapshot is empty", "byte 0")
         if self._head or self._kind >= 0 or self._skipping:
             raise self._invalid(f"the snapshot is truncated inside a chunk, at byte {self.offset}", "s2_truncated")
+
+    def _stored_chunk(self, view: memoryview, pos: int) -> Frame | None:
+        """The valid STORED chunk that is completely in view at pos, if any. A file can have many tiny ones."""
+        length = int.from_bytes(view[pos + 1 : pos + _HEADER], "little")
+        content, end = pos + _HEADER + _CHECKSUM, pos + _HEADER + length
+        if not (self._identified and view[pos] == STORED and content < end <= min(len(view), content + MAX_BLOCK)):
+            return None
+        crc = int.from_bytes(view[pos + _HEADER : content], "little")
+        first, self._new_stream = self._new_stream, False
+        return Frame(STORED, self.offset, end - pos, crc, end - content, (view[content:end],), first)
 
     def _begin(self) -> None:
         kind = self._head[0]
