@@ -32,7 +32,8 @@ def fill(endpoint: Endpoint, stream: str, size: int = 12 * MIB, *, message: int 
     publish(endpoint, stream, max(1, size // message), message)
     for name in ("one", "two"):
         body = {"durable_name": name, "ack_policy": "explicit", "max_deliver": 5}
-        api(endpoint, f"CONSUMER.DURABLE.CREATE.{stream}.{name}", {"stream_name": stream, "config": body})
+        # A replicated consumer responds once it has a leader, and each failed election costs 4 to 9 s.
+        api(endpoint, f"CONSUMER.DURABLE.CREATE.{stream}.{name}", {"stream_name": stream, "config": body}, timeout=30)
 
 
 def publish(endpoint: Endpoint, stream: str, count: int, size: int, seed: str = "") -> None:

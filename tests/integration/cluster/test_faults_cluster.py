@@ -85,7 +85,8 @@ def restore_until_done(cluster: Cluster, path: Path, before: dict[str, Any], pat
         if not result.get("failed"):
             break
         assert result["error"] != "unexpected", result
-        assert time.monotonic() < deadline, result["msg"]
+        stopped = [node.tail(60) for node in cluster.nodes if not node.running]
+        assert time.monotonic() < deadline, "\n".join([result["msg"], *stopped])
     wait_until(lambda: oracle.stream_names(cluster) == ["BIG"], "only the stream is there")
     cluster.settle("BIG")
     assert_as_before(cluster, before)
