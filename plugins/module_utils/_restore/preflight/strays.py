@@ -117,10 +117,16 @@ async def _clear(js: JetStream, strays: Strays, config: Json, patience: float, *
         if deletes and found.used:
             raise ConflictError(f"Stream {name} is no longer empty: it received messages during this run. Run again.")
         if found.lead > 0:
-            await _come_and_go(js, probe_name(name), config, min(found.lead, _CHANGES), found)
+            await _come_and_go(js, probe_name(name), _without_tags(config), min(found.lead, _CHANGES), found)
         else:
             await _come_and_go(js, name, config, 0, found)
         await asyncio.sleep(0.5)
+
+
+def _without_tags(config: Json) -> Json:
+    """Tags can select only the server that ignores the meta log. Every request about the stream then times out."""
+    cluster = (config.get("placement") or {}).get("cluster")
+    return {**config, "placement": {"cluster": cluster} if cluster else None}
 
 
 def _is(info: StreamInfo, stray: StrayCopy) -> bool:
