@@ -25,12 +25,13 @@ from ..._nats.errors import (
     RequestTimeoutError,
 )
 from ..._nats.model import Json, StreamInfo
-from ..._nats.replicas import SECOND_REQUEST, why_not_replicated
+from ..._nats.replicas import SECOND_REQUEST, group_view, why_not_replicated
 from .stalled import resume_copying
 
 # Seconds to wait for an origin that does not answer. The server goes on trying afterwards.
 _SILENT = 5.0
 _ASK = 2.0
+_SCALE_UP = 60.0
 _PARALLEL = 32
 _FIRST_PAUSE, _LAST_PAUSE = 0.25, 2.0
 THERE, ABSENT, SILENT, UNKNOWN = "there", "absent", "silent", "unknown"
@@ -96,6 +97,14 @@ async def _whole_and_copying(js: JetStream, infos: t.Sequence[StreamInfo], timeo
 async def wait_for_replicas(js: JetStream, info: StreamInfo, timeout: float) -> None:
     """Give the replicas of one stream time to catch up."""
     await _Replicas(js, [info], timeout).run()
+
+
+async def wait_for_scale_up(js: JetStream, infos: t.Iterable[StreamInfo]) -> dict[str, list[Note]]:
+    """Wait for the streams that are still getting their replicas; returns warnings by stream.
+
+    If a 2.15 cluster restarts before that, their consumers can be left without a leader.
+    """
+    return await _Replicas(js, [one for one in infos if group_view(one.cluster).desired], _SCALE_UP).run()
 
 
 async def wait_for_data(js: JetStream, info: StreamInfo, timeout: float) -> None:

@@ -208,7 +208,7 @@ class Failover:
         if self._other.js is not None and self.failure is None:
             promoted = {one.origin for one in results if one.action == "promoted"}
             await keep_fenced(self._other.js, promoted)
-        await self._work.stand_ins.remove()
+        results = await self._work.finish(results)
         await asyncio.gather(*(self._work.complete(one) for one in self._members if one.promoted))
         return self._marked(results)
 

@@ -155,7 +155,7 @@ class Switch:
         mirrors = {one.stream for one in results if one.stream in failed and await self._stays_mirror(one)}
         left = await self._let_publishers_go_on([one.member for one in ready if one.member.name in mirrors])
         await keep_fenced(there, [one.origin for one in results if one.action == "promoted"])
-        await self._work.stand_ins.remove()
+        results = await self._work.finish(results)
         held = "Its origin stays fenced to prevent a split brain. Run this again to finish the switchover."
         return [
             dataclasses.replace(one, reason=f"{one.reason} {held}")

@@ -28,7 +28,7 @@ from ..._nats.model import StreamInfo, is_queue
 from ..._nats.session import Session
 from ..._repository.errors import BackupError
 from ..._restore.finalize import interest_notes
-from ..._restore.origins.wait import reaches_origins
+from ..._restore.origins.wait import reaches_origins, wait_for_scale_up
 from ..._restore.safety_root import SafetyRoot
 from ..._snapshot.errors import FormatError
 from ..._snapshot.ranges import Ranges
@@ -78,7 +78,8 @@ class TakeOver:
         self._revisions = {one.name: one.revision for one in members}
         self._copies = _by_source(members)
         self._origins: frozenset[str] | None = None
-        self.stand_ins = StandIns(js, members)
+        self._stand_ins = StandIns(js, members)
+        self._promoted: list[StreamInfo] = []
         self.early: dict[str, Deletions] = {}
 
     async def note(self, ready: Ready, state: State, last_seq: int, sourcing: Sourcing | None = None) -> None:
@@ -179,6 +180,12 @@ class TakeOver:
                 text = getattr(exc, "message", str(exc))
                 return Promoted(member.name, member.origin_name, "failed", text, fence=ready.fence, failure=exc)
 
+    async def finish(self, results: t.Iterable[Promoted]) -> list[Promoted]:
+        """Do what must not delay any promotion. Returns the results, with its warnings."""
+        await self._stand_ins.remove()
+        late = await wait_for_scale_up(self._session.js, self._promoted)
+        return [dataclasses.replace(one, warnings=(*one.warnings, *late.get(one.stream, ()))) for one in results]
+
     async def _without_surplus(self, info: StreamInfo, origin: Origin) -> StreamInfo:
         """Delete what the limits had deleted at the origin. Then the stream can have the same limits."""
         retention = origin.config.get("retention", "limits")
@@ -208,7 +215,7 @@ class TakeOver:
         if ready.fence == "confirmed" and not member.mirror.get("external"):
             await free_subjects(js, ready.record.origin.config)
         placed = await place_consumers(js, info, ready.record.consumers, ready.undelivered)
-        unkept = await self.stand_ins.add(info, ready.record.origin)
+        unkept = await self._stand_ins.add(info, ready.record.origin)
         if self._origins is None:
             self._origins = await future_origins(self._bucket)
         stream, warnings = await promote(
@@ -217,10 +224,11 @@ class TakeOver:
             ready.record.origin,
             sourcing,
             self._restores,
-            interest=any(not one.failed for one in placed) or self.stand_ins.has(member.name),
+            interest=any(not one.failed for one in placed) or self._stand_ins.has(member.name),
             root=self._root,
             is_origin=member.name in self._origins,
         )
+        self._promoted.append(stream)
         await self.note(ready, "promoted", last_seq, sourcing)
         declared = {**declared_stream(ready.record), "sources": [*sourcing.sources, *sourcing.left_out]}
         warnings += declaration_notes(stream.config, declared, has_starts=sourcing.has_starts(stream.config))
