@@ -40,7 +40,8 @@ _PACKAGE_SETTINGS = ("PIP_", "SSL_CERT_", "REQUESTS_CA_BUNDLE", "HTTP_PROXY", "H
 def _not_tested(why: str) -> NoReturn:
     import pytest  # slow to import, and the daemon needs it for nothing else
 
-    raise (pytest.fail if os.environ.get("CI") else pytest.skip).Exception(f"NOT TESTED: a test host needs {why}")
+    outcome = pytest.fail if os.environ.get("CI") else pytest.skip
+    raise outcome.Exception(f"NOT TESTED: a test host needs {why}")
 
 
 def _own_cgroup() -> Path:

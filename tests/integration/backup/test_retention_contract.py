@@ -15,7 +15,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._store.place imp
 
 from chaos.places import messages
 from integration import rounds
-from integration.backup.test_repository_contract import plans, s3, subject  # noqa: F401 - fixtures
+from integration.backup.test_repository_contract import plans, s3, subject  # noqa: F401  fixtures  # pylint: disable=unused-import
 from integration.runbook import Runbooks
 from servers.ansible import run_module
 from servers.binaries import nats_server

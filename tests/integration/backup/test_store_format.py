@@ -97,7 +97,7 @@ def job(make_server, tmp_path):
 
 
 def order():
-    lines = [{"sku": f"item-{random.randrange(9999)}", "count": random.randrange(9), "unit": "box"} for _ in range(80)]
+    lines = [{"sku": f"item-{random.randrange(9999)}", "count": random.randrange(9), "unit": "box"} for _n in range(80)]
     return json.dumps({"id": os.urandom(8).hex(), "status": "created", "lines": lines}).encode()
 
 

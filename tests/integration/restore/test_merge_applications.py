@@ -17,7 +17,7 @@ from nats.js.errors import KeyNotFoundError
 
 from integration import rounds
 from integration.expect import works
-from integration.restore.test_merge import RESTORE, endpoint, scene  # noqa: F401  fixtures
+from integration.restore.test_merge import RESTORE, endpoint, scene  # noqa: F401  fixtures  # pylint: disable=unused-import
 from integration.rounds import create_consumers
 
 # ruff: noqa: F811

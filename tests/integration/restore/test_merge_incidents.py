@@ -12,7 +12,7 @@ from chaos.driver import drive, kill_at
 from integration import rounds
 from integration.cluster import kit
 from integration.expect import works
-from integration.restore.test_after_merge import BOTH, Account, account  # noqa: F401  a fixture
+from integration.restore.test_after_merge import BOTH, Account, account  # noqa: F401  a fixture  # pylint: disable=unused-import
 from integration.restore.test_merge import RESTORE, V1_LINE, moved
 from integration.users import USER, give_to_user, home_of_user, run_as_user
 from servers import oracle

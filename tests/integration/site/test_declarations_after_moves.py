@@ -204,7 +204,7 @@ def test_a_switchover_deletes_no_name_twice(tmp_path):
                 await client.flush()
                 await asyncio.to_thread(kit.run, "switch", b, a, tmp_path)
                 await client.flush()
-                return [(await heard.next_msg()).subject for _ in range(heard.pending_msgs)]
+                return [(await heard.next_msg()).subject for _n in range(heard.pending_msgs)]
             finally:
                 await client.close()
 

@@ -77,30 +77,30 @@ def differing(wanted, found):
 
 
 @MIRRORS.rule("stream_skipped", "mirror_refused")
-def _(scene, warning):
+def _mirror_refused(scene, warning):
     return obstacles(scene.old[warning.stream], scene.line)
 
 
 @MIRRORS.rule("jobs_at_risk", "mirror_holds_origin")
-def _(scene, warning):
+def _mirror_holds_origin(scene, warning):
     return scene.old[warning.stream].queue and scene.line >= (2, 14)
 
 
 @MIRRORS.rule("jobs_at_risk", "mirror_may_take_jobs")
-def _(scene, warning):
+def _mirror_may_take_jobs(scene, warning):
     queue = scene.old[warning.stream]
     return queue.queue and any(one["config"].get("inactive_threshold") for one in queue.consumers.values())
 
 
 @MIRRORS.rule("jobs_at_risk", "mirror_replay_original")
-def _(scene, warning):
+def _mirror_replay_original(scene, warning):
     return scene.old[warning.stream].queue and scene.consumer(warning)["replay_policy"] == "original"
 
 
 @MIRRORS.rule("jobs_at_risk", "declaration_fails")
 @REJOIN.rule("jobs_at_risk", "declaration_fails")
 @PROMOTION.rule("jobs_at_risk", "declaration_fails", excuses="declaration_fails")
-def _(scene, warning):
+def _declaration_fails(scene, warning):
     """Server bug `mirror_blocks_workers`."""
     queue = (scene.new or scene.old)[warning.stream]
     filtered = filters_of(queue.consumers[warning.consumer]["config"])
@@ -109,7 +109,7 @@ def _(scene, warning):
 
 @MIRRORS.rule("jobs_at_risk", "mirror_purged")
 @PROMOTION.rule("messages_gone", "purged_jobs")
-def _(scene, warning):
+def _mirror_purged(scene, warning):
     """A job in the range is gone, and a consumer never got it."""
     app, name = scene.twins.second, warning.stream
     gone = [one for seq, one in app.history[name].items() if seq not in scene.old[name].messages]
@@ -127,22 +127,22 @@ def _(scene, warning):
 
 
 @PROMOTION.rule("clients_must_move", "buckets")
-def _(scene, warning):
+def _buckets(scene, warning):
     return any(name.startswith(("KV_", "OBJ_")) for name in scene.old)
 
 
 @PROMOTION.rule("clients_must_move", "workers")
-def _(scene, warning):
+def _workers(scene, warning):
     return any(one.consumers or any("consumer" in each for each in origins(one.config)) for one in scene.old.values())
 
 
 @PROMOTION.rule("stream_skipped", "declaration_fails", excuses="not_promoted")
-def _(scene, warning):
+def _stream_skipped_declaration_fails(scene, warning):
     return {"mirror"} & set(scene.old[warning.stream].config)
 
 
 @PROMOTION.rule("configuration_changed", "declaration_fails", excuses="configs_differ")
-def _(scene, warning):
+def _configuration_changed_declaration_fails(scene, warning):
     name, fields = warning.stream, set()
     wanted, old, new = scene.twins.first.pictures[name].config, scene.old[name], scene.new[name]
     if "cluster" in wanted.get("placement", ()) and scene.twins.moves == 1:
@@ -159,7 +159,7 @@ def _(scene, warning):
 
 
 @PROMOTION.rule("consumer_changed", "declaration_fails", excuses="consumers_differ")
-def _(scene, warning):
+def _consumer_changed_declaration_fails(scene, warning):
     """Server bug `consumer_cannot_move`, and server bug `snapshot_lacks_consumer`."""
     name, consumer = warning.stream, warning.consumer
     wanted, found = (side[name].consumers[consumer]["config"] for side in (scene.twins.first.pictures, scene.new))
@@ -170,19 +170,19 @@ def _(scene, warning):
 
 
 @PROMOTION.rule("messages_redelivered", "given_up", excuses="work_again")
-def _(scene, warning):
+def _given_up(scene, warning):
     memory, queue = scene.twins.second.memories[warning.stream, warning.consumer], scene.new[warning.stream]
     return scene.consumer(warning)["max_deliver"] > 0 and queue.queue and memory.seen & queue.messages.keys()
 
 
 @PROMOTION.rule("restart_needed", "ack_none", excuses="finished_jobs_stay")
-def _(scene, warning):
+def _ack_none(scene, warning):
     """Server bug `ack_none_keeps_jobs`. The bound is the reader of these jobs."""
     return scene.old[warning.stream].queue and scene.consumer(warning)["ack_policy"] == "none" and {warning.consumer}
 
 
 @PROMOTION.rule("restart_needed", "unconsumed_subjects", excuses="finished_jobs_stay")
-def _(scene, warning):
+def _unconsumed_subjects(scene, warning):
     """Server bug `ack_none_keeps_jobs`, and server bug `copy_holds_no_interest`. The reader is the mirror."""
     queue = scene.old[warning.stream]
     return queue.config["retention"] == "interest" and scene.line < (2, 14) and unserved(queue) and {"the mirror"}
@@ -190,13 +190,13 @@ def _(scene, warning):
 
 @PROMOTION.rule("duplicates_possible", "copies_deleted", excuses="copied_again")
 @PROMOTION.rule("position_unproven", "source_unknown", excuses="copied_again")
-def _(scene, warning):
+def _copies_deleted(scene, warning):
     """Server bug `source_position_lost`. From 2.15 on, a living site shows the position."""
     return (scene.synced or scene.line < (2, 15)) and scene.removed_copies(warning.stream, warning.origin)
 
 
 @PROMOTION.rule("duplicates_possible", "not_restored", excuses="copied_again")
-def _(scene, warning):
+def _not_restored(scene, warning):
     return scene.in_memory(warning.stream) and scene.removed_copies(warning.stream, warning.origin)
 
 
@@ -207,21 +207,21 @@ def _lost_tail(scene, warning):
 
 
 @PROMOTION.rule("origin_went_back", "will_miss")
-def _(scene, warning):
+def _will_miss(scene, warning):
     """A mirror that stays on the old site has read the lost tail."""
     mirror = scene.old[warning.stream]
     return "mirror" in mirror.config and mirror.last_seq in _lost_tail(scene, warning)
 
 
 @PROMOTION.rule("origin_went_back", "headers_set_back", excuses="position_differs")
-def _(scene, warning):
+def _headers_set_back(scene, warning):
     """The copies of a lost tail. The old site keeps their headers, also as a mirror."""
     copies = {seq: one.source for seq, one in scene.old[warning.stream].messages.items() if one.source[0]}
     return {seq for seq, (origin, position) in copies.items() if position > scene.new[origin].last_seq}
 
 
 @PROMOTION.rule("origin_went_back", "not_restored", excuses="copies_missed")
-def _(scene, warning):
+def _origin_went_back_not_restored(scene, warning):
     return scene.in_memory(warning.stream) and _lost_tail(scene, warning)
 
 
@@ -235,25 +235,25 @@ def _own(scene, warning):
 
 
 @REJOIN.rule("sites_diverged", "sourced_messages")
-def _(scene, warning):
+def _sourced_messages(scene, warning):
     return any(one.source[0] for one in _own(scene, warning))
 
 
 @REJOIN.rule("sites_diverged", "foreign_acks")
 @REJOIN.rule("messages_redelivered", "republished")
-def _(scene, warning):
+def _foreign_acks(scene, warning):
     end = scene.twins.left[warning.stream]
     return any(one["delivered"]["stream_seq"] > end for one in scene.old[warning.stream].consumers.values())
 
 
 @REJOIN.rule("duplicates_possible", "republished")
-def _(scene, warning):
+def _republished(scene, warning):
     new = scene.new[warning.stream]
     since = range(scene.twins.left[warning.stream] + 1, new.last_seq + 1)
     return _own(scene, warning) and set(since) - new.messages.keys()
 
 
 @REJOIN.rule("deleted_messages_back", "not_deleted")
-def _(scene, warning):
+def _not_deleted(scene, warning):
     back = scene.new[warning.stream].messages.keys() - scene.old[warning.stream].messages.keys()
     return sum(seq <= scene.twins.left[warning.stream] for seq in back) == warning.messages
