@@ -40,13 +40,14 @@ _PACKAGE_SETTINGS = ("PIP_", "SSL_CERT_", "REQUESTS_CA_BUNDLE", "HTTP_PROXY", "H
 def _not_tested(why: str) -> NoReturn:
     import pytest  # slow to import, and the daemon needs it for nothing else
 
-    outcome = pytest.fail if os.environ.get("CI") else pytest.skip
-    raise outcome.Exception(f"NOT TESTED: a test host needs {why}")
+    raise (pytest.fail if os.environ.get("CI") else pytest.skip).Exception(f"NOT TESTED: a test host needs {why}")
 
 
 def _own_cgroup() -> Path:
     mounts = [line.split() for line in Path("/proc/self/mounts").read_text(encoding="utf-8").splitlines()]
-    top = next((fields[1] for fields in mounts if fields[2] == "cgroup2"), None) or _not_tested("cgroup v2")
+    top = next((fields[1] for fields in mounts if fields[2] == "cgroup2"), None)
+    if top is None:
+        _not_tested("cgroup v2")
     return Path(top + Path("/proc/self/cgroup").read_text(encoding="utf-8").rpartition("0::")[2].strip())
 
 
