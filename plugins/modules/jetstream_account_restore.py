@@ -277,8 +277,8 @@ set_finished:
   type: str
   returned: when O(set) or O(before) is specified
 stray_copies:
-  description: Diverged or orphaned replicas that blocked the restore, because it could destroy them, in the
-    format of M(natsops.jetstream.jetstream_cluster_info).
+  description: Diverged or orphaned replicas that blocked the restore, because it could destroy them. The format is
+    that of M(natsops.jetstream.jetstream_cluster_info).
   returned: when O(system) is set and a replica has messages that are missing from the backup
   type: list
   elements: dict

@@ -225,8 +225,8 @@ lost:
   type: dict
   returned: when a stream was replaced, or would be in check mode
 stray_copies:
-  description: Diverged or orphaned replicas that blocked the restore, because it could destroy them, in the
-    format of M(natsops.jetstream.jetstream_cluster_info).
+  description: Diverged or orphaned replicas that blocked the restore, because it could destroy them. The format is
+    that of M(natsops.jetstream.jetstream_cluster_info).
   returned: when O(system) is set and a replica has messages that are missing from the backup
   type: list
   elements: dict

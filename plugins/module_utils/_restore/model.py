@@ -290,7 +290,7 @@ class Orphan:
 class Strays(t.Protocol):
     """What the system account sees of the copies of one account."""
 
-    #: The orphaned replicas on servers that did not follow the meta log at the start of the run.
+    #: The orphaned replicas on servers that were not seen to follow the meta log at the start of the run.
     at_risk: tuple[Orphan, ...]
 
     def confirmed(self, stream: str) -> bool:

@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import dataclasses
+from types import SimpleNamespace
 
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.findings import strays
@@ -77,6 +78,18 @@ def test_left_over_copies():
     new = copy(0, raft_group="new", created=2, led=False)
     assert set(stray(leader="", b=new, c=alone).copies) == {"c"}
     assert strays.strays_in(picture(a=copy(5), b=copy(5)), {KEY})[KEY].word == strays.LEFT_OVER
+
+
+@pytest.mark.parametrize(
+    ("leader", "own", "lead", "follows"),
+    [(10, 70, 60, False), (10, 10, 0, True), (0, 70, 0, False), (10, 0, -10, False)],
+)
+def test_an_unreported_meta_log_is_neither_ahead_nor_following(leader, own, lead, follows):
+    now = picture(leader="", health="restoring", c=copy(5, led=False))
+    views = (SimpleNamespace(peer="a", log=leader), SimpleNamespace(peer="c", log=own))
+    now = dataclasses.replace(now, meta=dataclasses.replace(now.meta, views=views))
+    assert (strays.meta_log_lead(now, ["c"]), strays.follow_meta_log(now, ["c"])) == (lead, follows)
+    assert (KEY in strays.strays_in(now)) is (lead > 0)
 
 
 def test_no_older_backup_is_advised_for_a_stream_with_a_stray_copy():

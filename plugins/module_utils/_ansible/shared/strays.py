@@ -55,7 +55,7 @@ class _Seen:
         self.at_risk = tuple(
             Orphan(name, account == own, _states(one), strays.values(picture, one))
             for (account, name), one in found.items()
-            if one.word == strays.LEFT_OVER and one.has_more and strays.meta_log_lead(picture, one.copies) > 0
+            if one.word == strays.LEFT_OVER and one.has_more and not strays.follow_meta_log(picture, one.copies)
         )
 
     def _account(self, picture: Picture) -> str:

@@ -118,11 +118,21 @@ def _left_over(picture: Picture, stream: Stream) -> Stray | None:
 
 
 def meta_log_lead(picture: Picture, peers: t.Iterable[str]) -> int:
-    """How many entries the longest meta log of these peers has more than that of the meta leader."""
-    if picture.meta is None:
-        return 0
-    logs = {view.peer: view.log for view in picture.meta.views}
-    return max((logs.get(peer, 0) for peer in peers), default=0) - logs.get(picture.meta.leader, 0)
+    """How many entries the longest meta log of these peers has more than that of the meta leader; 0 if unknown."""
+    leader, own = _log_lengths(picture, peers)
+    return max(own, default=0) - leader if leader else 0
+
+
+def follow_meta_log(picture: Picture, peers: t.Iterable[str]) -> bool:
+    """Whether all these peers are known to have no longer meta log than the meta leader."""
+    leader, own = _log_lengths(picture, peers)
+    return all(0 < length <= leader for length in own)
+
+
+def _log_lengths(picture: Picture, peers: t.Iterable[str]) -> tuple[int, list[int]]:
+    """Those of the meta leader and of the peers. A server that has not reported its log has 0."""
+    logs = {view.peer: view.log for view in picture.meta.views} if picture.meta else {}
+    return logs.get(picture.meta.leader, 0) if picture.meta else 0, [logs.get(peer, 0) for peer in peers]
 
 
 async def lasting(
