@@ -47,6 +47,12 @@ def until_copies(cluster: Supervised, stream: str, *counts: int) -> None:
 
 def age_disks(cluster: Supervised, meanwhile: Callable[[], Any], *streams: str) -> None:
     """Put back the disks of two servers as they were before `meanwhile`. They elect the leaders of `streams`."""
+    # Without the meta snapshot of a clean stop, a killed 2.11 server comes back without its stream assignments.
+    for node in cluster.nodes if cluster.line == (2, 11) else ():
+        for verb in ("stop", "start"):
+            subprocess.run(cluster.commands()[node.name][verb], check=True, timeout=60)
+        wait_for(lambda node=node: node.running, 60, f"the start of {node.name}")
+        cluster.wait_ready()
     for node in map(cluster.node, OLDER):
         node.freeze()
         shutil.copytree(node.store, cluster.root / f"{node.name}.older")
