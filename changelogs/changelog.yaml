@@ -229,3 +229,87 @@ releases:
           name: scale_down
           namespace: null
     release_date: '2026-12-29'
+  1.2.0:
+    changes:
+      breaking_changes:
+        - A restore with ``system`` refuses to destroy the unsaved orphaned replicas
+          of other streams. Salvage them, or set ``accept_loss_of``.
+        - Runbooks fail instead of reporting an unverified success, and external commands
+          cannot prompt. See ``docs/upgrading.md``.
+      bugfixes:
+        - A merge warns when a consumer of a recreated mirror or a rolled-back stream
+          will receive acknowledged messages again.
+        - A replacement no longer times out on an empty stream that a stalled restore
+          left without a leader.
+        - A restore of an R1 queue keeps messages that had reached ``max_deliver``
+          before a partial purge or a rollup.
+        - A standalone server before 2.12.15 keeps its stream if other accounts have
+          left no space for a rollback.
+        - AWX - reruns preserve your settings, unanswered surveys keep inventory values,
+          and a failed job fails its workflow.
+        - After a promotion on a 2.15 cluster, a restart no longer makes sourcing
+          streams copy all messages again.
+        - An incremental backup no longer reports a change in each run for a stream
+          that never had a message.
+        - Backup - support nats-server 2.10.0 to 2.10.20 and accounts without tier
+          R1. Save the last interval when systemd stops the job.
+        - Concurrent runs, thousands of consumers and large messages no longer fail
+          or stall a restore or switchover.
+        - Desired state - durations in nanoseconds are no longer read as seconds.
+        - From 2.14, a recreated consumer keeps its ``by_start_time`` policy if its
+          next message is gone.
+        - Merge - recover from interruptions and repeated losses, report skipped messages,
+          and serve no stale bucket values.
+        - On nats-server 2.10, fix switchovers, restores without ``max_consumers``,
+          the step-down advice and a stall in replace_disks.
+        - Relative paths stored backups inside the installed collection. Read ``docs/upgrading.md``
+          before you install.
+        - Repository - unreadable files never count as missing, retention keeps the
+          last intact set, and root preserves ownership.
+        - Restore - a full quota can no longer lose a replaced stream. Mixed server
+          versions and renamed buckets work.
+        - Restore and sites - applications can redeclare their streams and consumers,
+          which neither skip nor recopy messages.
+        - Runbooks - never exceed the plan, or report success after a module failure,
+          a lost quorum or a stalled mirror.
+        - Sites - a failover no longer mistakes a site at its connection limit for
+          a lost one.
+        - The assess runbook also finds orphaned R1 streams, and orphaned replicas
+          during an unfinished restore.
+        - cluster_loss - the plan no longer warns that the streams it restores are
+          lost.
+      minor_changes:
+        - Add ``warning_details``, and the options ``plan_ids``, ``on_conflict_streams``
+          and ``accept_loss_of``.
+        - All runbooks and continuous backups work directly on an object store. Backup
+          jobs can use a key that decrypts no messages.
+        - Declarations accept JSON from the ``nats`` CLI.
+        - Large restores are faster. Earlier releases cannot read the new manifests,
+          so upgrade the restoring hosts first.
+        - Messages and documentation use standard terms, and the terminal shows plans,
+          findings and losses as tables. Codes are unchanged.
+        - Repairs stop, start and wipe servers that are inventory hosts.
+        - Support auth callouts, low subscription limits, ansible-core 2.22, nats-py
+          2.17 and Mitogen.
+        - The new playbook ``backup_host`` installs scheduled backups.
+        - The playbooks, filters and results that 1.1.0 deprecated are supported aliases,
+          and will not be removed.
+      release_summary: Scheduled backups with one playbook, and object stores as full
+        repositories. Installations of this release report version 1.1.0.
+      security_fixes:
+        - Passwords could reach syslog, verbose output or template errors. Change
+          any that you used in a URL on ansible-core 2.22.
+        - Reject TLS options with a ``ws://`` URL, which sent credentials unencrypted.
+    fragments:
+      - production.yml
+      - vocabulary.yml
+    modules:
+      - description: Wipe, copy or read a server's JetStream store directory.
+        name: runbook_server_store
+        namespace: ''
+    plugins:
+      filter:
+        - description: Return the object store settings for a repository.
+          name: runbook_store
+          namespace: null
+    release_date: '2027-01-01'

@@ -1,5 +1,9 @@
 ---
+release_summary: Scheduled backups with one playbook, and object stores as full repositories. Installations of this release report version 1.1.0.
+breaking_changes:
+  - Runbooks fail instead of reporting an unverified success, and external commands cannot prompt. See ``docs/upgrading.md``.
 minor_changes:
+  - The new playbook ``backup_host`` installs scheduled backups.
   - All runbooks and continuous backups work directly on an object store. Backup jobs can use a key that decrypts no messages.
   - Repairs stop, start and wipe servers that are inventory hosts.
   - Support auth callouts, low subscription limits, ansible-core 2.22, nats-py 2.17 and Mitogen.

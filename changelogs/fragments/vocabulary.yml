@@ -5,14 +5,10 @@ minor_changes:
 bugfixes:
   - A merge warns when a consumer of a recreated mirror or a rolled-back stream will receive acknowledged messages again.
   - A restore of an R1 queue keeps messages that had reached ``max_deliver`` before a partial purge or a rollup.
-  - Runs that start at the same moment on one host no longer fail with ``locked`` because of their temporary directories.
-  - A V2 snapshot with thousands of consumers no longer fails with ``restore_dropped`` on a slow server.
+  - Concurrent runs, thousands of consumers and large messages no longer fail or stall a restore or switchover.
   - A standalone server before 2.12.15 keeps its stream if other accounts have left no space for a rollback.
-  - With numba, a switchover of a stream with large messages no longer stalls while it writes a V1 snapshot.
-  - The remedy for diverged replicas names a step-down command that nats-server 2.10 accepts.
-  - On a 2.10 cluster, a switchover, or a restore without ``max_consumers``, no longer fails with ``invalid_config``.
+  - On nats-server 2.10, fix switchovers, restores without ``max_consumers``, the step-down advice and a stall in replace_disks.
   - An incremental backup no longer reports a change in each run for a stream that never had a message.
-  - The replace_disks runbook restarts an empty 2.10 server that does not receive the meta log, instead of timing out.
   - The assess runbook also finds orphaned R1 streams, and orphaned replicas during an unfinished restore.
   - A replacement no longer times out on an empty stream that a stalled restore left without a leader.
   - After a promotion on a 2.15 cluster, a restart no longer makes sourcing streams copy all messages again.

@@ -1,10 +1,11 @@
 # Copyright (c) 2026, The natsops.jetstream authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Keep what a release promises: ``python -m releases.add COMMIT``. It writes a directory beside this file.
+"""Keep what a release promises: ``python -m releases.add COMMIT [VERSION]``. It writes a directory beside this file.
 
 `interface.json` has the public interface. `stored.tar.xz` has the files that the release wrote, and beside them what a
-plain client saw (`seen.json`). `results.json` has the shape of each result and report.
+plain client saw (`seen.json`). `results.json` has the shape of each result and report. `backup_host.tar.xz` and
+`controller_content.tar.xz` have what later versions must upgrade. VERSION overrides the commit's `galaxy.yml`.
 """
 
 from __future__ import annotations
@@ -19,7 +20,7 @@ from pathlib import Path
 
 import yaml
 
-from releases import HERE, interface
+from releases import HERE, backup_host, interface
 from releases.program import PARTS, Program
 from tools import checkout
 
@@ -39,11 +40,12 @@ def _without_owner(entry):
 
 
 def main(words):
-    if len(words) != 1:
+    if len(words) not in (1, 2):
         return "Name the commit or the tag of the release: make add-release RELEASE=1.2.3"
     with tempfile.TemporaryDirectory(prefix="release-") as directory:
         collections = Path(directory) / "collections"
-        place = HERE / export(words[0], collections)
+        declared = export(words[0], collections)
+        place = HERE / (words[1] if words[1:] else declared)
         if place.exists():
             return f"{place} exists. What a release has promised never changes."
         offers, results = interface.read(collections), {}
@@ -53,7 +55,12 @@ def main(words):
             program.shapes = results[name] = {}
             part(program)
         (program.stored / "seen.json").write_text(json.dumps(program.seen), encoding="utf-8")
+        installation = backup_host.record(collections, Path(directory) / "controller")
         place.mkdir()
+        (place / backup_host.ARCHIVE).write_bytes(installation)
+        with tarfile.open(place / "controller_content.tar.xz", "w:xz") as archive:
+            (role,) = collections.glob("*/*/*/roles/controller_content")
+            archive.add(role, role.name, filter=_without_owner)
         interface.write(offers, place / "interface.json")
         interface.write(
             {f"{part}: {step}": one for part in results for step, one in results[part].items()}, place / "results.json"

@@ -218,6 +218,44 @@ class Program:
             shutil.copytree(server.store, account.with_name("store"))
             shutil.move(merge["safety_path"], account.with_name("safety"))
 
+    def store(self, kind):
+        """An object store as the only repository: packs, a journal, records, a merge log and a safety backup."""
+        if not self.can("account_backup", "metadata_recipients"):
+            return
+        root, keys = self.stored / "stores" / kind, {}
+        root.mkdir(parents=True)
+        for option in ("metadata_recipients", "recipients") if kind == "encrypted" else ():
+            key = pyrage.x25519.Identity.generate()
+            root.with_name(f"{option}.txt").write_text(f"{key}\n")
+            keys[option] = [str(key.to_public())]
+        where = {"path": f"file://{root}/APP"} | ({"identity_file": root.with_name("recipients.txt")} if keys else {})
+        with Server(Options(version=LINES["v2"])) as server:
+            fill(server)
+            own = {**server.connection(), **where}
+            jobs = [("account_backup", {"sets": True, "mode": "incremental"})] * 2
+            for number, (module, options) in enumerate(jobs + [("account_archive", {"duration": 1})] * 2):
+                go_on(server, b"later")
+                name = self.module(f"backup {number}", module, **own, **keys, **options)["set"]
+                self.look(f"stores/{kind}/{name}", server)
+                if not number:
+                    self.module("pin", "backup_pin", **where, set=name, reason="audit")
+            self.module("check", "backup_info", **where, verify="full")
+            self.module("drill", "backup_drill", **where, server_binary=nats_server(LINES["v2"]))
+            self.module("list", "backup_info", **where)
+            self.module("prune", "backup_prune", path=where["path"], keep_last=5)
+            top = {**where, "path": f"file://{root}"}
+            self.module("page", "backup_report", **top, dest=self.home / f"{kind}.html")
+            self._note("page's data", json.loads((self.home / f"{kind}.json").read_text()))
+            self.module("fetch", "backup_fetch", **where | {"source": where["path"], "path": self.home / kind / "APP"})
+            oracle.ask(server, "STREAM.PURGE.JOBS")
+            rounds.publish(server, "JOBS.mail", b"new")
+            merge = {"streams": ["JOBS"], "on_conflict": "merge", "safety_path": ""}
+            (merged,) = self.module("merge", "account_restore", **own, set="latest", **merge)["streams"]
+            self.seen[f"safety backup in {kind}"] = merged["safety_backup"]["path"].removeprefix(where["path"])
+            self.look(f"merged from {kind}", server)
+            server.stop()
+            shutil.copytree(server.store, root.with_name(f"{kind}-server"))
+
     def runbooks(self):
         """The runbooks of every day, and their reports."""
         with Server(Options(version=LINES["v2"])) as server:
@@ -306,6 +344,8 @@ PARTS = {
     "sets in V2": lambda program: program.sets("v2"),
     "single backups": Program.single,
     "merge": Program.merge,
+    "plain store": lambda program: program.store("plain"),
+    "encrypted store": lambda program: program.store("encrypted"),
     "runbooks": Program.runbooks,
     "sites": Program.site,
     "cluster": Program.cluster,

@@ -23,7 +23,8 @@ from ansible.parsing.vault import VaultLib, VaultSecret
 
 from integration import rounds
 from integration.archive.kit import archived, wait_archived
-from integration.runbook import Ran
+from integration.hosts.kit import Controller
+from releases import backup_host
 from servers import PASSWORD, Options, Server, nats_server, wait_for
 from servers.ansible import playbook_environment
 from servers.host import Host
@@ -35,42 +36,6 @@ pytestmark = pytest.mark.timeout(1800)
 UNITS, REPOSITORY, RUN = "/etc/systemd/system", "/var/backups/nats", "/opt/natsops/bin/natsops-run"
 VENV_PYTHON = "/opt/natsops/venv/bin/python"
 TOKEN = "t0ken{{ 7 * 7 }}{# %n $HOME '\"\\"
-
-
-class Controller:
-    """An inventory with backup hosts. `variables` and the YAML in `secrets` are its group variables."""
-
-    def __init__(self, home, server, *hosts):
-        self.home, self.python, self.environment, self.secrets = home, sys.executable, {}, ""
-        self.hosts = {host.name: host.variables for host in hosts}
-        self.variables = {"natsops_hosts": "all", "jetstream_accounts": [{"name": "APP", **server.connection("app")}]}
-        (home / "group_vars/all").mkdir(parents=True)
-        (home / "vault").write_text("open")
-
-    def run(self, *words, playbook="backup_host", code=0):
-        (self.home / "inventory.json").write_text(json.dumps({"all": {"hosts": self.hosts}}))
-        (self.home / "group_vars/all/nats.yml").write_text(yaml.safe_dump(self.variables) + self.secrets)
-        command = [self.python, "-m", "ansible", "playbook", "-i", "inventory.json", f"natsops.jetstream.{playbook}"]
-        done = subprocess.run(
-            [*command, "--vault-password-file=vault", "--diff", "-vvv", *words],
-            cwd=self.home,
-            env=playbook_environment(self.home, ANSIBLE_PIPELINING="true", **self.environment),
-            input="",
-            stdout=subprocess.PIPE,
-            stderr=subprocess.STDOUT,
-            text=True,
-            check=False,
-        )
-        (self.home / "output").write_text(done.stdout)
-        code_found, tail = done.returncode, done.stdout[-5000:]
-        assert code_found == code, tail
-        unwanted = (PASSWORD, "t0ken", "NKEY SEED", "AGE-SECRET-KEY", "DEPRECATION", "[WARNING]")
-        shown = [line[:300] for line in done.stdout.splitlines() if any(one in line for one in unwanted)]
-        assert not shown
-        return Ran(code, done.stdout, {})
-
-    def changes(self, *words):
-        return self.run(*words).recap["changed"]
 
 
 def vaulted(text):
@@ -193,6 +158,26 @@ def test_from_a_bare_host_to_its_removal(host, download, tmp_path):
     assert host.run("find", "/srv/store").stdout == backups
     left = host.run("find", "/etc/app", "/etc/nats", "/etc/natsops-backup", "-type", "f").stdout.split()
     assert sorted(host.path(one).read_text() for one in left) == sorted([system, str(key), str(key)])
+
+
+@pytest.mark.parametrize("release", backup_host.RELEASES)
+def test_the_installation_of_a_release_is_upgraded_and_removed(release, host, server, tmp_path):
+    backup_host.install(release, host)
+    (old_code,) = host.path("/opt/natsops/releases").iterdir()
+    (old_set,) = host.path(f"{REPOSITORY}/APP").glob("2*Z")
+    assert "natsops-archive@APP.service" in units(host)
+    controller = Controller(tmp_path, server, host)
+    controller.run()
+    assert not old_code.exists()
+    assert "natsops-archive@APP.service" not in units(host)
+    assert outcomes(host, "backup") == ["done", "done"]
+    rounds.delete_all(server)
+    host.run(RUN, "ansible-playbook", "natsops.jetstream.restore", "-e", f"restore_set={old_set.name}")
+    assert rounds.messages(server, "ORDERS") == len(backup_host.PAYLOADS)
+
+    controller.run("-e", "backup_host_state=absent")
+    assert not host.run("find", "/etc", "/opt", "-name", "natsops*").stdout
+    assert old_set.is_dir()
 
 
 def test_each_failure_notifies_once(host, server, hook, tmp_path):

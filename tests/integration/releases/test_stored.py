@@ -38,6 +38,7 @@ LATER = [version for version in RELEASES if version != "0.1.0"]
 each_release = pytest.mark.parametrize("stored", RELEASES, indirect=True)
 each_later_release = pytest.mark.parametrize("stored", LATER, indirect=True)
 each_release_with_merges = pytest.mark.parametrize("stored", [one for one in LATER if one != "1.0.0"], indirect=True)
+each_release_with_journals = pytest.mark.parametrize("stored", RELEASES[RELEASES.index("1.2.0") :], indirect=True)
 
 
 @pytest.fixture
@@ -104,7 +105,7 @@ def test_sets(stored, form, make_server):
         assert one["last_full_check"]["valid"], one
         assert one["set"] != third or (one["last_drill"]["passed"], one.get("increments")) == (
             True,
-            2 if later else None,
+            2 if later and one["stream"] != "NEWS" else None,  # nothing is published to NEWS
         )
     assert do("backup_info", path=account, verify="full")["valid"]
     for name, picture in pictures.items():
@@ -149,6 +150,54 @@ def test_places(stored, kind, make_server, tmp_path):
     assert {*old[:2], added} <= set(sets_in(stored / "places" / kind / "APP" / "sets"))
     do("backup_fetch", source=f"{place}/APP", path=tmp_path / "new" / "APP", **key)
     assert_restores(server, now, tmp_path / "new" / "APP", set="latest")
+
+
+def in_store(stored, kind):
+    return {"path": f"file://{stored}/stores/{kind}/APP", "identity_file": stored / "stores" / "recipients.txt"}
+
+
+@each_release_with_journals
+@pytest.mark.parametrize("kind", ["plain", "encrypted"])
+@pytest.mark.min_server("2.11")
+def test_packs_journals_and_records(stored, kind, make_server):
+    server, where, prefix = make_server(), in_store(stored, kind), f"stores/{kind}/"
+    names = [one.removeprefix(prefix) for one in json.loads((stored / "seen.json").read_text()) if prefix in one]
+    full, packed, _interval, last = names
+    assert json.loads((stored / prefix / "APP" / "sets" / f"{packed}.json").read_text())["place"] == 2
+    assert list(stored.glob(f"{prefix}APP/journal/*/data/*"))
+    newest = do("backup_info", **where, set="latest")["backups"]
+    assert {(one["last_full_check"]["valid"], one["last_drill"]["passed"]) for one in newest} == {(True, True)}
+    listed = do("backup_info", **where, verify="full")
+    assert (listed["valid"], [one["set"] for one in listed["sets"]]) == (True, [full, packed, last])
+    for name in names:
+        assert_restores(server, seen(stored, prefix + name), **where, set=name)
+
+    go_on(server, b"today")
+    keys = {name: listed["sets"][0].get(name, []) for name in ("recipients", "metadata_recipients")}
+    job = {**where, **keys, "identity_file": stored / "stores" / "metadata_recipients.txt"}
+    now = oracle.picture(server)
+    do("account_backup", **server.connection(), **job, sets=True, mode="incremental")
+    # The first set is pinned, and the journal has passed a drill.
+    assert do("backup_prune", path=where["path"], keep_last=1)["removed"] == [packed]
+    assert do("backup_info", **where, verify="full")["valid"]
+    assert_restores(server, now, **where, set="latest")
+
+
+@each_release_with_journals
+@pytest.mark.parametrize("kind", ["plain", "encrypted"])
+@pytest.mark.min_server("2.15")
+def test_merge_logs_and_safety_backups_in_a_store(stored, kind, make_server):
+    server, where = make_server(version=LINES["v2"]), in_store(stored, kind)
+    put_store(server, stored / "stores" / f"{kind}-server")
+    newest = seen(stored, f"merged from {kind}")["JOBS"]["messages"][-1:]
+    oracle.ask(server, "STREAM.PURGE.JOBS", {"keep": 1})
+    again = do("account_restore", **server.connection(), **where, set="latest", streams=["JOBS"], on_conflict="merge")
+    assert (rounds.statuses(again), oracle.dump(server, "JOBS")) == ({"JOBS": "unchanged"}, newest)
+
+    rounds.delete(server, ["JOBS"])
+    saved = json.loads((stored / "seen.json").read_text())[f"safety backup in {kind}"]
+    do("stream_restore", **server.connection(), **where | {"path": where["path"] + saved})
+    assert oracle.dump(server, "JOBS") == newest
 
 
 @each_later_release
