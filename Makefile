@@ -23,7 +23,7 @@ small-environment = python="$$($(PYTHONS))" && { PYTHONPATH=tests "$$python" -m 
 .PHONY: help demo test test-ci test-full tiers lint format unit integration molecule generate docs build clean
 .PHONY: sanity test-slow test-lines test-cores test-network test-kubernetes test-main twin chaos histories quotas fuzz coverage mutants
 .PHONY: bench bench-scale bench-large bench-check
-.PHONY: changelog add-release requirements recordings record venv
+.PHONY: version changelog add-release requirements recordings record venv
 
 help:
 	@awk -F ':.*## ' '/^##@ / { printf "\n%s\n", substr($$0, 5) } /^[a-z-]+:.*## / { printf "  %-16s %s\n", $$1, $$2 }' Makefile
@@ -152,9 +152,11 @@ bench-check: venv ## count requests, round trips, bytes, system calls and memory
 
 ##@ For maintainers
 
-changelog: venv ## write CHANGELOG.md from the fragments, for the version in galaxy.yml (VERSION=1.2.3 sets a new one)
+version: ## set the collection's version (VERSION=1.2.3)
 	@[ -z '$(VERSION)' ] || { sed -i 's/^version: .*/version: $(VERSION)/' galaxy.yml && \
 	  sed -i 's/^VERSION = .*/VERSION = "$(VERSION)"/' plugins/module_utils/_ansible/version.py; }
+
+changelog: venv version ## write CHANGELOG.md from the fragments, for the version in galaxy.yml (VERSION=1.2.3 sets a new one)
 	@HOME='$(CURDIR)/.cache/home' PATH="$(CURDIR)/$(VENV)/bin:$$PATH" antsibull-changelog release --reload-plugins --update-existing --refresh
 
 add-release: venv ## keep the interface, results and files of a release for the tests (RELEASE: its tag or commit)

@@ -48,6 +48,7 @@ jobs:
           make build
           # The build fails if the name is not that of the version in galaxy.yml.
           test -f ".cache/dist/natsops-jetstream-$GITHUB_REF_NAME.tar.gz"
+          grep -qxF "  $GITHUB_REF_NAME:" changelogs/changelog.yaml
       - name: Publish it on Galaxy
         run: |
           install -m 0600 /dev/null "$ANSIBLE_GALAXY_TOKEN_PATH"

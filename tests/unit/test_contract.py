@@ -399,8 +399,8 @@ def test_versions_agree() -> None:
     galaxy = yaml.safe_load((ROOT / "galaxy.yml").read_text(encoding="utf-8"))
     changelog = yaml.safe_load((ROOT / "changelogs" / "changelog.yaml").read_text(encoding="utf-8"))
     assert galaxy["version"] == VERSION
-    assert VERSION in changelog["releases"]
-    assert VERSION.replace(".", "\\.") in (ROOT / "CHANGELOG.md").read_text(encoding="utf-8")
+    text = (ROOT / "CHANGELOG.md").read_text(encoding="utf-8").replace("\\", "")
+    assert set(re.findall(r"^## v(.*)", text, re.MULTILINE)) == set(changelog["releases"])
 
 
 def test_changelog_fragments_have_subjects() -> None:

@@ -11,6 +11,7 @@ import shutil
 
 import pytest
 import yaml
+from packaging.version import Version
 
 from releases import HERE, RELEASES, interface
 from tools import checkout
@@ -88,3 +89,12 @@ def test_every_earlier_release_is_kept():
     changelog = yaml.safe_load((checkout.ROOT / "changelogs" / "changelog.yaml").read_text(encoding="utf-8"))
     current = yaml.safe_load((checkout.ROOT / "galaxy.yml").read_text(encoding="utf-8"))["version"]
     assert {"0.1.0", "1.0.0"} <= set(changelog["releases"]) - {current} <= set(RELEASES), "run make add-release"
+
+
+def test_the_version_is_newer_than_every_release():
+    """Users install from git, so a later commit must not report the version of a release."""
+    current = yaml.safe_load((checkout.ROOT / "galaxy.yml").read_text(encoding="utf-8"))["version"]
+    assert Version(current) > max(map(Version, RELEASES)), "run make version VERSION=<the next release>"
+    sources = [path for part in ("plugins", "roles") for path in (checkout.ROOT / part).rglob("*.*")]
+    texts = (path.read_text(encoding="utf-8") for path in sources if path.suffix in (".py", ".yml"))
+    assert {one for text in texts for one in re.findall(r"version_added: \W?([\d.]+)", text)} <= {*RELEASES, current}
