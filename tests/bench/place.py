@@ -52,7 +52,7 @@ def libraries(store: dict[str, Any], place: str, path: str, recipients: list[str
 
 def copy(store: dict[str, Any], place: str, path: str, recipients: list[str]) -> None:
     """What jetstream_backup_copy does."""
-    from ansible_collections.natsops.jetstream.plugins.module_utils._repository.remote.upload import copy_sets
+    from tools.transfers import copy_sets
 
     there = opened(store, place)
     done, _names = copy_sets(path, there, recipients=recipients, every=False, parallel=4, check=False)
@@ -61,7 +61,7 @@ def copy(store: dict[str, Any], place: str, path: str, recipients: list[str]) ->
 
 def fetch(store: dict[str, Any], place: str, path: str) -> None:
     """What jetstream_backup_fetch does."""
-    from ansible_collections.natsops.jetstream.plugins.module_utils._repository.remote.download import fetch_set
+    from tools.transfers import fetch_set
 
     there = opened(store, place)
     done = fetch_set(there, ACCOUNT, path, "latest", streams=["*"], identities=[], parallel=4, check=False)

@@ -34,7 +34,7 @@ from tools import checkout
 sys.path.insert(0, str(checkout.link_collection()))
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.backup_report import read_overview
-from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.shared.sets import below, describe
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.shared.sets import describe
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors import NatsError
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.model import StreamState
 from ansible_collections.natsops.jetstream.plugins.module_utils._render.overview import Limits
@@ -47,6 +47,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._repository.loca
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.repository import DirectoryRepository
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.retention import Keep
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.sets import choose, sets_of
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.wrong_path import below
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.manifest import Manifest, digest_of
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.prune import plan_prune
 from ansible_collections.natsops.jetstream.plugins.module_utils._restore.recover import newest

@@ -7,6 +7,7 @@
 from __future__ import annotations
 
 import asyncio
+import dataclasses
 import functools
 import os
 import typing as t
@@ -18,23 +19,26 @@ from .._nats.errors import OptionsError
 from .._nats.model import Json
 from .._repository.errors import BackupError
 from .._repository.local.directory import normal_path
-from .._repository.local.sets import listed_sets, parse_moment
+from .._repository.local.repository import DirectoryRepository
+from .._repository.local.sets import listed_sets
 from .._repository.local.vanished import loss_notes, vanished_json
 from .._repository.local.wrong_path import account_path, has_sets
-from .._repository.remote import upload
 from .._repository.remote.inherited import Heir
 from .._repository.remote.last_copy import newest_copy
 from .._repository.remote.ownership import require_mounted
-from .._repository.remote.shards import copy_part
+from .._repository.remote.repository import StoreRepository
+from .._repository.remote.shards import ShardRun, ShardUpload
+from .._repository.remote.upload import SetUpload, Upload
 from .._repository.selection import Shard, shard_of
 from .._store.opening import open_store
 from .._store.place import Place, StoreError, parse_place
 from .argspec import COPIES, CRITICAL, PROGRESS, SHARD, ArgumentSpec, critical
 from .backup_prune import sets_directory
 from .module import Context, Outcome
-from .shared.places import keys, locks_of, login_of, parallel_of, public_keys
+from .shared.places import keys, login_of, parallel_of
 from .shared.sentences import copy_sentence
 from .shared.sets import account_directories
+from .shared.store_repository import copy_options
 
 BACKUP_COPY = ArgumentSpec(
     {
@@ -96,26 +100,17 @@ def _shard(params: t.Mapping[str, t.Any]) -> Shard | None:
 def _copy(context: Context) -> Outcome:
     params = context.params
     paths, parallel, shard = _directories(params), parallel_of(params), _shard(params)
-    if params["take_over"]:
-        parse_moment(params["take_over"])  # A wrong one is refused now, and not on the day when it matters.
     _require_elsewhere(parse_place(params["dest"]), paths)
     store = open_store(params["dest"], login_of(params))
-    locks, identities = locks_of(store.place, params), functools.cache(lambda: keys(params))
+    own = {"parallel": parallel, "check": context.check_mode, "resend": params["resend"]}
+    options = dataclasses.replace(copy_options(store, params), **own, every=params["sets"] == "all")
+    locks, identities = options.locks, functools.cache(lambda: keys(params))
     critical(params)  # An unknown kind is refused before anything is sent.
     heirs = {path: Heir(identities, _given_up(params["given_up"], path)) for path in paths}
     copied: list[Json] = []
     newest = {path: newest_copy(path, str(store.place)) for path in paths}
     failure: Exception | None = None
-    waits: dict[str, t.Sequence[str]] = {}
-    options: Json = {
-        **public_keys(params),
-        "show_names": params["show_names"],
-        "parallel": parallel,
-        "check": context.check_mode,
-        "locks": locks,
-        "resend": params["resend"],
-        "take_over": params["take_over"],
-    }
+    done: dict[str, Upload] = {}
     try:
         store.require_lasting()
         for path in () if params["resend"] else paths:
@@ -123,30 +118,32 @@ def _copy(context: Context) -> Outcome:
     except StoreError as exc:
         failure = exc
     for path in () if failure else paths:
-        options["heir"] = heirs[path]
+        source, target = DirectoryRepository(path), StoreRepository(store, os.path.basename(path), identities, options)
+        stale = target.account in map(account_directory_name, params["shard_failed"])
         try:
-            if shard:
-                stale = os.path.basename(path) in map(account_directory_name, params["shard_failed"])
-                done, there, waits[path] = copy_part(path, store, shard, params["shard_run"], stale=stale, **options)
-            else:
-                done, there = upload.copy_sets(path, store, every=params["sets"] == "all", **options)
+            upload = done[path] = (
+                ShardUpload(source, target, options, heirs[path], ShardRun(shard, params["shard_run"], stale))
+                if shard
+                else SetUpload(source, target, options, heirs[path])
+            )
+            upload.run()
         except StoreError as exc:
             failure = exc
             break  # The other accounts would wait for the same place.
         except (BackupError, UnreadableError) as exc:
             failure = failure or exc
             continue
-        account, newest[path] = account_of(os.path.basename(path)), max(there, default="")
-        failure = failure or next((one.failure for one in done if one.failure), None)
+        account, newest[path] = account_of(os.path.basename(path)), max(upload.there, default="")
+        failure = failure or next((one.failure for one in upload.copied if one.failure), None)
         copied += [
             {"account": account, "set": one.name, "objects": one.objects, "bytes": one.size}
-            for one in done
+            for one in upload.copied
             if not one.failure
         ]
     accounts = [
         {
             **_behind(path, str(store.place), newest[path]),
-            "waits_for": waits.get(path, []),
+            "waits_for": done[path].waits_for if path in done else [],
             "vanished": vanished_json(heirs[path].vanished, heirs[path].advice),
         }
         for path in paths
@@ -159,7 +156,8 @@ def _copy(context: Context) -> Outcome:
         "current": not failure and not any(one["behind"] or one["waits_for"] for one in accounts),
         "locked_until": locks and f"{locks.until:%Y-%m-%dT%H:%M:%SZ}",
     }
-    sentence = copy_sentence(values, context.took, check=context.check_mode)
+    records = any(one.new_records for one in done.values())
+    sentence = copy_sentence(values, context.took, records=records, check=context.check_mode)
     by_account = {account_of(os.path.basename(path)): heir for path, heir in heirs.items()}
     warnings = [
         note.reworded(f"{account} in {store.place}: {note}", account=account)
@@ -167,7 +165,8 @@ def _copy(context: Context) -> Outcome:
         for note in loss_notes(heir.vanished)
     ]
     warnings += [note.reworded(note, account=account) for account, heir in by_account.items() for note in heir.notes]
-    return Outcome(bool(copied), values, warnings=(*warnings, *store.place.doubts), sentence=sentence, failure=failure)
+    warnings += [*(note for one in done.values() for note in one.warnings), *store.place.doubts]
+    return Outcome(bool(copied) or records, values, warnings=tuple(warnings), sentence=sentence, failure=failure)
 
 
 def _given_up(labels: t.Sequence[str], path: str) -> list[str]:

@@ -7,6 +7,7 @@
 from __future__ import annotations
 
 import asyncio
+import os
 
 from .._base.paths import account_of, is_address
 from .._nats.errors import OptionsError
@@ -14,11 +15,12 @@ from .._nats.model import Json
 from .._repository.local.directory import normal_path
 from .._repository.local.sets import LATEST, check_repository
 from .._repository.local.wrong_path import check_backup_path
-from .._repository.remote import download
+from .._repository.remote.download import Download, Wanted, size_of
 from .._store.place import StoreError
 from .argspec import OPENS, PROGRESS, ArgumentSpec
 from .module import Context, Outcome
-from .shared.places import account_at, keys, parallel_of
+from .shared.places import parallel_of
+from .shared.repository import open_repository
 from .shared.sentences import fetch_sentence
 
 BACKUP_FETCH = ArgumentSpec(
@@ -52,31 +54,26 @@ def _fetch(context: Context) -> Outcome:
         )
     if params["set"] != LATEST and params["before"]:
         raise OptionsError("set and before are mutually exclusive. Specify a backup set or a point in time.")
-    store, account = account_at(params["source"], params)
+    wanted = Wanted(params["set"], params["before"] or "", params["streams"], params["exclude"])
     path = normal_path(params["path"])
-    check_repository(path)
-    check_backup_path(path, sets=True)
-    done = download.fetch_set(
-        store,
-        account,
-        path,
-        params["set"],
-        before=params["before"] or "",
-        streams=params["streams"],
-        exclude=params["exclude"],
-        identities=keys(params),
-        parallel=parallel_of(params),
-        check=context.check_mode,
-    )
+    with open_repository(params["source"], params) as source, open_repository(path, params) as target:
+        check_repository(path)
+        check_backup_path(path, sets=True)
+        done = Download(source, target, wanted, parallel_of(params), check=context.check_mode)
+        done.run()
+    sets = [one.name for one, _streams in done.parts]
+    backups = {name: files for _one, streams in done.parts for name, files in streams.items()}
     values: Json = {
         "path": path,
-        "account": account_of(account, ()),
-        "set": done.set,
-        "set_path": done.path,
-        "sets": list(done.sets),
-        "streams": list(done.streams),
-        "size": done.size,
+        "account": account_of(os.path.basename(source.address)),
+        "set": sets[0],
+        "set_path": os.path.join(path, sets[0]),
+        "sets": sets,
+        "streams": sorted(backups),
+        "size": sum(map(size_of, backups.values())),
         "bytes": done.fetched,
     }
     sentence = fetch_sentence(values, context.took, changed=done.changed, check=context.check_mode)
-    return Outcome(done.changed, values, warnings=done.warnings, sentence=sentence)
+    if done.new_records and not done.changed:
+        sentence += f" {'Would fetch' if context.check_mode else 'Fetched'} new records."
+    return Outcome(done.changed or done.new_records, values, warnings=tuple(done.warnings), sentence=sentence)

@@ -26,20 +26,20 @@ from .._repository.local.damage import loss_warnings, with_empty_warning
 from .._repository.local.directory import looks_like_backup, normal_path
 from .._repository.local.safety import is_safety_backup
 from .._repository.local.sets import listed_sets, sets_of
-from .._repository.local.wrong_path import REPOSITORY, SETS, STREAM, STREAMS, account_path, no_sets, wrong_path_error
+from .._repository.local.wrong_path import (
+    REPOSITORY,
+    SETS,
+    STREAM,
+    STREAMS,
+    account_path,
+    below,
+    no_sets,
+    wrong_path_error,
+)
 from .argspec import OPENS, PROGRESS, ArgumentSpec
 from .module import Context, Outcome
 from .shared.sentences import backups_sentence, sets_sentence
-from .shared.sets import (
-    Selection,
-    account_directories,
-    below,
-    chosen_backups,
-    describe,
-    membership,
-    newest_backups,
-    sets_json,
-)
+from .shared.sets import Selection, account_directories, chosen_backups, describe, membership, newest_backups, sets_json
 
 BACKUP_INFO = ArgumentSpec(
     {

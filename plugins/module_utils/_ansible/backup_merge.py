@@ -27,12 +27,11 @@ from .._repository.local.directory import Staging, check_directory_path, looks_l
 from .._repository.local.merge import Merged, Wanted, mark_of, merge
 from .._repository.local.new_set import link_stream
 from .._repository.local.sets import choose, held_backup, in_ns, listed_sets, parse_moment
-from .._repository.local.wrong_path import SETS, STREAM, STREAMS, account_path, has_sets, kind, wrong_path_error
+from .._repository.local.wrong_path import SETS, STREAM, STREAMS, account_path, below, has_sets, kind, wrong_path_error
 from .._repository.selection import Selector
 from .argspec import PROGRESS, ArgumentSpec, named
 from .module import Context, Outcome
 from .shared.sentences import merge_sentence
-from .shared.sets import below
 
 BACKUP_MERGE = ArgumentSpec(
     {

@@ -126,7 +126,7 @@ def _merge_times(known: Known, accounts: t.Mapping[str, str], place: RemoteSets 
     def last_merge(stream: State) -> int:
         path, log = paths.get(stream.key, ""), list[merge_log.MergeRecord]()
         if path and not is_address(path):
-            log = merge_log.load_if_possible(merge_log.log_path(path))
+            log = merge_log.of_backup(path).read_if_possible()
         elif path and place:
             log = place.accounts[path.split("/")[-3]].merges(stream.stream)
         return max((one.at for one in log if one.at >= stream.created and not one.plain), default=stream.traits.merged)

@@ -58,7 +58,7 @@ async def _window(js: JetStream, manifest: Manifest, info: StreamInfo) -> tuple[
 
 def _merges(session: Session, info: StreamInfo, path: str) -> merge_log.Merges:
     target = merge_log.target_of(session.js, session.account, info.name)
-    return merge_log.in_effect(merge_log.load_if_possible(merge_log.log_path(path)), target, info)
+    return merge_log.in_effect(merge_log.of_backup(path).read_if_possible(), target, info)
 
 
 def logged_since(session: Session, manifest: Manifest, info: StreamInfo, path: str) -> bool:

@@ -23,8 +23,12 @@ class Records(abc.ABC):
         """The content; `None` if there is no such record."""
 
     @abc.abstractmethod
+    def names(self, folder: str) -> list[str]:
+        """The sorted names of the records in a folder."""
+
     def read_all(self, folder: str) -> dict[str, bytes]:
         """The records of a folder, sorted by name."""
+        return {name: content for name in self.names(folder) if (content := self.read(folder, name)) is not None}
 
     @abc.abstractmethod
     def write(self, folder: str, name: str, content: bytes) -> None:
@@ -54,10 +58,9 @@ class DirectoryRecords(Records):
         except FileNotFoundError:
             return None
 
-    def read_all(self, folder: str) -> dict[str, bytes]:
+    def names(self, folder: str) -> list[str]:
         # Hidden files are unfinished writes.
-        names = (name for name in names_in(os.path.join(self._path, folder)) if not name.startswith("."))
-        return {name: content for name in names if (content := self.read(folder, name)) is not None}
+        return [name for name in names_in(os.path.join(self._path, folder)) if not name.startswith(".")]
 
     def write(self, folder: str, name: str, content: bytes) -> None:
         directory = os.path.join(self._path, folder)

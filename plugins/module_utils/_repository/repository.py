@@ -10,18 +10,24 @@ import abc
 import contextlib
 import typing as t
 
+from .._nats.model import Json
 from .._store.place import MissingStoreLibraryError, StoreError
 from .errors import BackupError
 from .local.sets import BackupSet
 from .records import Records
 
 if t.TYPE_CHECKING:
+    from .content import Contents
     from .local.as_of import AsOf
     from .local.safety import SafetyDirectory
-    from .prune import Retention
+    from .prune import Pin, Retention
     from .writer import SetWriter
 
 Stop = t.Callable[[], bool]
+#: A set, and the streams that it is needed for.
+Part = tuple[BackupSet, t.Sequence[str]]
+#: Results of verifications and drills, by the SHA-256 of a backup's manifest file and the kind of the result.
+Findings = t.Mapping[tuple[str, str], Json]
 #: The part of a disk that downloads leave free. A full file system is slow, and a restore needs some space.
 SPARE = 0.02
 
@@ -52,6 +58,29 @@ class Repository(abc.ABC):
         """The finished sets, the oldest first."""
 
     @abc.abstractmethod
+    def select(self, wanted: str, before: str = "") -> list[Part]:
+        """The backups that a restore takes from the set `wanted`, or for a point in time; the oldest set first.
+
+        The newest set from before that time is always among them: it says which streams existed.
+        """
+
+    @abc.abstractmethod
+    def contents(self, name: str, streams: t.Iterable[str]) -> Contents:
+        """The files of these backups in a set, for another repository."""
+
+    @abc.abstractmethod
+    def findings(self, name: str) -> Findings:
+        """The last verification and the last drill of at least the backups in a set."""
+
+    @abc.abstractmethod
+    def add_findings(self, name: str, found: Findings, *, check: bool) -> bool:
+        """Adopt the results for backups of a set that have none here. Returns whether there were any."""
+
+    @abc.abstractmethod
+    def pins(self) -> dict[str, Pin]:
+        """The pins by the names of their sets, with the reasons that this run can read."""
+
+    @abc.abstractmethod
     def open_set(self, name: str, streams: t.Container[str] | None = None) -> BackupSet:
         """A set by its name or `latest`, with the manifests of all or these `streams`. Reads no message data."""
 
@@ -77,10 +106,6 @@ class Repository(abc.ABC):
     @abc.abstractmethod
     def reading(self) -> t.ContextManager[object]:
         """Keep retention from deleting the data of the sets that the block opens, if this user may write."""
-
-    @abc.abstractmethod
-    def lock(self, stop: Stop = never) -> t.ContextManager[object]:
-        """Exclude other runs that add sets. Raises LockedError."""
 
     @abc.abstractmethod
     def writer(self, *, check: bool, given_up: t.Sequence[str] = (), continuous: bool = False) -> SetWriter:

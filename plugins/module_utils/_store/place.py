@@ -135,6 +135,23 @@ class MissingObjectError(StoreError):
         super().__init__(message, error="store_object_missing")
 
 
+#: The errors for an object that is damaged or missing, while the store itself works.
+LOST = ("backup_invalid", "store_object_missing")
+
+
+class ignoring:  # noqa: N801 - like contextlib.suppress
+    """Suppress a StoreError with one of these codes."""
+
+    def __init__(self, *errors: str) -> None:
+        self._errors = errors
+
+    def __enter__(self) -> None:
+        pass
+
+    def __exit__(self, _kind: object, exc: BaseException | None, _traceback: object) -> bool:
+        return isinstance(exc, StoreError) and exc.error in self._errors
+
+
 class NotLockedError(StoreError):
     """The object, or the whole bucket, has no lock."""
 

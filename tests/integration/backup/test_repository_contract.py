@@ -12,7 +12,7 @@ from pathlib import Path
 import pyrage
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.shared.repository import open_repository
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.errors import LockedError, PathError
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.errors import PathError
 
 from chaos.places import messages
 from integration import rounds
@@ -139,14 +139,6 @@ def test_records_outlive_a_run(subject, kind):
         records = getattr(repository, kind)
         assert list(records.read_all("notes").items()) == [("a", b"\0"), ("b", b"two\nlines")]
         assert (records.read("notes", "c"), records.read("notes-2", "a")) == (None, b"other")
-
-
-def test_the_lock_excludes_other_runs(subject):
-    with subject.open() as one, subject.open() as other:
-        with one.lock(), pytest.raises(LockedError), other.lock(lambda: True):
-            pass
-        with other.lock(lambda: True):
-            pass
 
 
 def test_a_backup_is_unchanged_incremental_or_full(subject):

@@ -47,6 +47,8 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._store.opening i
 from ansible_collections.natsops.jetstream.plugins.module_utils._store.place import Login, StoreError
 from ansible_collections.natsops.jetstream.plugins.module_utils._store.store import Store
 
+from tools.transfers import copy_sets, fetch_set
+
 from .makers import write_set
 
 FIRST, SECOND = "20260101T020000Z", "20260102T020000Z"
@@ -64,7 +66,7 @@ def account(tmp_path: Path) -> Path:
 
 def copy(account: Path, store: Store, **options: Any) -> None:
     given = {"recipients": [], "every": False, "parallel": 2, "check": False, **options}
-    assert not [one.failure for one in upload.copy_sets(str(account), store, **given)[0] if one.failure]
+    assert not [one.failure for one in copy_sets(str(account), store, **given)[0] if one.failure]
 
 
 def test_the_directory_knows_its_copies(account: Path, store: Store) -> None:
@@ -73,9 +75,9 @@ def test_the_directory_knows_its_copies(account: Path, store: Store) -> None:
     assert last_copy.copies_of(str(account)) == {str(store.place): FIRST}
 
 
-def fetch(store: Store, path: Path, **options: Any) -> download.Fetched:
+def fetch(store: Store, path: Path, **options: Any) -> download.Download:
     given = {"streams": ["*"], "identities": [], "parallel": 2, "check": False, **options}
-    return download.fetch_set(store, "APP", str(path), "latest", **given)
+    return fetch_set(store, "APP", str(path), "latest", **given)
 
 
 def test_the_rest_of_a_set_with_a_stream_that_has_no_backup(account: Path, store: Store, tmp_path: Path) -> None:
@@ -94,13 +96,13 @@ def test_a_copy_killed_after_a_set_became_visible(account: Path, store: Store, m
     write_set(account, FIRST, {"ORDERS": b"data", "GONE": b"precious"})
     copy(account, store)
     write_set(account, SECOND, {"ORDERS": b"more"}, vanished={"GONE": Vanished(FIRST, "2026-01-02T02:00:00Z")})
-    real = upload._Copy._publish
+    real = upload.SetUpload._publish
 
     def killed(*args: Any, **more: Any) -> None:
         real(*args, **more)
         raise KeyboardInterrupt
 
-    monkeypatch.setattr(upload._Copy, "_publish", killed)
+    monkeypatch.setattr(upload.SetUpload, "_publish", killed)
     with pytest.raises(KeyboardInterrupt):
         copy(account, store)
     done = StoreRepository(store, "APP").retention.prune(Keep(last=1), check=False)
@@ -134,7 +136,7 @@ def test_a_prune_that_ends_when_other_recipients_are_set(
     monkeypatch.setattr(rekey, "using", after_a_prune)
     change()
     remove_for_others(store, "APP", recipients)
-    assert fetch(store, tmp_path / "back", identities=[new]).streams == ("ORDERS",)
+    assert fetch(store, tmp_path / "back", identities=[new]).parts[0][1].keys() == {"ORDERS"}
 
 
 def test_a_set_with_very_many_recipients(account: Path, store: Store) -> None:
@@ -160,7 +162,7 @@ def test_sets_of_two_accounts_do_not_mix(account: Path, store: Store, tmp_path: 
 def test_a_set_that_lacks_a_file_does_not_stop_later_ones(name: str, account: Path, store: Store) -> None:
     (write_set(account, FIRST, {"ORDERS": b"data"}) / "ORDERS" / name).unlink()
     write_set(account, SECOND, {"ORDERS": b"more"})
-    done, there = upload.copy_sets(str(account), store, recipients=[], every=True, parallel=2, check=False)
+    done, there = copy_sets(str(account), store, recipients=[], every=True, parallel=2, check=False)
     assert [bool(one.failure) for one in done] == [True, False]
     assert there == [SECOND]
 
@@ -359,7 +361,7 @@ def test_damage_that_no_size_shows(damaged: str, encrypted: bool, account: Path,
     copy(account, store, recipients=recipients, resend=True)
     for name in (FIRST, SECOND):
         back = tmp_path / "back"
-        download.fetch_set(store, "APP", str(back), name, streams=["*"], identities=[key], parallel=2, check=False)
+        fetch_set(store, "APP", str(back), name, streams=["*"], identities=[key], parallel=2, check=False)
         assert (back / name / "ORDERS/stream.arc.s2").read_bytes() == b"x" * 100_000
 
 
@@ -368,7 +370,7 @@ def test_a_part_of_a_set_does_not_replace_the_whole(account: Path, store: Store,
     copy(account, store)
     fetch(store, tmp_path / "part/APP", streams=["ORDERS"])
     copy(tmp_path / "part/APP", store, resend=True)
-    assert fetch(store, tmp_path / "back").streams == ("BILLS", "ORDERS")
+    assert fetch(store, tmp_path / "back").parts[0][1].keys() == {"BILLS", "ORDERS"}
 
 
 def test_a_fetch_that_goes_on_needs_only_the_rest_of_the_room(

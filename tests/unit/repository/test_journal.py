@@ -41,8 +41,8 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._repository.remo
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.remote.rekey import rekey
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.remote.repository import StoreRepository
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.remote.sending import CopyOptions
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.remote.sets import Source, choose, set_heads
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.remote.upload import CopyOptions
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.writer import Increment
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.increments.writer import BEGIN
 from ansible_collections.natsops.jetstream.plugins.module_utils._store.place import (
@@ -103,14 +103,16 @@ class History:
 
     def __init__(self, home):
         self.home, self.objects, self.model, self.keys = home, {}, {}, []
+        self.opened = []  # their staging directories last as long as they do
         self.clock = datetime.datetime.now(datetime.timezone.utc).replace(microsecond=0)
 
     def repository(self):
-        path, store = Path(tempfile.mkdtemp(dir=self.home), "APP"), Memory(self.objects)
-        path.mkdir()
+        store = Memory(self.objects)
+        store.temp_path = tempfile.mkdtemp(dir=self.home)
         public = [str(key.to_public()) for key in self.keys]
         options = CopyOptions(public[:1], 2, metadata_recipients=public[1:])
-        return StoreRepository(store, str(path), lambda: self.keys[-1:], options), store
+        self.opened.append(StoreRepository(store, "APP", lambda: self.keys[-1:], options))
+        return self.opened[-1], store
 
     def writer(self, *, continuous=True):
         repository, store = self.repository()

@@ -18,18 +18,17 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._repository.prun
     Pin,
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.remote import (
-    download,
     last_copy,
     layout,
     sets,
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.remote.repository import StoreRepository
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.remote.shards import copy_part
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.selection import Shard
 from ansible_collections.natsops.jetstream.plugins.module_utils._store.opening import open_store
 from ansible_collections.natsops.jetstream.plugins.module_utils._store.place import Login
 from ansible_collections.natsops.jetstream.plugins.module_utils._store.store import Store
 
+from tools.transfers import copy_part, fetch_set
 from unit.mentions import Mentions
 
 from .makers import write_set
@@ -144,5 +143,5 @@ def test_hosts_repair_their_set(store: Store, tmp_path: Path) -> None:
         path.write_bytes(path.read_bytes().replace(b'"checked": "2026-01-01', b'"checked": "2026-01-02'))
         copy(tmp_path, store, host, "second", resend=True)
     back = tmp_path / "back"
-    download.fetch_set(store, "APP", str(back), "latest", streams=["*"], identities=[], parallel=2, check=False)
+    fetch_set(store, "APP", str(back), "latest", streams=["*"], identities=[], parallel=2, check=False)
     assert {path.read_bytes() for path in back.glob("latest/*/stream.arc.s2")} == {b"a", b"b"}

@@ -335,7 +335,7 @@ class History:
     def lost(self, name: str, stream: str) -> KnownBackup | None:
         """The backup of lost messages in the set `name`."""
         directory = os.path.join(os.path.dirname(self.sets[0].path), name, stream)
-        one, why = _known(directory, self.name, merge_log.load_if_possible(merge_log.log_path(directory)))
+        one, why = _known(directory, self.name, merge_log.of_backup(directory).read_if_possible())
         self.warnings += _unusable(directory, why)
         return one
 

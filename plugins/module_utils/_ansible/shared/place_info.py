@@ -25,12 +25,11 @@ from ..._repository.local.set_file import SetFile
 from ..._repository.local.sets import LATEST, BackupSet
 from ..._repository.local.vanished import vanished_json
 from ..._repository.prune import Pin
-from ..._repository.remote.check import LOST, StoreReader, set_exists
-from ..._repository.remote.contents import Part, needed
+from ..._repository.remote.check import StoreReader, set_exists
 from ..._repository.remote.layout import SetHead, parse_head, read_set, set_bytes
 from ..._repository.remote.repository import StoreRepository
-from ..._repository.remote.sets import Source
-from ..._store.place import StoreError
+from ..._repository.remote.sets import Source, choose
+from ..._store.place import LOST, StoreError
 from ..._store.store import Store
 from .places import accounts_at, keys
 from .sets import Selection, member_json, set_json
@@ -59,11 +58,13 @@ def in_store(params: t.Mapping[str, t.Any], *, write: bool) -> Selection:
                 found.lost.append(Note("repository_damaged", text, cause="set_unusable"))
 
     for account, heads in shown.items() if found.opened else ():
-        parts: list[Part] = []
+        parts: list[tuple[Source, t.Container[str] | None]] = []
         if params["set"] or params["before"]:
             # A continuous backup can have added a set since the listing.
             wanted = heads[-1].name if params["set"] == LATEST else params["set"]
-            parts = needed(store, account, wanted, params["before"] or "", identities())
+            own = StoreRepository(store, account, identities)
+            around = own.select("", params["before"]) if params["before"] else []
+            parts = [(own.source(one.name), only) for one, only in around] or [(own.source(wanted, choose), None)]
         for head in () if parts else heads:
             with unless_lost(account, head.name):
                 parts.append((Source(store, account, read_set(store, account, head.name), identities()), None))
@@ -97,7 +98,7 @@ def _with_points(store: Store, account: str, heads: t.Sequence[SetHead], names: 
 def _pins(repository: StoreRepository) -> dict[str, Pin]:
     """Restores depend on the list of sets, so it does without pins that cannot be read. A prune reports them."""
     try:
-        return repository.retention.pins()
+        return repository.pins()
     except (StoreError, NewerVersionError) as exc:
         if exc.error == "store_unreachable":
             raise

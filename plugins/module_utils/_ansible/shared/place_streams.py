@@ -13,7 +13,8 @@ from ..._base.paths import account_of
 from ..._base.times import parse_ns
 from ..._cluster.picture.inventory import KnownBackup
 from ..._repository.errors import BackupError
-from ..._repository.local.merge_log import MergeRecord, Merges, read_if_possible
+from ..._repository.local import merge_log
+from ..._repository.local.merge_log import MergeRecord, Merges
 from ..._repository.local.sets import BackupSet
 from ..._repository.remote.layout import SetHead, read_set
 from ..._repository.remote.records import PublicRecords
@@ -64,7 +65,7 @@ class StoredHistory(History):
 
     def merges(self, stream: str) -> list[MergeRecord]:
         """The merge log of a stream."""
-        return read_if_possible(PublicRecords(self._store, self._directory), stream)
+        return merge_log.of_stream(PublicRecords(self._store, self._directory), stream).read_if_possible()
 
     def lost(self, name: str, stream: str) -> KnownBackup | None:
         return self._backup(name, stream, self.merges(stream))

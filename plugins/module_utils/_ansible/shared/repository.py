@@ -32,7 +32,7 @@ def open_repository(address: str, params: Params, *, brief: bool = False) -> t.I
     if is_address(address):
         from .store_repository import store_repository  # noqa: PLC0415  it loads slowly
 
-        with store_repository(address, params, brief=brief) as repository:
+        with contextlib.closing(store_repository(address, params, brief=brief)) as repository:
             yield repository
     else:
         if odd := [name for name in ("recipients", "metadata_recipients", "lock_days") if params.get(name)]:

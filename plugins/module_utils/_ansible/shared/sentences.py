@@ -170,11 +170,12 @@ def prune_sentence(removed: t.Sequence[str], kept: int, *, check: bool) -> str:
     )
 
 
-def copy_sentence(values: Json, took: float, *, check: bool) -> str:
+def copy_sentence(values: Json, took: float, *, records: bool = False, check: bool) -> str:
     """Of sets that were copied into an object store."""
     copied = [one["set"] for one in values["copied"]]
     if not copied:
-        return f"Nothing to copy to {values['dest']}."
+        what = f"{'Would copy' if check else 'Copied'} new records" if records else "Nothing to copy"
+        return f"{what} to {values['dest']}."
     done = f"{'Would copy' if check else 'Copied'} {stream_count(copied, 'backup set')} to {values['dest']}"
     hosts = sorted({host for one in values["accounts"] for host in one["waits_for"]})
     waits = (

@@ -21,7 +21,6 @@ from ..._repository.checks.backup import Backup, problems_json
 from ..._repository.checks.reader import BackupReader
 from ..._repository.errors import InvalidBackupError, NewerVersionError, PathError
 from ..._repository.local.as_of import as_of
-from ..._repository.local.directory import looks_like_backup
 from ..._repository.local.prune import pin_of
 from ..._repository.local.set_file import Member, load
 from ..._repository.local.sets import (
@@ -35,7 +34,7 @@ from ..._repository.local.sets import (
     newest,
     sets_of,
 )
-from ..._repository.local.wrong_path import has_sets
+from ..._repository.local.wrong_path import below
 from ..._repository.manifest import Manifest
 from ..._repository.prune import DAMAGED_PIN, Pin
 
@@ -101,18 +100,6 @@ def chosen_backups(accounts: t.Sequence[str], wanted: str | None, before: str | 
         found += (one for one in there if os.path.basename(one) not in moment.held)
         found += moment.held.values()
     return sorted(found)
-
-
-def below(path: str, without: t.Container[str] = ()) -> t.Iterator[str]:
-    """Directories of streams in the backup of an account, or in a repository of such sets."""
-    for directory in subdirectories(path):
-        if directory in without or (os.path.basename(directory) == LATEST and has_sets(path)):  # the copy of a link
-            continue
-        try:
-            inner = not looks_like_backup(directory) and names_in(directory)
-        except UnreadableError:
-            inner = False  # Its check says so.
-        yield from below(directory) if inner else (directory,)
 
 
 def newest_backups(account: str) -> list[str]:

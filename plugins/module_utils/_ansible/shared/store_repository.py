@@ -6,39 +6,37 @@
 
 from __future__ import annotations
 
-import contextlib
+import functools
 import typing as t
 
 from ..._base.paths import main_repository
 from ..._repository.local.sets import parse_moment
-from ..._repository.remote.outline import scratch_account
 from ..._repository.remote.repository import StoreRepository
-from ..._repository.remote.upload import CopyOptions
+from ..._repository.remote.sending import CopyOptions
 from ..._store.place import StoreError
+from ..._store.store import Store
 from .places import account_at, keys, locks_of, login_of, newest_set, public_keys, store_at
 
 
-@contextlib.contextmanager
-def store_repository(
-    address: str, params: t.Mapping[str, t.Any], *, brief: bool = False
-) -> t.Iterator[StoreRepository]:
+def store_repository(address: str, params: t.Mapping[str, t.Any], *, brief: bool = False) -> StoreRepository:
     """The repository at the address of an account's sets. Raises StoreError and PathError."""
     store, account = account_at(address, params, brief=brief)
-    options = None
-    if "recipients" in params:
-        if params["take_over"]:
-            parse_moment(params["take_over"])  # A wrong one is refused now, and not on the day when it matters.
-        options = CopyOptions(
-            **public_keys(params),
-            parallel=params["parallel"],
-            show_names=params["show_names"],
-            locks=locks_of(store.place, params),
-            take_over=params["take_over"],
-        )
-    with scratch_account(params.get("temp_path") or "", account) as path:
-        yield StoreRepository(
-            store, path, lambda: keys(params), options, login_of(params), lambda: _inherited(address, params)
-        )
+    options = copy_options(store, params) if "recipients" in params else None
+    inherited = functools.partial(_inherited, address, params)
+    return StoreRepository(store, account, lambda: keys(params), options, login_of(params), inherited)
+
+
+def copy_options(store: Store, params: t.Mapping[str, t.Any]) -> CopyOptions:
+    """How the options say to write sets. Raises StoreError and PathError."""
+    if params["take_over"]:
+        parse_moment(params["take_over"])  # A wrong one is refused now, and not on the day when it matters.
+    return CopyOptions(
+        **public_keys(params),
+        parallel=params["parallel"],
+        show_names=params["show_names"],
+        locks=locks_of(store.place, params),
+        take_over=params["take_over"],
+    )
 
 
 def _inherited(address: str, params: t.Mapping[str, t.Any]) -> CopyOptions:

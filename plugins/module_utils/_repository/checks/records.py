@@ -15,7 +15,7 @@ import typing as t
 from ..._base.files import SIDE_FILE, read_optional, replace_file, why
 from ..._base.lookup import is_link, status
 from ..._base.notes import Note
-from ..._base.shapes import Shape, stamped, too_new
+from ..._base.shapes import stamped, too_new
 from ..._base.times import now
 from ..._nats.model import Json
 from ..._snapshot.report import ERROR, Problem
@@ -29,6 +29,8 @@ from .files import UNREADABLE
 from .suspect import DAMAGE
 
 _LEVEL = "full"
+#: The kinds of results, by the names of their files.
+NOTES = {CHECKED: formats.CHECKED, DRILLED: formats.DRILLED}
 
 
 # ------------------------------------------------------------
@@ -80,8 +82,8 @@ def damaged_file(backup: Backup, files: t.Sequence[FileDigest]) -> FileDigest:
     return next((named[name] for name in (*places, DATA_V2, DATA_V1) if name in named), files[-1])
 
 
-def read_note(backup: Backup, name: str, form: Shape) -> Json | None:
-    """The note `name` beside a backup; `None` if it is missing, damaged or newer. Then the work is done again.
+def read_note(backup: Backup, name: str) -> Json | None:
+    """The note `name` for exactly these files; `None` if it is missing, damaged or newer, so the work is repeated.
 
     Raises UnreadableError, unless the backup already has that as a problem.
     """
@@ -91,9 +93,10 @@ def read_note(backup: Backup, name: str, form: Shape) -> Json | None:
         return None
     path = os.path.join(backup.path, name)
     try:
-        return formats.read_note(read_optional(path, SIDE_FILE), form, path)
+        note = formats.read_note(read_optional(path, SIDE_FILE), NOTES[name], path)
     except (ValueError, NewerVersionError):
         return None
+    return note if note["identity"] == identity(backup) else None
 
 
 def _newer(path: str) -> str:
@@ -149,13 +152,11 @@ def identity(backup: Backup) -> str:
 
 def last_check(backup: Backup) -> FullCheck | None:
     """The last full check of exactly these files; `None` if there was none."""
-    own = identity(backup)
-    note = read_note(backup, CHECKED, formats.CHECKED)
-    if note and own and note["identity"] == own:
+    if note := read_note(backup, CHECKED):
         return FullCheck(**{**note, "problems": tuple(note["problems"])})
     manifest = backup.manifest
     if manifest is not None and manifest.verified == _LEVEL:
-        return FullCheck(own, manifest.finished_at, valid=True)
+        return FullCheck(identity(backup), manifest.finished_at, valid=True)
     return None
 
 
@@ -229,8 +230,8 @@ class DrillRecord:
 
 def last_drill(backup: Backup) -> DrillRecord | None:
     """The last drill of exactly these files; `None` if there was none."""
-    note = read_note(backup, DRILLED, formats.DRILLED)
-    return DrillRecord(**note) if note and note["identity"] == identity(backup) else None
+    note = read_note(backup, DRILLED)
+    return DrillRecord(**note) if note else None
 
 
 def known_damage(backup: Backup) -> str:

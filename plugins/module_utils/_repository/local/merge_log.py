@@ -7,11 +7,15 @@
 A queue deletes the returned jobs, and no consumer shows which messages it skipped. The log of a stream in backup sets
 is `<account>/merges/<hash>.json`. Any other backup has `merges.json` in its own directory. A log has no names
 and no message data, so an encrypted repository can store it in plain text.
+
+A copy may lack the permission to read the log at its destination, and a merge can write there at the same time. So a
+copy never replaces a log. It adds the part `<hash>-<digest of its content>.json`, and a log is the union of its parts.
 """
 
 from __future__ import annotations
 
 import base64
+import contextlib
 import dataclasses
 import hashlib
 import json
@@ -20,11 +24,11 @@ import re
 import typing as t
 
 from ..._base import shapes as s
-from ..._base.files import MANIFEST_FILE, UnreadableError, make_directories, read_optional, replace_file
+from ..._base.files import FileError
 from ..._nats.model import StreamInfo
 from ..._snapshot.ranges import Ranges
 from ..._snapshot.states import time_ns
-from ..._store.place import StoreError
+from ..._store.place import StoreError, ignoring
 from .. import formats
 from ..errors import BackupError, InvalidBackupError
 from ..manifest import Manifest
@@ -36,7 +40,7 @@ if t.TYPE_CHECKING:
     from ..._nats.api import JetStream
 
 DIRECTORY = "merges"
-_NAME = re.compile(r"[0-9a-f]{32}\.json")
+NAME = re.compile(r"([0-9a-f]{32})(-[0-9a-f]{32})?\.json")
 _KEPT = 100
 _RANGES = ("returned", "redelivered")
 _RECORD = s.record(
@@ -100,38 +104,73 @@ def target_of(js: JetStream, account: str, stream: str) -> str:
     return _hash(json.dumps([place_of(js), account, stream]))
 
 
-def file_name(stream: str) -> str:
-    """The name of a stream's log among those of its account."""
-    return f"{_hash(stream)}.json"
-
-
 def _hash(text: str) -> str:
     return hashlib.sha256(os.fsencode(text)).hexdigest()[:32]
 
 
-def account_log(account: str, stream: str) -> str:
-    """The path of a stream's log, given the directory of its account's backup sets."""
-    return os.path.join(account, DIRECTORY, file_name(stream))
+class MergeLog(t.NamedTuple):
+    """The log of one stream. Methods raise BackupError, StoreError and OSError."""
+
+    records: Records
+    folder: str
+    name: str
+
+    def parts(self) -> list[str]:
+        """The names of its records."""
+        own = re.compile(rf"{self.name.removesuffix('.json')}(-[0-9a-f]{{32}})?\.json")
+        return list(filter(own.fullmatch, self.records.names(self.folder)))
+
+    def read(self) -> list[MergeRecord]:
+        """The merges, the oldest first; none if the log is missing."""
+        return sorted({one for part in self.parts() for one in self._part(part)}, key=lambda one: one.at)
+
+    def _part(self, name: str) -> list[MergeRecord]:
+        return parse(self.records.read(self.folder, name) or b"", self.records.location(self.folder, name))
+
+    def read_if_possible(self) -> list[MergeRecord]:
+        """For backups and checks, which must go on. Without a record they only keep a backup set longer."""
+        try:
+            return self.read()
+        except (BackupError, StoreError, FileError):
+            return []
+
+    def add(self, merges: Merges) -> None:
+        """Write the merges that the log lacks."""
+        if merges and (content := extended(self.read(), merges)):
+            self.records.write(self.folder, self.name, content)
+
+    def copy_to(self, target: Records, there: t.Container[str], *, check: bool) -> bool:
+        """Give `target`, whose logs have the names `there`, the merges that it lacks. Returns whether it lacked any."""
+        content = extended([], self.read())
+        name = self.name.replace(".", f"-{_hash(content.decode())}.")
+        if not content or name in there:
+            return False
+        with ignoring("store_denied"), contextlib.suppress(InvalidBackupError):
+            if set(parse(content, name)) <= set(self._replace(records=target).read()):
+                return False
+        if not check:
+            target.write(self.folder, name, content)
+        return True
 
 
-def log_path(backup: str) -> str:
-    """The path of the log, given the directory of a stream's backup."""
-    parent, stream = os.path.split(os.path.realpath(backup))
+def all_logs(records: Records) -> list[MergeLog]:
+    """The logs in the public records of a repository."""
+    names = {f"{found[1]}.json" for found in map(NAME.fullmatch, records.names(DIRECTORY)) if found}
+    return [MergeLog(records, DIRECTORY, name) for name in sorted(names)]
+
+
+def of_stream(records: Records, stream: str) -> MergeLog:
+    """The log of a stream in the public records of a repository."""
+    return MergeLog(records, DIRECTORY, f"{_hash(stream)}.json")
+
+
+def of_backup(path: str) -> MergeLog:
+    """The log for the directory of a stream's backup."""
+    parent, stream = os.path.split(os.path.realpath(path))
     account, name = os.path.split(parent)
-    return account_log(account, stream) if is_set_name(name) or name == LATEST else os.path.join(parent, stream, MERGES)
-
-
-def load(path: str) -> list[MergeRecord]:
-    """The records in a log; none if it is missing. Raises BackupError and UnreadableError."""
-    return parse(read_optional(path, MANIFEST_FILE), path)
-
-
-def load_if_possible(path: str) -> list[MergeRecord]:
-    """For backups and checks, which must go on. Without a record they only keep a backup set longer."""
-    try:
-        return load(path)
-    except (BackupError, UnreadableError):
-        return []
+    if is_set_name(name) or name == LATEST:
+        return of_stream(DirectoryRecords(account), stream)
+    return MergeLog(DirectoryRecords(parent), stream, MERGES)
 
 
 def parse(content: bytes, path: str) -> list[MergeRecord]:
@@ -148,25 +187,12 @@ def parse(content: bytes, path: str) -> list[MergeRecord]:
         ) from None
 
 
-def read(logs: Records, stream: str) -> list[MergeRecord]:
-    """The log of a stream in the public records of a repository. Raises BackupError, StoreError, UnreadableError."""
-    return parse(logs.read(DIRECTORY, file_name(stream)) or b"", logs.location(DIRECTORY, file_name(stream)))
-
-
-def read_if_possible(logs: Records, stream: str) -> list[MergeRecord]:
-    """As `load_if_possible`."""
-    try:
-        return read(logs, stream)
-    except (BackupError, StoreError, UnreadableError):
-        return []
-
-
 def copy_all(logs: Records, account: str) -> None:
     """Make `log_path` work for the opened sets of a repository, whose `path` is `account`."""
     local = DirectoryRecords(account)
     if logs.location(DIRECTORY, "") != local.location(DIRECTORY, ""):
         for name, content in logs.read_all(DIRECTORY).items():
-            if _NAME.fullmatch(name) and content != local.read(DIRECTORY, name):
+            if NAME.fullmatch(name) and content != local.read(DIRECTORY, name):
                 local.write(DIRECTORY, name, content)
 
 
@@ -178,14 +204,6 @@ def extended(before: Merges, records: t.Iterable[MergeRecord]) -> bytes:
         for one in after
     ]
     return b"" if after == before else json.dumps(s.stamped({"merges": merges}), indent=1).encode() + b"\n"
-
-
-def add(path: str, records: t.Iterable[MergeRecord]) -> bool:
-    """Write the records that a log lacks; returns whether there were any. Raises BackupError and OSError."""
-    if content := extended(load(path), records):
-        make_directories(os.path.dirname(path))
-        replace_file(path, content)
-    return bool(content)
 
 
 def lineage(records: t.Iterable[MergeRecord], target: str, created: str) -> list[MergeRecord]:

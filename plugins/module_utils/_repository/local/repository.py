@@ -13,20 +13,26 @@ import typing as t
 
 from ..._base.directories import directory
 from ..._base.files import make_directories
-from ..._base.lookup import status
+from ..._base.lookup import names_in, status, subdirectories
 from ..._base.progress import meter
-from ..errors import FollowedError, LockedError
+from ..checks.backup import Backup, inspect
+from ..checks.records import NOTES, identity, read_note, write_note
+from ..content import Contents, stream_contents
+from ..errors import FollowedError, LockedError, PathError
+from ..manifest import digest_of
+from ..prune import Pin
 from ..records import DirectoryRecords
-from ..repository import Repository, Stop, never
+from ..repository import Findings, Part, Repository, Stop, never
 from ..writer import SetWriter
 from .as_of import AsOf, as_of
-from .directory import Staging, os_errors
+from .directory import MANIFEST, os_errors
 from .lock_file import LockFile
-from .prune import DirectoryRetention
+from .prune import DirectoryRetention, pin_of
 from .safety import SafetyDirectory, default_root
-from .sets import BackupSet, choose, listed_sets, sets_of
+from .sets import BackupSet, choose, is_set_name, listed_sets, sets_of
 from .stream_directory import directory_of
 from .writer import DirectoryWriter
+from .wrong_path import below
 
 
 class DirectoryRepository(Repository):
@@ -39,6 +45,49 @@ class DirectoryRepository(Repository):
 
     def set_names(self) -> list[str]:
         return [one.name for one in sets_of(self.path) if one.whole]
+
+    def select(self, wanted: str, before: str = "") -> list[Part]:
+        moment = self.open_moment(before) if before else None
+        chosen, held = (moment.chosen, moment.held) if moment else (self.open_set(wanted), {})
+        streams: dict[str, list[str]] = {}
+        if chosen:
+            there = (os.path.relpath(one, chosen.path) for one in below(chosen.path))
+            streams[chosen.path] = [name for name in there if name not in held]
+        for name, path in held.items():
+            streams.setdefault(os.path.dirname(path), []).append(name)
+        return [
+            (chosen if chosen and path == chosen.path else self.open_set(os.path.basename(path)), sorted(names))
+            for path, names in sorted(streams.items())
+        ]
+
+    def contents(self, name: str, streams: t.Iterable[str]) -> Contents:
+        return {stream: stream_contents(os.path.join(self.path, name, stream)) for stream in streams}
+
+    def findings(self, name: str) -> Findings:
+        paths = subdirectories(os.path.join(self.path, name))
+        return {
+            (manifest, kind): note
+            for manifest, backup in _by_manifest(one for one in paths if NOTES.keys() & names_in(one))
+            for kind in NOTES
+            if (note := read_note(backup, kind))
+        }
+
+    def add_findings(self, name: str, found: Findings, *, check: bool) -> bool:
+        lacking = [
+            (backup, kind, {**found[manifest, kind], "identity": identity(backup)})
+            for manifest, backup in _by_manifest(subdirectories(os.path.join(self.path, name)))
+            for kind in NOTES
+            if (manifest, kind) in found and not read_note(backup, kind)
+        ]
+        for backup, kind, note in () if check else lacking:
+            if wrong := write_note(backup, kind, note):
+                raise PathError(f"Cannot write {backup.path}/{kind}: {wrong}.", error="path_not_writable")
+        return bool(lacking)
+
+    def pins(self) -> dict[str, Pin]:
+        names = (one.removesuffix(".pin") for one in names_in(self.path) if one.endswith(".pin"))
+        sets = (BackupSet(name, os.path.join(self.path, name)) for name in names if is_set_name(name))
+        return {one.name: pin for one in sets if (pin := pin_of(one))}
 
     def open_set(self, name: str, streams: t.Container[str] | None = None) -> BackupSet:  # noqa: ARG002
         return choose(listed_sets(self.path), self.path, name)
@@ -57,9 +106,6 @@ class DirectoryRepository(Repository):
 
     def reading(self) -> t.ContextManager[object]:
         return contextlib.nullcontext()  # `open_set` locks the set until the process ends
-
-    def lock(self, stop: Stop = never) -> t.ContextManager[object]:  # noqa: ARG002
-        return Staging(self.path)
 
     def writer(self, *, check: bool, given_up: t.Sequence[str] = (), continuous: bool = False) -> SetWriter:  # noqa: ARG002
         if continuous:
@@ -90,3 +136,10 @@ class DirectoryRepository(Repository):
                 yield
             finally:
                 lock.release()
+
+
+def _by_manifest(paths: t.Iterable[str]) -> t.Iterator[tuple[str, Backup]]:
+    """The backups that have a manifest, each with the SHA-256 of that file."""
+    for backup in (inspect(path, "none") for path in paths):
+        if backup.manifest:
+            yield digest_of(os.path.join(backup.path, MANIFEST)).sha256, backup

@@ -67,6 +67,18 @@ def has_sets(path: str) -> bool:
     )
 
 
+def below(path: str, without: t.Container[str] = ()) -> t.Iterator[str]:
+    """Directories of streams in the backup of an account, or in a repository of such sets."""
+    for directory in subdirectories(path):
+        if directory in without or (os.path.basename(directory) == LATEST and has_sets(path)):  # the copy of a link
+            continue
+        try:
+            inner = not looks_like_backup(directory) and names_in(directory)
+        except UnreadableError:
+            inner = False  # Its check says so.
+        yield from below(directory) if inner else (directory,)
+
+
 def _children(path: str) -> list[str]:
     return subdirectories(path)[:_MOST]
 

@@ -23,7 +23,7 @@ from ..._snapshot.check.file import check_file
 from ..._snapshot.data import Moved, Remote, ignore
 from ..._snapshot.errors import FormatError
 from ..._snapshot.report import Problem, SnapshotReport
-from ..._store.place import MissingObjectError, StoreError
+from ..._store.place import LOST, MissingObjectError, StoreError
 from ..._store.store import Store
 from ..checks.backup import Backup, concluded
 from ..checks.files import parse_backup_json
@@ -38,17 +38,17 @@ from ..manifest import FileDigest, Manifest
 from ..repository import Stop
 from . import layout
 from .evidence import VERIFIED, Labels, sha256
+from .index import Files
 from .listing import StoredData
 from .marks import using
 from .outline import download, scratch_account
-from .results import SAVE_EVERY, Files, Results
+from .results import SAVE_EVERY, Results
 from .sets import Source
 
 # Each check holds two parts of a download in memory.
 _PARALLEL = 2
 _MANIFESTS = 16
 _DIFFERS = "digest_differs"
-LOST = ("backup_invalid", "store_object_missing")
 # The key is one for the set's data. So an object that it cannot open was exchanged.
 _DAMAGE = (*LOST, "wrong_key")
 #: Account, recipients, files and level.

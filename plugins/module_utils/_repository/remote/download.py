@@ -17,174 +17,133 @@ from ..._base.lookup import entries, is_dir, names_in
 from ..._base.notes import Note
 from ..._base.progress import meter
 from ..._store.place import StoreError
-from ..._store.store import Store
 from ..checks.backup import inspect
+from ..content import Content, Contents
 from ..errors import LockedError, PathError
 from ..local.directory import Staging, interrupted_below, os_errors
 from ..local.new_set import clear_unfinished, link_stream, point_latest, publish_set, remove_set
-from ..local.set_file import SetFile, parse, set_path
-from ..local.sets import BackupSet, is_set_name, listed_sets, newest, refuse_newer_set, refuse_unreadable
+from ..local.prune import write_pin
+from ..local.set_file import SetFile
+from ..local.sets import LATEST, BackupSet, is_set_name, listed_sets, newest, refuse_newer_set, refuse_unreadable
 from ..local.stream_directory import directory_of
-from ..manifest import FileDigest
-from ..repository import SPARE
+from ..prune import Pin
+from ..repository import SPARE, Repository
 from ..selection import Selector
-from . import layout
-from .contents import needed
-from .index import Index
-from .marks import using
+from ..transfer import Transfer
 from .parallel import Counted, side_by_side
-from .sets import Source
 
 _ARRIVING = ".arriving"
 
 
-@dataclasses.dataclass(frozen=True)
-class Fetched:
-    """What is here now: `size` in bytes, how much of it was `fetched` now, and whether that `changed` a set.
+class Wanted(t.NamedTuple):
+    """What to fetch. With `before`, each stream comes from the set that shows this point in time. The rest: globs."""
 
-    `sets`: the names of all, the oldest first. `set` and `path`: of that one.
-    """
-
-    set: str
-    path: str
-    streams: tuple[str, ...]
-    size: int
-    fetched: int
-    changed: bool
-    sets: tuple[str, ...]
-    warnings: tuple[Note, ...] = ()
+    set: str = LATEST
+    before: str = ""
+    streams: t.Sequence[str] = ("*",)
+    exclude: t.Sequence[str] = ()
 
 
-@contextlib.contextmanager
-def _naming_the_repair() -> t.Iterator[None]:
-    """Later sets share a damaged object, and no copy notices it by itself."""
-    try:
-        yield
-    except StoreError as exc:
-        if exc.error != "backup_invalid":
-            raise
-        raise StoreError(
-            f"{exc.message} To repair the off-site copy, run jetstream_backup_copy with resend: true on the host that "
-            "has this backup set. For an older set, add sets: all.",
-            error=exc.error,
-        ) from None
+class Download(Transfer):
+    """A copy into a directory. If only some streams of a set were fetched, the set is not complete."""
 
+    def __init__(self, source: Repository, target: Repository, wanted: Wanted, parallel: int, *, check: bool) -> None:
+        super().__init__(source, target, check=check)
+        self._wanted, self._parallel = wanted, parallel
+        #: The sets, the oldest first, each with the selected backups that come from it.
+        self.parts: list[tuple[BackupSet, Contents]] = []
+        #: The bytes that were missing, and whether a set has changed.
+        self.fetched, self.changed = 0, False
 
-@_naming_the_repair()
-def fetch_set(
-    store: Store,
-    account: str,
-    path: str,
-    wanted: str,
-    *,
-    before: str = "",
-    streams: t.Sequence[str],
-    exclude: t.Sequence[str] = (),
-    identities: list[t.Any],
-    parallel: int,
-    check: bool,
-) -> Fetched:
-    """Bring a set of `account` into the directory `path`. Raises StoreError, PathError, LockedError.
+    def run(self) -> None:
+        try:
+            super().run()
+        except StoreError as exc:
+            if exc.error != "backup_invalid":
+                raise
+            # Later sets share a damaged object, and no copy notices it by itself.
+            raise StoreError(
+                f"{exc.message} To repair the off-site copy, run jetstream_backup_copy with resend: true on the host "
+                "that has this backup set. For an older set, add sets: all.",
+                error=exc.error,
+            ) from None
 
-    `streams`: globs. If only some streams of a set were fetched, the set is not complete. With `before`, each stream
-    comes from the set that shows this moment.
-    """
-    parts, selector = _parts_of(store, account, wanted, before, streams, exclude, identities)
-    found = tuple(sorted(name for _source, index in parts for name in index.streams))
-    sets = tuple(source.about.name for source, _index in parts)
-    done = [_fetch(source, index, path, parallel, check=check) for source, index in parts]
-    size = sum(_size(index.streams) for _source, index in parts)
-    missing, changed = sum(one.missing for one in done), any(one.changed for one in done)
-    warnings = (*selector.warnings("backup"), *(note for one in done for note in one.warnings))
-    return Fetched(sets[0], os.path.join(path, sets[0]), found, size, missing, changed, sets, warnings)
+    def _plan(self) -> None:
+        wanted, path = self._wanted, self._target.path
+        sets = self._source.select(wanted.set, wanted.before)
+        every = (name for one, _streams in sets for name, member in one.streams.items() if member.digest)
+        selector = Selector(every, wanted.streams, wanted.exclude)
+        for one, streams in sets:
+            if (names := [name for name in streams if name in selector]) or not self.parts:
+                self.parts.append((one, self._source.contents(one.name, names)))
+        if selector.names and not any(streams for _one, streams in self.parts):
+            text = f"No stream in backup set {sets[0][0].name} matches {', '.join(wanted.streams)}."
+            raise PathError(text, error="nothing_selected")
+        self.warnings += selector.warnings("backup")
+        self._local = listed_sets(path)
+        for one, _streams in self.parts:
+            _require_account(path, newest(self._local), t.cast("SetFile", one.about))
 
+    def _copy_sets(self) -> list[str]:
+        for one, streams in self.parts:
+            self._fetch(one, streams)
+        return [one.name for one, _streams in self.parts]
 
-def _parts_of(
-    store: Store,
-    account: str,
-    wanted: str,
-    before: str,
-    streams: t.Sequence[str],
-    exclude: t.Sequence[str],
-    identities: list[t.Any],
-) -> tuple[list[tuple[Source, Index]], Selector]:
-    """The sets to read, each with an index of the selected streams that come from it, and what has selected them.
+    def _copy_pins(self, pins: t.Mapping[str, Pin]) -> bool:
+        own, here = self._target.pins(), pins.keys() & names_in(self._target.path)
+        new = [name for name in here if name not in own or own[name].end < pins[name].end]
+        for name in () if self._check else new:
+            write_pin(os.path.join(self._target.path, name), pins[name])
+        return bool(new)
 
-    Raises StoreError, PathError.
-    """
-    parts: list[tuple[Source, Index]] = []
-    sets = [(source, source.index(), only) for source, only in needed(store, account, wanted, before, identities)]
-    selector = Selector((name for _source, index, _only in sets for name in index.streams), streams, exclude)
-    for source, index, only in sets:
-        names = [name for name in index.streams if (only is None or name in only) and name in selector]
-        if names or not parts:
-            parts.append((source, dataclasses.replace(index, streams={name: index.streams[name] for name in names})))
-    if selector.names and not any(index.streams for _source, index in parts):
-        first = parts[0][0].about.name
-        raise PathError(f"No stream in backup set {first} matches {', '.join(streams)}.", error="nothing_selected")
-    return parts, selector
+    def _fetch(self, about: BackupSet, streams: Contents) -> None:
+        """Fetch the backups that are missing here, or damaged."""
+        path, check = self._target.path, self._check
+        final = os.path.join(path, about.name)
+        same = [one for one in self._local if one.name == about.name]
+        refuse_unreadable(same)
+        refuse_newer_set(same)
+        there = same[0].about if same else None
+        listed = {name for name, member in there.streams.items() if member.digest} if there else set()
+        damaged = sorted(name for name in listed & streams.keys() if not _is_intact(directory_of(final, name)))
+        here = listed.intersection(names_in(final)).difference(damaged)
+        lacking = {name: files for name, files in streams.items() if name not in here}
+        arrived, freed = _left_over(path, about.name)
+        missing = sum(size_of(files) for name, files in lacking.items() if name not in arrived)
+        changed = bool(lacking) or there is None
+        if missing > freed:
+            _require_room(path, missing - freed)
+        if not (changed or check) and _interrupted(path):
+            # A run was killed after the set had arrived.
+            with contextlib.suppress(LockedError), Staging(path):
+                _point_to_newest(path, about.name)
+                clear_unfinished(path)
+        if changed and not check:
+            with Staging(path), self._source.reading():
+                with os_errors(path):
+                    make_directories(path)
+                clear_unfinished(path)
+                stage = _stage(path, about.name)
+                for name in lacking.keys() & names_in(stage):
+                    # An earlier run has left it, perhaps as links to files that are damaged now.
+                    if not _is_intact(directory_of(stage, name)):
+                        remove_path(directory_of(stage, name))
+                for name in here - set(os.listdir(stage)):
+                    link_stream(os.path.join(final, name), directory_of(stage, name))
+                _fetch_streams(stage, lacking, self._parallel)
+                _publish(path, stage, about.name, t.cast("SetFile", about.about))
+        done = "would be fetched again" if check else "was fetched again"
+        text = f"its backup in {final} was missing or damaged, and {done}."
+        self.warnings += (
+            Note("repository_damaged", f"stream {name}: {text}", cause="fetched_again", stream=name) for name in damaged
+        )
+        self.fetched, self.changed = self.fetched + missing, self.changed or changed
 
 
 def _only_streams(about: SetFile, here: t.Container[str]) -> SetFile:
     """The file of a set that has only these backups here. If some are missing, it is not complete."""
     members = {one: member for one, member in about.streams.items() if one in here or not member.digest}
     return dataclasses.replace(about, streams=members, complete=False) if len(members) < len(about.streams) else about
-
-
-class _Done(t.NamedTuple):
-    """`missing`: the bytes that had to be fetched."""
-
-    missing: int
-    changed: bool
-    warnings: tuple[Note, ...]
-
-
-def _fetch(source: Source, index: Index, path: str, parallel: int, *, check: bool) -> _Done:
-    """Fetch the streams of `index` that are missing here, or damaged."""
-    store, account, about = source.store, source.account, source.about
-    source.require_data_key()
-    source.sizes = layout.stored_data(store, account)
-    final = os.path.join(path, about.name)
-    arriving, local = parse(index.set_file.encode(), set_path(final)), listed_sets(path)
-    _require_account(path, newest(local), arriving)
-    same = [one for one in local if one.name == about.name]
-    refuse_unreadable(same)
-    refuse_newer_set(same)
-    there = same[0].about if same else None
-    listed = {name for name, member in there.streams.items() if member.digest} if there else set()
-    damaged = sorted(name for name in listed & index.streams.keys() if not _is_intact(directory_of(final, name)))
-    here = listed.intersection(names_in(final)).difference(damaged)
-    lacking = {name: files for name, files in index.streams.items() if name not in here}
-    arrived, freed = _left_over(path, about.name)
-    missing = _size({name: files for name, files in lacking.items() if name not in arrived})
-    changed = bool(lacking) or there is None
-    if missing > freed:
-        _require_room(path, missing - freed)
-    if not (changed or check) and _interrupted(path):
-        # A run was killed after the set had arrived.
-        with contextlib.suppress(LockedError), Staging(path):
-            _point_to_newest(path, about.name)
-            clear_unfinished(path)
-    if changed and not check:
-        with Staging(path), using(store, account, required=False):
-            with os_errors(path):
-                make_directories(path)
-            clear_unfinished(path)
-            stage = _stage(path, about.name)
-            for name in lacking.keys() & names_in(stage):
-                # An earlier run has left it, perhaps as links to files that are damaged now.
-                if not _is_intact(directory_of(stage, name)):
-                    remove_path(directory_of(stage, name))
-            for name in here - set(os.listdir(stage)):
-                link_stream(os.path.join(final, name), directory_of(stage, name))
-            _fetch_streams(source, stage, lacking, parallel)
-            _publish(path, stage, about.name, arriving)
-    done = "would be fetched again" if check else "was fetched again"
-    text = f"its backup in {final} was missing or damaged, and {done}."
-    notes = (
-        Note("repository_damaged", f"stream {name}: {text}", cause="fetched_again", stream=name) for name in damaged
-    )
-    return _Done(missing, changed, tuple(notes))
 
 
 def _is_intact(place: str) -> bool:
@@ -211,8 +170,9 @@ def _require_account(path: str, here: BackupSet | None, arriving: SetFile) -> No
         )
 
 
-def _size(streams: t.Mapping[str, t.Sequence[FileDigest]]) -> int:
-    return sum(file.size for files in streams.values() for file in files)
+def size_of(files: t.Iterable[Content]) -> int:
+    """The bytes of a backup."""
+    return sum(file.digest.size for file in files)
 
 
 def _left_over(path: str, name: str) -> tuple[set[str], int]:
@@ -269,18 +229,18 @@ def _require_room(path: str, size: int) -> None:
         raise PathError(f"{lacking} Choose another directory, or fetch fewer streams.", error="no_space")
 
 
-def _fetch_streams(source: Source, stage: str, streams: t.Mapping[str, t.Sequence[FileDigest]], parallel: int) -> None:
+def _fetch_streams(stage: str, streams: Contents, parallel: int) -> None:
     def fetch(name: str, counted: Counted) -> None:
         files = streams[name]
         place = directory_of(stage, name)
         half = os.path.join(stage, f".{name}")
-        with os_errors(place), meter.stream(name, sum(file.size for file in files)):
+        with os_errors(place), meter.stream(name, size_of(files)):
             make_directory(half)
             for file in files:
-                write_chunks(os.path.join(half, file.name), counted(source.chunks(file), name), sync=True)
+                write_chunks(os.path.join(half, file.digest.name), counted(file.chunks(), name), sync=True)
             sync_directories([half])
             os.rename(half, place)
 
     waiting = sorted(set(streams) - set(os.listdir(stage)))
-    meter.plan([sum(file.size for file in streams[name]) for name in waiting])
+    meter.plan([size_of(streams[name]) for name in waiting])
     side_by_side(fetch, waiting, parallel)

@@ -21,7 +21,7 @@ import zlib
 from ..._base import shapes as s
 from ..._base.shapes import stamped
 from ..._nats.model import Json
-from ..._store.place import MissingObjectError, StoreError
+from ..._store.place import MissingObjectError, StoreError, ignoring
 from ..._store.store import Store
 from .. import formats
 from ..local.prune import facts_of
@@ -197,7 +197,7 @@ def save_evidence(path: str, store: Store, account: str, there: t.Collection[str
     """Write the notes for the directory `path`, and return them. `there`: the names of the sets at the place.
 
     A directory takes back only what it has said itself, about a set that it still has. Other notes can be from a host
-    that was lost, and a fetch does not bring them.
+    that was lost.
     """
     whole = [one for one in sets_of(path) if one.whole]
     if not whole:
@@ -237,12 +237,9 @@ def _reinstate(store: Store, account: str, pinned: t.Iterable[str]) -> None:
 
 def _undamaged(store: Store, account: str, needs: t.Sequence[str] = ()) -> Evidence | None:
     """The notes at a place; `None` if they are damaged. Raises StoreError if nobody knows what is in them."""
-    try:
+    with ignoring("backup_invalid"):
         return read_evidence(store, account, needs)
-    except StoreError as exc:
-        if exc.error != "backup_invalid":
-            raise
-        return None
+    return None
 
 
 def _newest(sets: t.Sequence[BackupSet], is_one: t.Callable[[BackupSet], bool]) -> str:

@@ -23,7 +23,8 @@ from ..._store.place import StoreError
 from ..._store.store import Store
 from ..checks.compare import advised, went_back
 from ..errors import BackupError, InvalidBackupError
-from ..local.merge_log import in_effect, read_if_possible
+from ..local import merge_log
+from ..local.merge_log import in_effect
 from ..local.set_file import Vanished
 from ..local.sets import BackupSet
 from ..local.stream_directory import directory_of
@@ -160,7 +161,7 @@ class Heir:
 def _merged(store: Store, account: str, before: Manifest, after: Manifest) -> bool:
     """Whether the merge log shows that the later backup follows a complete merge of the earlier one."""
     info = StreamInfo(after.config, after.state, after.created)
-    log = read_if_possible(PublicRecords(store, account), before.stream)
+    log = merge_log.of_stream(PublicRecords(store, account), before.stream).read_if_possible()
     return any(one.completes(before) and one in in_effect(log, one.target, info) for one in log)
 
 

@@ -18,6 +18,7 @@ from ..._base.files import make_directories, write_new
 from ..._snapshot.ranges import Ranges
 from ..._store.store import MIB
 from ..._store.versions import Locks
+from ..content import Content
 from ..local import merge_log
 from ..local.directory import MANIFEST, os_errors
 from ..local.set_file import SetFile
@@ -32,12 +33,10 @@ from .outline import Outlines
 from .packs import put_numbered
 from .points import Points, is_due
 from .records import PublicRecords
-from .sending import Content, Reader, lock, lock_set
-from .upload import CopyOptions
+from .results import REFRESH
+from .sending import CopyOptions, lock, lock_set
 from .writer import StoreWriter
 
-# Seconds after which the repository is read again, to notice lost objects and the results of checks.
-_REFRESH = 3600.0
 # A snapshot of up to so many bytes goes into the pack, until that has `_MOST_SNAPSHOTS` of them.
 _SMALL, _MOST_SNAPSHOTS = MIB, 256 * MIB
 _PACKS_IN_FOLDER = 10_000
@@ -83,7 +82,7 @@ class JournalWriter(StoreWriter):
             batch.interrupt(keep_folder=in_use and batch.number < _PACKS_IN_FOLDER)
             if last and is_due(last):
                 self._points = None
-            self._refresh_at = time.monotonic() + min(_REFRESH, _slack(locks).total_seconds() if locks else _REFRESH)
+            self._refresh_at = time.monotonic() + min(REFRESH, _slack(locks).total_seconds() if locks else REFRESH)
             yield
 
     def _exclusions(self, stop: Stop) -> list[t.ContextManager[Mark | None]]:  # noqa: ARG002 - it does not wait
@@ -106,7 +105,7 @@ class JournalWriter(StoreWriter):
             return super()._packs(file, manifest)
         return True
 
-    def _send(self, files: t.Sequence[tuple[FileDigest, Reader]]) -> None:
+    def _send(self, files: t.Sequence[Content]) -> None:
         self._sent += [file for file, _read in files]
         super()._send(files)
 

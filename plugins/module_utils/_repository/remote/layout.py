@@ -21,25 +21,25 @@ import json
 import re
 import sys
 import typing as t
-from concurrent.futures import ThreadPoolExecutor
 
 from ..._base import shapes as s
 from ..._base.paths import SALVAGED
 from ..._nats.model import Json
 from ..._snapshot.ranges import Ranges
-from ..._store.place import StoreError
+from ..._store.place import LOST, StoreError
 from ..._store.store import REPLACEMENT, Store, Stored
 from .. import formats
+from ..local import merge_log
 from ..local.sets import is_set_name
 from ..manifest import FileDigest
 from . import packs
 from .coding import suffix
 from .index import RANGES
 from .journal import FORMAT, ID, MARKER, Entry, Journal, set_key
+from .parallel import read_each
 
 #: In place of the index of a point, which is in the entries of its journal.
 NO_INDEX = FileDigest("", 0, "0" * 64)
-_PARALLEL = 16
 #: What follows the first fields of a set's object.
 END_OF_HEAD = b', "index": {'
 _OBJECT = s.record({"sha256": formats.SHA256, "size": s.count}, {"metadata": s.flag}, only=True)
@@ -70,8 +70,8 @@ _OWN = re.compile(
     r"data/[0-9a-f]{64}(\.[0-9a-f]{8}\.age)?|sets/\d{8}T\d{6}Z\.json|at-work/(uses|removes|writes|follows)-[0-9a-f]+"
     r"|evidence/sets/\d{8}T\d{6}Z\.(pin|unpinned|verified|(held|passed|damage)-[0-9a-f]+)"
     r"|notes/(writable|[\w-]+\.json)"
-    r"|parts/[^/]+\.json|(parts/[^/]+/)?evidence\.json|merges/[0-9a-f]{32}\.json|records(/[0-9a-f]{32}){2}"
-    rf"|sets/{MARKER.pattern}"
+    r"|parts/[^/]+\.json|(parts/[^/]+/)?evidence\.json|records(/[0-9a-f]{32}){2}"
+    rf"|sets/{MARKER.pattern}|merges/{merge_log.NAME.pattern}"
     rf"|journal/{ID}/sets/[0-9a-f]{{8}}/\d+/\d+|{packs.FOLDER}/{packs.NAME.pattern}"
 )
 
@@ -291,7 +291,7 @@ def read_set(store: Store, account: str, name: str) -> StoredSet:
     try:
         return parse_set(store.read(key), name, f"{store.place}: {key}")
     except StoreError as exc:
-        if exc.error not in ("store_object_missing", "backup_invalid"):
+        if exc.error not in LOST:
             raise
         listed = Catalog(store, account)
         journal = listed.journal(max((first for first in listed.heads if first <= name), default=""))
@@ -392,8 +392,7 @@ class Catalog:
     @functools.cached_property
     def journals(self) -> dict[str, Journal]:
         """All journals, by their first points."""
-        with ThreadPoolExecutor(_PARALLEL) as pool:
-            return {one.first: one for one in pool.map(self.journal, self.heads) if one}
+        return {one.first: one for one in read_each(self.journal, self.heads).values()}
 
     def names(self) -> list[str]:
         """See `set_names`."""

@@ -14,15 +14,14 @@ import itertools
 import os
 import secrets
 import typing as t
-from concurrent.futures import ThreadPoolExecutor
 
 from ..._base.directories import lacking_room, remove_path, temporary_directory
 from ..._base.files import make_directories, replace_file, write_chunks, write_new
-from ..._store.place import StoreError
+from ..._store.place import ignoring
 from ..._store.store import Store
 from ..errors import BackupError, PathError
 from ..local.directory import MANIFEST, Staging, clear_interrupted, interrupted_below, os_errors
-from ..local.set_file import content_of, parse, set_path
+from ..local.set_file import SetFile, content_of, set_path
 from ..local.sets import BackupSet
 from ..local.stream_directory import directory_of
 from ..manifest import FileDigest
@@ -30,11 +29,10 @@ from ..repository import SPARE, store_errors
 from . import layout
 from .index import Index
 from .inherited import CLOSED
+from .parallel import read_each
 from .sets import Source
 
 _NAME = "natsops-place-"
-# Requests at once. Each waits for the network most of the time.
-_PARALLEL = 16
 
 
 @contextlib.contextmanager
@@ -62,14 +60,10 @@ def write_small_files(source: Source, files: t.Mapping[str, t.Sequence[FileDiges
     def write(directory: str) -> None:
         with os_errors(directory):
             for path, file in _lacking(directory, files[directory]).items():
-                try:
+                with ignoring(*CLOSED):
                     write_new(path, source.read(file))
-                except StoreError as exc:
-                    if exc.error not in CLOSED:
-                        raise
 
-    with ThreadPoolExecutor(_PARALLEL) as pool:
-        list(pool.map(write, files))
+    read_each(write, files)
 
 
 def download(source: Source, directory: str, files: t.Iterable[FileDigest], stop: t.Callable[[], bool]) -> list[str]:
@@ -99,7 +93,7 @@ def _lacking(directory: str, files: t.Iterable[FileDigest]) -> dict[str, FileDig
 
 def small_files(files: t.Iterable[FileDigest]) -> list[FileDigest]:
     """The files of a backup that describe it."""
-    return [one for one in files if one.name.endswith(".json")]
+    return list(filter(layout.is_document, files))
 
 
 class Outlines:
@@ -114,7 +108,7 @@ class Outlines:
     def open(self, source: Source, streams: t.Container[str] | None = None) -> BackupSet:
         """Write the file of a set, and the manifests of all or these `streams`. Raises StoreError, BackupError."""
         name, index = source.about.name, source.index()
-        about = parse(index.set_file.encode(), f"{self.store.place}/{self.account}/{name}.json")
+        about = t.cast("SetFile", source.backup_set.about)
         opened = BackupSet(name, os.path.join(self.path, name), about)
         self._opened[name] = source, index
         with os_errors(opened.path):
@@ -157,10 +151,6 @@ class Outlines:
         self._opened.clear()
         for name in os.listdir(self.path):
             remove_path(os.path.join(self.path, name))
-
-    def index(self, name: str) -> Index:
-        """The index of an opened set."""
-        return self._opened[name][1]
 
     @contextlib.contextmanager
     def data(self, opened: BackupSet, stream: str, stop: t.Callable[[], bool]) -> t.Iterator[str]:

@@ -15,7 +15,7 @@ import os
 import typing as t
 
 from ..._base.text import shown
-from ..._store.place import StoreError
+from ..._store.place import LOST, StoreError, ignoring
 from ..._store.store import Store
 from ..errors import BackupError
 from ..local.sets import BackupSet, parse_moment, set_name
@@ -37,12 +37,9 @@ def require_unused(store: Store, account: str) -> None:
 
 def readable_set(store: Store, account: str, name: str) -> layout.StoredSet | None:
     """A set at the place; `None` if it is damaged, or if another run has just removed it. Raises StoreError."""
-    try:
+    with ignoring(*LOST):
         return layout.read_set(store, account, name)
-    except StoreError as exc:
-        if exc.error not in ("backup_invalid", "store_object_missing"):
-            raise
-        return None
+    return None
 
 
 def require_own(
@@ -82,6 +79,20 @@ def require_mounted(path: str, store: Store) -> None:
             "account. Check that its disk or share is mounted. For a new disk, set resend: true for one run.",
             error="store_not_found",
         )
+
+
+def require_other_account(store: Store, streams: t.Iterable[tuple[str, str]]) -> None:
+    """Refuse a place in the account of the backups: both would be lost together. One common stream is proof enough.
+
+    `streams`: names, each with the time of its creation.
+    """
+    for name, created in streams:
+        if created and store.has_stream(name, created):
+            raise StoreError(
+                f"{store.place} is in the account being backed up (which has stream {name}), and would be lost with "
+                "it. Use a bucket in another cluster.",
+                error="invalid_options",
+            )
 
 
 def moment_after(name: str) -> str:

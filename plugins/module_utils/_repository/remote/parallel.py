@@ -13,6 +13,9 @@ from ..._base.progress import meter
 from ..._store.place import StoreError
 
 T = t.TypeVar("T")
+R = t.TypeVar("R")
+#: Small requests at once. Each waits for the network most of the time.
+REQUESTS = 16
 #: Counts the chunks of a file for the live progress, under this name. Ends the file if another one has failed.
 Counted = t.Callable[[t.Iterable[bytes], str], t.Iterator[bytes]]
 
@@ -40,3 +43,10 @@ def side_by_side(work: t.Callable[[T, Counted], None], items: t.Iterable[T], par
         list(pool.map(one, items))
     if failed:
         raise failed[0]
+
+
+def read_each(read: t.Callable[[T], R | None], keys: t.Iterable[T]) -> dict[T, R]:
+    """Read small objects concurrently. Returns the results other than `None`, in the order of their keys."""
+    wanted = list(keys)
+    with ThreadPoolExecutor(REQUESTS) as pool:
+        return {key: found for key, found in zip(wanted, pool.map(read, wanted)) if found is not None}

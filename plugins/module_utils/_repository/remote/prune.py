@@ -26,18 +26,7 @@ from ..prune import Facts, Freed, Pin, Retention
 from ..records import Records
 from . import layout
 from .coding import suffix
-from .evidence import (
-    FOLDER,
-    HELD,
-    PIN,
-    REASONS,
-    UNPINNED,
-    VERIFIED,
-    Labels,
-    all_evidence,
-    sha256,
-    with_reason,
-)
+from .evidence import FOLDER, HELD, PIN, REASONS, UNPINNED, VERIFIED, Labels, all_evidence, sha256, with_reason
 from .journal import set_key
 from .listing import StoredData
 from .marks import USES, Mark, removing, using
@@ -165,12 +154,6 @@ class StoreRetention(Retention):
         keys += (listed[name].key for name in (*gone, *self._results.outdated(self._sets.values())))
         for start in range(0, len(keys), _AT_ONCE):
             self._store.delete(keys[start : start + _AT_ONCE])
-
-    def pins(self) -> dict[str, Pin]:
-        """The pins by the names of their sets, with the reasons that this run can read."""
-        store, account = self._store, self._account
-        found = Labels(store, account).pins(all_evidence(store, account, layout.set_names(store, account)))
-        return {name: with_reason(name, pin, self._records) for name, pin in found.items()}
 
     def pin(self, wanted: str, pin: Pin | None, *, check: bool) -> tuple[str, Pin | None]:
         store, account = self._store, self._account

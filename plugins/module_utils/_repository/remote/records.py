@@ -6,11 +6,11 @@
 
 from __future__ import annotations
 
+import functools
 import hashlib
 import json
 import re
 import typing as t
-from concurrent.futures import ThreadPoolExecutor
 
 from ..._base.paths import CLUSTER_RECORDS
 from ..._store.age import decrypted
@@ -19,9 +19,9 @@ from ..._store.store import Store
 from ..records import Records
 from .coding import sealed, suffix
 from .layout import is_own
+from .parallel import read_each
 
 _KEYS = re.compile(rb"\.[0-9a-f]{8}\.age\n")
-_PARALLEL = 16
 
 
 class PublicRecords(Records):
@@ -39,12 +39,11 @@ class PublicRecords(Records):
         except MissingObjectError:
             return None
 
+    def names(self, folder: str) -> list[str]:
+        return sorted(one.key.rpartition("/")[2] for one in self._store.list(f"{self._prefix}/{folder}") if one.size)
+
     def read_all(self, folder: str) -> dict[str, bytes]:
-        listed = self._store.list(f"{self._prefix}/{folder}")
-        names = sorted(one.key.rpartition("/")[2] for one in listed if one.size)
-        with ThreadPoolExecutor(_PARALLEL) as pool:
-            contents = pool.map(lambda name: self.read(folder, name), names)
-            return {name: content for name, content in zip(names, contents) if content}
+        return read_each(functools.partial(self.read, folder), self.names(folder))
 
     def write(self, folder: str, name: str, content: bytes) -> None:
         self._store.put(f"{self._prefix}/{folder}/{name}", [content], len(content))
@@ -76,6 +75,9 @@ class PrivateRecords(Records):
     def read(self, folder: str, name: str) -> bytes | None:
         stored = self._objects.read(_hash(folder), _hash(name))
         return None if stored is None else self._open(folder, _hash(name), stored)[1]
+
+    def names(self, folder: str) -> list[str]:
+        return list(self.read_all(folder))
 
     def read_all(self, folder: str) -> dict[str, bytes]:
         return dict(sorted(self._open(folder, *one) for one in self._objects.read_all(_hash(folder)).items()))

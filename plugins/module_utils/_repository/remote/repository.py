@@ -14,21 +14,26 @@ import typing as t
 from ..._store.place import Login
 from ..._store.store import Store
 from ..._store.versions import Locks
-from ..local.as_of import AsOf, backups_at
-from ..local.sets import BackupSet
-from ..repository import Repository, Stop, never, store_errors
+from ..content import Content, Contents
+from ..errors import PathError
+from ..local.as_of import AsOf, backups_at, held_backups
+from ..local.sets import BackupSet, parse_moment
+from ..prune import Pin
+from ..repository import Findings, Part, Repository, Stop, never, store_errors
 from ..writer import SetWriter
 from . import layout
-from .contents import sets_around, too_early
+from .evidence import Labels, all_evidence, with_reason
 from .inherited import Heir
 from .journal_writer import JournalWriter
-from .marks import Turns, using, writing
-from .outline import Outlines
+from .listing import StoredData
+from .marks import Turns, using
+from .outline import Outlines, scratch_account
 from .prune import StoreRetention
 from .records import PrivateRecords, PublicRecords
+from .results import Results
 from .safety import SafetyArea, StoredSafety, safety_prefixes
-from .sets import Source, choose, newest_readable
-from .upload import CopyOptions
+from .sending import CopyOptions
+from .sets import Source, choose, newest_readable, set_heads
 from .writer import StoreWriter
 
 # Seconds after which a continuous backup gives up an interval. The next one does its work.
@@ -36,7 +41,7 @@ _SILENCE = 15.0
 
 
 class StoreRepository(Repository):
-    """`path`: an empty temporary directory with the name that the account has in `store`.
+    """`account`: its prefix in `store`.
 
     `keys` reads the secret keys; most runs need none. `options`: how sets are written, for the runs that do.
     `login`: for a prune, which asks for object locks. `inherited`: stands in for missing `options`.
@@ -45,50 +50,135 @@ class StoreRepository(Repository):
     def __init__(
         self,
         store: Store,
-        path: str,
+        account: str,
         keys: t.Callable[[], list[t.Any]] = list,
         options: CopyOptions | None = None,
         login: Login | None = None,
         inherited: t.Callable[[], CopyOptions] = lambda: CopyOptions(recipients=(), parallel=1),
     ) -> None:
-        self._outlines = Outlines(store, path)
-        self._store, self._account = store, self._outlines.account
+        self.store, self.account = store, account
+        self._temporary = contextlib.ExitStack()
+        self._sources: dict[str, Source] = {}
         self._keys = functools.lru_cache(maxsize=1)(keys)
         self._options, self._inherited = options, inherited
         self._turns: Turns | None = None
         self._safety: dict[tuple[str, str, str], StoredSafety] = {}
-        self.address, self.path = f"{store.place}/{self._account}", path
+        self.address = f"{store.place}/{account}"
         self.records = PrivateRecords(
             store,
-            self._account,
+            self.account,
             lambda: (*self._encryption.recipients, *self._encryption.metadata_recipients),
             self._keys,
         )
-        self.public_records = PublicRecords(store, self._account)
-        self.retention: StoreRetention = StoreRetention(
-            store, self._account, self.records, lambda: Locks(store.place, login or Login())
-        )
+        self.public_records = PublicRecords(store, self.account)
+        self.retention = StoreRetention(store, self.account, self.records, lambda: Locks(store.place, login or Login()))
+
+    @functools.cached_property
+    def path(self) -> str:  # type: ignore[override]
+        """Only the runs that stage files create it."""
+        return self._temporary.enter_context(scratch_account(self.store.temp_path, self.account))
+
+    @functools.cached_property
+    def _outlines(self) -> Outlines:
+        return Outlines(self.store, self.path)
+
+    def close(self) -> None:
+        """Remove the staged files."""
+        self._temporary.close()
+
+    @functools.cached_property
+    def holdings(self) -> StoredData:
+        """The data at the time of the first use."""
+        return StoredData(self.store, self.account)
+
+    @functools.cached_property
+    def results(self) -> Results:
+        """The results of verifications and drills at the time of the first use, and those of this run."""
+        return Results(Labels(self.store, self.account), self.holdings)
 
     @functools.cached_property
     def _encryption(self) -> CopyOptions | layout.StoredSet:
         """Runs without the option, such as restores, encrypt for the recipients of the newest set."""
         if self._options and self._options.recipients:
             return self._options
-        return newest_readable(self._store, self._account) or self._options or self._inherited()
+        return newest_readable(self.store, self.account) or self._options or self._inherited()
 
     def set_names(self) -> list[str]:
-        return layout.set_names(self._store, self._account)
+        return layout.set_names(self.store, self.account)
+
+    def source(self, name: str, read: t.Callable[[Store, str, str], layout.StoredSet] = layout.read_set) -> Source:
+        """A set with its keys. A run downloads its index once. `read`: `choose` for a name that the user gave."""
+        if name in self._sources:
+            return self._sources[name]
+        about = read(self.store, self.account, name)
+        keys = self._keys() if about.recipients else []
+        return self._sources.setdefault(about.name, Source(self.store, self.account, about, keys))
+
+    def select(self, wanted: str, before: str = "") -> list[Part]:
+        self._keys()  # An unusable key is refused also if these sets need none.
+        if not before:
+            source = self.source(wanted, choose)
+            return [(source.backup_set, sorted(source.index().streams))]
+        chosen, later = self._sets_around(before, lambda name: self.source(name).backup_set)
+        held = held_backups(
+            chosen,
+            later,
+            parse_moment(before),
+            lambda one, names: self.source(one.name).manifests(names),
+            # The time of the last increment is in the data. It is a little after that of its manifest.
+            lambda _path, manifest: parse_moment(manifest.started_at),
+        )
+        parts = {chosen.name: self.source(chosen.name).index().streams.keys() - held.keys()} if chosen else {}
+        for name, one in held.items():
+            parts.setdefault(one.name, set()).add(name)
+        if not parts:
+            raise self._too_early(before)
+        return [(self.source(name).backup_set, sorted(streams)) for name, streams in sorted(parts.items())]
+
+    def _sets_around(
+        self, before: str, opened: t.Callable[[str], BackupSet]
+    ) -> tuple[BackupSet | None, t.Iterator[BackupSet]]:
+        """The newest set up to a point in time, and the later ones, which are opened as they are needed."""
+        moment = parse_moment(before)
+        ends = {one.name: parse_moment(one.finished_at) for one in set_heads(self.store, self.account, moment)}
+        chosen = max((name for name, end in ends.items() if end <= moment), default="")
+        return opened(chosen) if chosen else None, (opened(name) for name, end in ends.items() if end > moment)
+
+    def _too_early(self, before: str) -> PathError:
+        there = ", ".join(one.name for one in set_heads(self.store, self.account, parse_moment(before))[:10]) or "none"
+        return PathError(
+            f"{self.store.place} has no backup of account {self.account} as old as {before}. Choose a later point in "
+            f"time. Oldest backup sets: {there}.",
+            error="set_not_found",
+        )
+
+    def contents(self, name: str, streams: t.Iterable[str]) -> Contents:
+        source = self.source(name)
+        source.require_data_key()
+        source.sizes, files = self.holdings.sizes, source.index().streams
+        return {one: [Content(file, functools.partial(source.chunks, file)) for file in files[one]] for one in streams}
+
+    def findings(self, name: str) -> Findings:  # noqa: ARG002 - sets share their results
+        return self.results.findings()
+
+    def add_findings(self, name: str, found: Findings, *, check: bool) -> bool:
+        new = self.results.adopt(name, found)
+        if not check:
+            self.results.save()
+        return new
+
+    def pins(self) -> dict[str, Pin]:
+        found = Labels(self.store, self.account).pins(all_evidence(self.store, self.account, self.set_names()))
+        return {name: with_reason(name, pin, self.records) for name, pin in found.items()}
 
     def open_set(self, name: str, streams: t.Container[str] | None = None) -> BackupSet:
-        about = choose(self._store, self._account, name)
-        source = Source(self._store, self._account, about, self._keys() if about.recipients else [])
-        return self._outlines.open(source, streams)
+        return self._outlines.open(self.source(name, choose), streams)
 
     def open_moment(self, before: str) -> AsOf:
-        chosen, later = sets_around(self._store, self._account, before, lambda name: self.open_set(name, ()))
+        chosen, later = self._sets_around(before, lambda name: self.open_set(name, ()))
         found = backups_at(chosen, later, before, self._outlines.add_manifests)
         if found is None:
-            raise too_early(self._store, self._account, before)
+            raise self._too_early(before)
         return found
 
     def require_data(self, backups: t.Iterable[str]) -> dict[str, int]:
@@ -99,7 +189,7 @@ class StoreRepository(Repository):
 
     def safety(self, root: str, account: str, stream: str) -> StoredSafety:
         if (root, account, stream) not in self._safety:
-            area = SafetyArea(self._store, self._account, self.path, lambda: self._encryption.recipients, self._keys)
+            area = SafetyArea(self.store, self.account, self.path, lambda: self._encryption.recipients, self._keys)
             found = StoredSafety(area, root, account, stream)
             if found.prefix in self._safety_prefixes:
                 found.load()
@@ -110,25 +200,19 @@ class StoreRepository(Repository):
     def _safety_prefixes(self) -> set[str]:
         """One listing spares most streams any request."""
         with store_errors():
-            return safety_prefixes(self._store, self._account, "sets|notes")
+            return safety_prefixes(self.store, self.account, "sets|notes")
 
     def reading(self) -> t.ContextManager[object]:
-        if not any(self._store.list(f"{self._account}/sets")):
+        if not any(self.store.list(f"{self.account}/sets")):
             return contextlib.nullcontext()  # a mistyped address gets no mark
-        return using(self._store, self._account, required=False)
-
-    @contextlib.contextmanager
-    def lock(self, stop: Stop = never) -> t.Iterator[None]:
-        with writing(self._store, self._account, stop):
-            layout.stop_journal(self._store, self._account)
-            yield
+        return using(self.store, self.account, required=False)
 
     def writer(self, *, check: bool, given_up: t.Sequence[str] = (), continuous: bool = False) -> SetWriter:
         options, heir = dataclasses.replace(self._options or self._inherited(), check=check), Heir(self._keys, given_up)
         if continuous:
-            return JournalWriter(self._outlines, options, heir, self._turns or Turns(self._store, self._account, 0))
+            return JournalWriter(self._outlines, options, heir, self._turns or Turns(self.store, self.account, 0))
         return StoreWriter(self._outlines, options, heir)
 
     def following(self, patience: float, stop: Stop = never) -> t.ContextManager[object]:  # noqa: ARG002
-        self._turns = Turns(self._store, self._account, patience)
-        return self._store.limit_silence(_SILENCE, f"{self._account}/sets/probe")
+        self._turns = Turns(self.store, self.account, patience)
+        return self.store.limit_silence(_SILENCE, f"{self.account}/sets/probe")

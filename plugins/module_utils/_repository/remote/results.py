@@ -15,26 +15,29 @@ import itertools
 import secrets
 import time
 import typing as t
-from concurrent.futures import ThreadPoolExecutor
 
 from ..._base import shapes as s
 from ..._base.times import SECOND, parse_ns
 from ..._nats.model import Json
 from .. import formats
-from ..checks.records import DrillRecord
+from ..checks.records import NOTES, DrillRecord
 from ..errors import NewerVersionError
-from ..local.directory import CHECKED, DATA_V1, DATA_V2, DRILLED, MANIFEST
+from ..local.directory import CHECKED, DATA_V1, DATA_V2, MANIFEST
 from ..local.sets import in_ns
 from ..manifest import FileDigest, in_chain
+from ..repository import Findings
 from .evidence import Labels, sha256
+from .index import Files
 from .layout import StoredSet
 from .listing import StoredData
+from .parallel import read_each
 from .sets import Source
 
 _PASSED, _DAMAGE = ".passed-", ".damage-"
-_NOTES = {CHECKED: formats.CHECKED, DRILLED: formats.DRILLED}
+# In place of the version of an object: the result comes from another repository, so it yields to any found here.
+_ADOPTED = "elsewhere"
 _RESULT = {
-    "kind": s.one_of(*_NOTES),
+    "kind": s.one_of(*NOTES),
     "set": s.text,
     "manifest": formats.SHA256,
     "note": s.mapping,
@@ -43,12 +46,12 @@ _RESULT = {
     "written": s.text,
 }
 _RESULTS = s.record({"results": s.listed(s.record(_RESULT, only=True))})
-_READERS = 16
 #: Seconds after which a run saves its results. A killed run loses only the later ones.
 SAVE_EVERY = 60
-# Damage can stay unknown to a backup for so long: a continuous backup reads the results once an hour.
-_UNSEEN = (3600 + SAVE_EVERY) * SECOND
-Files = tuple[FileDigest, ...]
+#: Seconds after which a continuous backup reads the repository again, to notice lost objects and these results.
+REFRESH = 3600
+# Damage can stay unknown to a backup for so long.
+_UNSEEN = (REFRESH + SAVE_EVERY) * SECOND
 
 
 class Result(t.NamedTuple):
@@ -87,9 +90,8 @@ class Results:
         if only_damage:
             since = min((name.partition(".")[0] for name in names if _DAMAGE in name), default="")
             names = [name for name in names if since and name > since]
-        with ThreadPoolExecutor(_READERS) as pool:
-            self._objects = {name: own for name, own in zip(names, pool.map(self._read, names)) if own is not None}
-        for one in sorted(itertools.chain(*self._objects.values()), key=lambda one: one.time):
+        self._objects = read_each(self._read, names)
+        for one in sorted(itertools.chain(*self._objects.values()), key=_precedence):
             self._take(one)
 
     def _read(self, name: str) -> list[Result] | None:
@@ -99,7 +101,7 @@ class Results:
                 found = [Result(**one) for one in (self._labels.read(name, _RESULTS) or {}).get("results", ())]
             except NewerVersionError:
                 return None
-            return [one for one in found if s.check(one.note, _NOTES[one.kind])]
+            return [one for one in found if s.check(one.note, NOTES[one.kind])]
         return []
 
     def _take(self, one: Result) -> None:
@@ -122,6 +124,22 @@ class Results:
         self._take(one)
         self._unsaved.append(one)
 
+    def findings(self) -> Findings:
+        """See `Repository.findings`."""
+        return {key: one.note for key, one in self._last.items()}
+
+    def adopt(self, name: str, found: Findings) -> bool:
+        """Count the results of another repository for backups that have none. Returns whether there were any."""
+        new = [
+            Result(kind, name, manifest, {**note, "identity": manifest}, written=_ADOPTED)
+            for (manifest, kind), note in found.items()
+            if (manifest, kind) not in self._last
+        ]
+        for one in new:
+            self._take(one)
+        self._unsaved += new
+        return bool(new)
+
     def save(self) -> None:
         """Write the new results as one object. Raises StoreError."""
         if self._unsaved:
@@ -138,12 +156,12 @@ class Results:
 
     def notes(self, source: Source, files: Files) -> dict[str, Json]:
         """`Backup.notes` for the backup with these files."""
-        own = (self._last.get((_manifest(files).sha256, kind)) for kind in _NOTES)
+        own = (self._last.get((_manifest(files).sha256, kind)) for kind in NOTES)
         found = [one for one in own if one and not one.file]
         for file in files if self._damage else ():
             damage = self._damage.get(_file_id(source, files, file), ())
             found += (one for one in damage if self._is_open(one, source.about))
-        last = {one.kind: one for one in sorted(found, key=lambda one: one.time)}
+        last = {one.kind: one for one in sorted(found, key=_precedence)}
         return {kind: one.note for kind, one in last.items() if one.file or not self._only_damage}
 
     def damage(self, about: StoredSet) -> list[Result]:
@@ -161,7 +179,7 @@ class Results:
 
     def _about(self, about: StoredSet) -> list[Result]:
         """The results that were found in a set, or for a manifest that is one of its objects."""
-        shared = map(self._last.get, itertools.product(about.files if self._last else (), _NOTES))
+        shared = map(self._last.get, itertools.product(about.files if self._last else (), NOTES))
         own = (one for name, some in self._of_set.items() if about.first <= name <= about.name for one in some)
         return [*filter(None, shared), *filter(self._is_last, own)]
 
@@ -190,6 +208,10 @@ def distrust_damaged(holdings: StoredData, sets: t.Iterable[StoredSet]) -> None:
     results = recorded_damage(holdings)
     for about in sets:
         holdings.distrust(about, {one.anchor for one in results.damage(about)})
+
+
+def _precedence(one: Result) -> tuple[bool, int]:
+    return one.written != _ADOPTED, one.time
 
 
 def _manifest(files: Files) -> FileDigest:

@@ -27,6 +27,7 @@ from ..._nats.model import Json
 from ..._store.place import StoreError
 from ..._store.store import Store
 from ..._store.versions import Past
+from ..content import Content, stream_contents
 from ..errors import BackupError, LockedError
 from ..local.directory import MERGES, os_errors
 from ..local.safety import (
@@ -42,11 +43,10 @@ from ..local.sets import BackupSet, is_set_name, set_name
 from ..manifest import FileDigest
 from ..repository import never, store_errors
 from . import layout
-from .journal import set_key
 from .listing import StoredData
 from .outline import download, small_files, write_small_files
 from .records import PublicRecords
-from .sending import described, index_of, send, stream_contents
+from .sending import CopyOptions, described, publish, send
 from .sets import Source
 
 _FOLDER, _NOTES, _PROBE = "safety", "notes", "writable"
@@ -179,17 +179,14 @@ class StoredSafety(SafetyDirectory):
             return
         name, store, contents = _name_of(path), self._store, stream_contents(path)
         file = SetFile(self._area.account, now(), complete=True, streams={})
-        index = index_of(content_of(file), {"backup": tuple(one.digest for one in contents)})
-        contents.append(index)
         with store_errors():
-            about = described(BackupSet(name, path, file), index, contents, self._area.recipients(), locked=False)
+            options = CopyOptions(self._area.recipients(), parallel=len(contents) + 1)
+            about, readers = described(BackupSet(name, path, file), content_of(file), {"backup": contents}, options)
             sent = self._saved[name].files if name in self._saved else set()
-            missing = [(one.digest, one.chunks) for one in contents if one.digest.sha256 not in sent]
-            send(store, self.prefix, missing, about, len(missing), shown=False)
+            missing = [Content(one, readers[one.sha256]) for one in about.objects if one.sha256 not in sent]
+            send(store, self.prefix, missing, about, options.parallel, shown=False)
             about = StoredData(store, self.prefix).seen(about)
-            if name in self._saved:
-                layout.write_set(store, self.prefix, about)
-            elif not store.create(set_key(self.prefix, name), layout.set_bytes(about)):
+            if not publish(store, self.prefix, about, replace=name in self._saved):
                 raise LockedError(f"Another run wrote safety backup {path} at the same time.")
         self._saved[name] = about
         self._names.add(name)

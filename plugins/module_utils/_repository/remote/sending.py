@@ -9,122 +9,73 @@ from __future__ import annotations
 import contextlib
 import dataclasses
 import functools
-import hashlib
-import os
 import typing as t
 
-from ..._base.files import DATA, MANIFEST_FILE, SET_FILE, UnreadableError, file_size, open_file, read_bytes, why
 from ..._base.progress import meter
 from ..._store.age import encrypted, recipients_of
-from ..._store.store import MIB, Store
+from ..._store.store import Store
 from ..._store.versions import Locks
-from ..errors import InvalidBackupError
-from ..local.directory import MANIFEST
-from ..local.set_file import content_of, set_path
+from ..content import Content, Contents, Reader, in_memory
+from ..local.set_file import SetFile
 from ..local.sets import BackupSet
-from ..manifest import FileDigest, load_manifest
-from ..selection import Shard
+from ..manifest import FileDigest
 from . import layout
-from .index import Index, index_bytes, parse_index
+from .index import Index, index_bytes
 from .journal import marker_key, set_key
 from .listing import StoredData
 from .packs import numbered
 from .parallel import Counted, side_by_side
 
-Reader = t.Callable[[], t.Iterator[bytes]]
-
 
 @dataclasses.dataclass(frozen=True)
-class Content:
-    """A file to be sent: from its path, or the bytes themselves."""
+class CopyOptions:
+    """How to copy.
 
-    digest: FileDigest
-    path: str = ""
-    content: bytes = b""
-
-    def chunks(self) -> t.Iterator[bytes]:
-        """The content. Raises InvalidBackupError at its end if it is not what the manifest says."""
-        if not self.path:
-            yield self.content
-            return
-        digest = hashlib.sha256()
-        with _readable(self.path), open_file(self.path, DATA) as file:
-            for chunk in iter(lambda: file.read(MIB), b""):
-                digest.update(chunk)
-                yield chunk
-        if digest.hexdigest() != self.digest.sha256:
-            raise InvalidBackupError(
-                f"{self.path} is damaged: its SHA-256 checksum does not match the manifest. The backup set was not "
-                "copied. Run a new backup, and verify the repository.",
-                error="backup_invalid",
-            )
-
-
-@contextlib.contextmanager
-def _readable(path: str) -> t.Iterator[None]:
-    """Raise InvalidBackupError if a file cannot be read. So it keeps only its own set from being copied."""
-    try:
-        yield
-    except UnreadableError as exc:
-        raise InvalidBackupError(f"{exc} The backup set was not copied.", error=exc.error) from None
-    except OSError as exc:
-        raise InvalidBackupError(
-            f"Cannot read {path}: {why(exc)}. The backup set was not copied. Run a new backup, and verify the "
-            "repository.",
-            error="backup_invalid",
-        ) from None
-
-
-def contents_of(one: BackupSet, shard: Shard | None = None) -> tuple[Content, list[Content]]:
-    """The index of a set, and every file in it, each content once; with `shard`, only of its streams.
-
-    The index of a shard says what `one` says, which can differ from the set's file.
+    `locks`: lock all data that the newest set needs, also what was sent with an earlier one. `take_over`: see
+    `require_own`. `resend`: send all data again. Damage on the disks of a store changes nothing that a listing shows.
     """
-    streams: dict[str, tuple[FileDigest, ...]] = {}
-    found: dict[str, Content] = {}
-    members = one.streams
-    for name in sorted(name for name, member in members.items() if member.digest and (not shard or shard.has(name))):
-        own = stream_contents(os.path.join(one.path, name))
-        streams[name] = tuple(each.digest for each in own)
-        found.update((each.digest.sha256, each) for each in own)
-    text = read_bytes(set_path(one.path), SET_FILE)
-    if shard and one.about:
-        members = {name: member for name, member in one.about.streams.items() if shard.has(name)}
-        vanished = {name: gone for name, gone in one.about.vanished.items() if shard.has(name)}
-        text = content_of(dataclasses.replace(one.about, streams=members, vanished=vanished))
-    index = index_of(text, streams)
-    return index, [*found.values(), index]
 
+    recipients: t.Sequence[str]
+    parallel: int
+    check: bool = False
+    show_names: bool = False
+    locks: Locks | None = None
+    take_over: str = ""
+    resend: bool = False
+    metadata_recipients: t.Sequence[str] = ()
+    #: Also copy and repair the older sets.
+    every: bool = False
 
-def index_of(set_file: bytes, streams: t.Mapping[str, tuple[FileDigest, ...]]) -> Content:
-    """The index of a set."""
-    raw = index_bytes(Index(set_file.decode("utf-8"), streams))
-    return Content(FileDigest("", len(raw), hashlib.sha256(raw).hexdigest()), content=raw)
+    @property
+    def key_digest(self) -> str:
+        """As in the sets that are written with these options."""
+        return layout.key_digest(self.recipients, self.metadata_recipients)
 
-
-def stream_contents(place: str, only: t.Container[str] | None = None) -> list[Content]:
-    """The files of a stream's backup, or `only` these, and its manifest last. Raises InvalidBackupError."""
-    manifest = load_manifest(place)
-    if manifest is None:
-        raise InvalidBackupError(f"{place} has no manifest. Run a new backup.", error="manifest_invalid")
-    found = []
-    for file in (one for one in manifest.files if only is None or one.name in only):
-        source = os.path.join(place, file.name)
-        with _readable(source):
-            size = file_size(source, DATA)
-        if size != file.size:
-            raise InvalidBackupError(
-                f"The size of {source} does not match its manifest. Run a new backup.", error="backup_invalid"
-            )
-        found.append(Content(file, source))
-    raw = read_bytes(os.path.join(place, MANIFEST), MANIFEST_FILE)
-    return [*found, Content(FileDigest(MANIFEST, len(raw), hashlib.sha256(raw).hexdigest()), content=raw)]
+    def describe(self, name: str, file: SetFile, index: Index) -> layout.StoredSet:
+        """What a store shows of a set that is written with these options, so far without its index and packs."""
+        files = {one.sha256: one for own in index.streams.values() for one in own}
+        own = [one for digest, one in files.items() if digest not in index.inline and digest not in index.packed]
+        return layout.StoredSet(
+            name,
+            file.finished_at,
+            file.complete,
+            tuple(self.recipients),
+            layout.NO_INDEX,
+            tuple(FileDigest("", one.size, one.sha256) for one in own),
+            locked=self.locks is not None,
+            names=tuple(sorted(index.streams)) if self.show_names else (),
+            metadata_recipients=tuple(self.metadata_recipients),
+            metadata=frozenset(one.sha256 for one in own if layout.is_document(one)),
+            packed=len(own) < len(files),
+            size=sum(one.size for one in files.values()),
+            merging=file.merging,
+        )
 
 
 def send(
     store: Store,
     account: str,
-    files: t.Sequence[tuple[FileDigest, Reader]],
+    files: t.Sequence[Content],
     about: layout.StoredSet,
     parallel: int,
     *,
@@ -136,7 +87,7 @@ def send(
     """
     keys_of = functools.lru_cache(recipients_of)
 
-    def send_one(one: tuple[FileDigest, Reader], counted: Counted) -> None:
+    def send_one(one: Content, counted: Counted) -> None:
         file, read = one
         name = f"{account}/{file.sha256[:12]}"
         with meter.stream(name, file.size) if shown else contextlib.nullcontext():
@@ -165,7 +116,7 @@ def store_data(
         return f"{holdings.account}/data/{about.name_of(file)}"
 
     def write(files: t.Sequence[FileDigest]) -> None:
-        pairs = [(file, readers[file.sha256]) for file in files if file.sha256 in readers]
+        pairs = [Content(file, readers[file.sha256]) for file in files if file.sha256 in readers]
         send(holdings.store, holdings.account, pairs, about, parallel)
         rewrite(holdings.store, [key(file) for file in files if file.sha256 not in readers])
 
@@ -204,29 +155,23 @@ def lock_set(store: Store, account: str, about: layout.StoredSet, locks: Locks) 
 
 
 def described(
-    one: BackupSet,
-    index: Content,
-    contents: t.Sequence[Content],
-    recipients: t.Sequence[str],
-    metadata_recipients: t.Sequence[str] = (),
-    *,
-    locked: bool,
-) -> layout.StoredSet:
-    """What a store shows of a set."""
-    objects = tuple(dataclasses.replace(each.digest, name="") for each in contents)
-    return layout.StoredSet(
-        one.name,
-        one.finished_at,
-        one.complete,
-        tuple(recipients),
-        index.digest,
-        objects,
-        locked=locked,
-        metadata_recipients=tuple(metadata_recipients),
-        metadata=frozenset(each.digest.sha256 for each in contents if layout.is_document(each.digest)),
-    )
+    one: BackupSet, set_file: bytes, streams: Contents, options: CopyOptions
+) -> tuple[layout.StoredSet, dict[str, Reader]]:
+    """What a store shows of a set with these backups, and the reader of each of its objects by digest."""
+    files = {name: tuple(each.digest for each in own) for name, own in streams.items()}
+    index = in_memory(index_bytes(Index(set_file.decode(), files)))
+    readers = {each.digest.sha256: each.chunks for own in (*streams.values(), [index]) for each in own}
+    about = options.describe(one.name, t.cast("SetFile", one.about), Index("", files))
+    return dataclasses.replace(about, index=index.digest, objects=(*about.objects, index.digest)), readers
 
 
-def with_names(about: layout.StoredSet, index: Content) -> layout.StoredSet:
-    """The set with the names of its streams, which anybody can then read."""
-    return dataclasses.replace(about, names=tuple(sorted(parse_index(index.content, about.name).streams)))
+def publish(store: Store, account: str, about: layout.StoredSet, *, replace: bool) -> bool:
+    """Make a set visible, after all its data. Returns false if a different set has the name of a new one."""
+    if not replace:
+        if store.create(set_key(account, about.name), layout.set_bytes(about)):
+            return True
+        if layout.read_set(store, account, about.name).finished_at != about.finished_at:
+            return False
+    # If a concurrent run has sent the same set, this run has seen the later tags.
+    layout.write_set(store, account, about)
+    return True

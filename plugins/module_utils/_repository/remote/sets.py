@@ -15,21 +15,20 @@ import typing as t
 from concurrent.futures import ThreadPoolExecutor
 
 from ..._store.age import can_open, decrypted
-from ..._store.place import MissingObjectError, StoreError
+from ..._store.place import LOST, MissingObjectError, StoreError
 from ..._store.store import DOCUMENT, Store, Stored
 from ..errors import PathError
 from ..local.directory import MANIFEST
 from ..local.set_file import SetFile, content_of, parse
-from ..local.sets import LATEST, is_set_name, parse_moment
+from ..local.sets import LATEST, BackupSet, is_set_name, parse_moment
 from ..manifest import FileDigest, Manifest
 from . import layout
 from .coding import damaged, decompressed, lacks
 from .index import Index, parse_index
 from .journal import Journal
 from .packs import Packed, Unpacked, numbered
+from .parallel import REQUESTS, read_each
 
-# Requests at once. Each waits for the network most of the time.
-_PARALLEL = 16
 # The beginning of a set's object has the keys of its recipients in it. Some kinds have 2 KiB.
 _BEGINNING = 16 << 10
 
@@ -89,6 +88,22 @@ class Source:
         return self._index
 
     @functools.cached_property
+    def backup_set(self) -> BackupSet:
+        """The set with its file. Its path is its address. Raises StoreError, InvalidBackupError."""
+        address = f"{self.store.place}/{self.account}/{self.about.name}"
+        return BackupSet(self.about.name, address, parse(self._index.set_file.encode(), f"{address}.json"))
+
+    def manifests(self, only: t.Container[str] | None = None) -> dict[str, Manifest]:
+        """The manifests of all or `only` some streams. Raises StoreError, InvalidBackupError."""
+        streams, address = self._index.streams, self.backup_set.path
+
+        def manifest(name: str) -> Manifest:
+            content = self.read(next(file for file in streams[name] if file.name == MANIFEST))
+            return Manifest.load(content, f"{address}/{name}/{MANIFEST}")
+
+        return read_each(manifest, sorted(name for name in streams if only is None or name in only))
+
+    @functools.cached_property
     def _index(self) -> Index:
         where, point = f"{self.store.place}: {self.about.name}", self.about.point
         if point is None:
@@ -97,8 +112,7 @@ class Source:
         def content(number: int) -> bytes:
             return b"".join(self.opened([point.journal.entry(number).content], point.journal.key(number)))
 
-        with ThreadPoolExecutor(_PARALLEL) as pool:
-            checkpoint, *changes = pool.map(content, range(point.checkpoint, point.number + 1))
+        checkpoint, *changes = read_each(content, range(point.checkpoint, point.number + 1)).values()
         return parse_index(checkpoint, where, changes)
 
     def opened(self, chunks: t.Iterable[bytes], key: str) -> t.Iterator[bytes]:
@@ -269,7 +283,7 @@ def set_heads(store: Store, account: str, around: datetime.datetime | None = Non
             return None
         return layout.parse_head(content, name, str(store.place))
 
-    with ThreadPoolExecutor(_PARALLEL) as pool:
+    with ThreadPoolExecutor(REQUESTS) as pool:
         heads = [*pool.map(head, (one for one in catalog.objects.items() if one[0] not in journals))]
         heads += [one for some in pool.map(points, journals.values()) for one in some]
     return sorted({one for one in heads if one is not None}, key=lambda one: one.name)
@@ -277,17 +291,9 @@ def set_heads(store: Store, account: str, around: datetime.datetime | None = Non
 
 def documents(source: Source, only: t.Container[str] | None = None) -> Documents:
     """The documents of a set, or `only` those of some streams. Raises StoreError, InvalidBackupError."""
-    index = source.index()
-    path = f"{source.store.place}/{source.account}/{source.about.name}"
-
-    def manifest(item: tuple[str, t.Sequence[FileDigest]]) -> tuple[str, Manifest]:
-        name, files = item
-        content = source.read(next(file for file in files if file.name == MANIFEST))
-        return f"{path}/{name}", Manifest.load(content, f"{path}/{name}/{MANIFEST}")
-
-    with ThreadPoolExecutor(_PARALLEL) as pool:
-        found = dict(pool.map(manifest, sorted(one for one in index.streams.items() if only is None or one[0] in only)))
-    return Documents(parse(index.set_file.encode(), f"{path}.json"), found)
+    opened = source.backup_set
+    manifests = {f"{opened.path}/{name}": one for name, one in source.manifests(only).items()}
+    return Documents(t.cast("SetFile", opened.about), manifests)
 
 
 def newest_readable(store: Store, account: str) -> layout.StoredSet | None:
@@ -297,6 +303,6 @@ def newest_readable(store: Store, account: str) -> layout.StoredSet | None:
         try:
             return layout.read_set(store, account, name)
         except StoreError as exc:
-            if exc.error not in ("backup_invalid", "store_object_missing") or name == names[0]:
+            if exc.error not in LOST or name == names[0]:
                 raise
     return None

@@ -9,115 +9,116 @@
 
 from __future__ import annotations
 
-import contextlib
 import dataclasses
 import datetime
 import itertools
 import json
-import os
 import typing as t
 
 from ..._base import shapes as s
-from ..._base.locks import hold
 from ..._base.paths import account_directory_name
 from ..._base.shapes import stamped
-from ..._store.place import MissingObjectError, StoreError
+from ..._store.place import MissingObjectError, StoreError, ignoring
 from ..._store.store import Store
 from ..._store.versions import Locks
 from .. import formats
 from ..errors import PathError
-from ..local.sets import BackupSet, is_set_name, newest, refuse_newer_set, set_name, sets_of
+from ..local.set_file import SetFile, content_of
+from ..local.sets import is_set_name, newest, set_name
+from ..repository import Repository
 from ..selection import Shard
 from . import layout
 from .evidence import keep_sets, save_evidence
 from .inherited import Heir, last_sets
-from .journal import set_key
-from .last_copy import last_copy, remember, remember_newest
+from .last_copy import remember, remember_newest
 from .listing import StoredData
-from .marks import using
-from .ownership import readable_set, require_own, require_unused
+from .ownership import readable_set, require_own
+from .repository import StoreRepository
 from .results import distrust_damaged
-from .sending import contents_of, described, lock_set, store_data, with_names
-from .upload import Copied, CopyOptions, require_elsewhere
+from .sending import CopyOptions, lock_set, publish
+from .upload import Upload, require_elsewhere
 
 # `set`: the text of the object that the part would have if it were a set.
 _PART = s.record({"run": s.text, "name": s.text, "set": s.text})
 
 
-def copy_part(
-    path: str, store: Store, shard: Shard, run: str, *, stale: bool = False, heir: Heir | None = None, **given: t.Any
-) -> tuple[list[Copied], list[str], list[str]]:
-    """Send this host's part of the newest set. `run`: the same text on all hosts that work at the same time.
+class ShardRun(t.NamedTuple):
+    """`run`: the same on all hosts that work together. `stale`: its backup has failed, so the newest set is older."""
 
-    `stale`: the backup of this run has failed, so the newest set is from an earlier one.
-    Returns what was sent, the names of all sets there, and the hosts that the set waits for.
-
-    Raises StoreError, BackupError.
-    """
-    account, place, local = os.path.basename(path), str(store.place), sets_of(path)
-    options, heir = CopyOptions(**given), heir or Heir()
-    refuse_newer_set(local)
-    one, there = newest(local), layout.set_names(store, account)
-    before, inherits = _require_place(path, store, shard, local, there, options.take_over)
-    if one is None and options.check:
-        return [], there, []  # a real run makes a backup first
-    if one is None:
-        raise PathError(f"{path} contains no finished backup set. Run a backup first.", error="set_not_found")
-    hold(one.path)
-    one = _carried(one) if stale else one
-    if options.locks is not None:
-        options.locks.require()
-    require_elsewhere(store, [one])
-    # Hosts with different lists would leave out streams that each of them expects from another one.
-    run = json.dumps([run, *sorted(shard.hosts)])
-    index, contents = contents_of(one, shard)
-    about = described(
-        one, index, contents, options.recipients, options.metadata_recipients, locked=options.locks is not None
-    )
-    about = with_names(about, index) if options.show_names else about
-    with contextlib.nullcontext() if options.check else using(store, account) as mark:
-        holdings = StoredData(store, account, at_once=True)
-        if before:
-            distrust_damaged(holdings, [before])
-            holdings.is_whole(before)
-        last = last_sets(holdings, there)
-        heir.require_streams(store, [before] if before and inherits else [], one)
-        resumes = one.name in last_copy(path, place).sending and not (before and before.name == one.name)
-        lacking = [file for file in about.objects if options.resend or not holdings.has(file, about, resumes=resumes)]
-        copied = [Copied(one.name, len(lacking), sum(file.size for file in lacking))]
-        if mark is None:
-            return copied, there, []
-        notes = _part(account, shard.host)
-        # First the notes: when the new set is there, an older one goes unless they say that it is needed.
-        if inherits:
-            keep_sets(store, notes, add=(each.name for each in last))
-        needed = save_evidence(path, store, notes, ()).needed
-        remember(path, place, sending=[*([before.name] if before else []), one.name])
-        readers = {each.digest.sha256: each.chunks for each in contents}
-        about = store_data(holdings, about, readers, lacking, options.parallel, options.locks)
-        mark.renew()
-        part = json.dumps(stamped({"run": run, "name": one.name, "set": layout.set_bytes(about).decode()})).encode()
-        store.put(f"{notes}.json", [part], len(part))
-        absent = _publish(store, account, shard, run, options)
-    there = layout.set_names(store, account)
-    others = set(needed).intersection(there) - set(last_copy(path, place).needed)
-    # A set that is released stays as long as it is the newest.
-    if free := heir.released(path, store, account, others, one, shard):
-        keep_sets(store, notes, remove=free)
-    remember_newest(path, place, max(there, default=""))
-    return copied, there, absent
+    shard: Shard
+    run: str
+    stale: bool = False
 
 
-def _carried(one: BackupSet) -> BackupSet:
-    """An old set, as a set of this run would have its streams. Without it, the other hosts would get no set either."""
-    if one.about is None:
-        return one
+class ShardUpload(Upload):
+    """Sends this host's part of the newest set."""
+
+    def __init__(
+        self, source: Repository, target: StoreRepository, options: CopyOptions, heir: Heir, part: ShardRun
+    ) -> None:
+        super().__init__(source, target, options, heir)
+        self._shard, self._stale = part.shard, part.stale
+        # Hosts with different lists would leave out streams that each of them expects from another one.
+        self._run = json.dumps([part.run, *sorted(part.shard.hosts)])
+
+    def _plan(self) -> None:
+        """Each host answers for its own part. So a new host may join those that have made the newest set."""
+        store, whole, before = self._store, self._local_sets(), None
+        last = readable_set(store, self._account, self.there[-1]) if self.there else None
+        with ignoring("backup_invalid"):  # this run writes it again
+            _run, before = _read_part(store, self._account, self._shard.host) or ("", None)
+        earlier = filter(None, [last if last and set(last.hosts).isdisjoint(self._shard.hosts) else None, before])
+        taken = [require_own(self._path, store, whole, one.name, one, self._options.take_over) for one in earlier]
+        self._before, self._inherits, self._newest = before, any(taken), newest(whole)
+        if self._newest:
+            require_elsewhere(store, [self._newest])
+            self._heir.require_streams(store, [before] if before and self._inherits else [], self._newest)
+        elif not self._check:  # a real run makes a backup first
+            raise PathError(f"{self._path} contains no finished backup set. Run a backup first.", error="set_not_found")
+
+    def _copy_sets(self) -> list[str]:
+        store, account, one, before = self._store, self._account, self._newest, self._before
+        if one is None or one.about is None:
+            return []
+        file, notes = _shard_of(one.about, self._shard, stale=self._stale), _part(account, self._shard.host)
+        about, readers = self._described(dataclasses.replace(one, about=file), content_of(file))
+        with self._marked() as mark:
+            holdings = StoredData(store, account, at_once=True)
+            if before:
+                distrust_damaged(holdings, [before])
+                holdings.is_whole(before)
+            last = last_sets(holdings, self.there)
+            resumes = one.name in self._said.sending and not (before and before.name == one.name)
+            if mark is None:
+                self._send(about, readers, holdings, resumes=resumes)
+                return [one.name]
+            # First the notes: when the new set is there, an older one goes unless they say that it is needed.
+            if self._inherits:
+                keep_sets(store, notes, add=(each.name for each in last))
+            needed = save_evidence(self._path, store, notes, ()).needed
+            remember(self._path, self._place, sending=[*([before.name] if before else []), one.name])
+            text = layout.set_bytes(self._send(about, readers, holdings, resumes=resumes)).decode()
+            mark.renew()
+            part = json.dumps(stamped({"run": self._run, "name": one.name, "set": text})).encode()
+            store.put(f"{notes}.json", [part], len(part))
+            self.waits_for = _publish(store, account, self._shard, self._run, self._options)
+        self.there = self._target.set_names()
+        # A set that is released stays as long as it is the newest.
+        self._release(notes, needed, one, self._shard)
+        remember_newest(self._path, self._place, max(self.there, default=""))
+        return [one.name]
+
+
+def _shard_of(file: SetFile, shard: Shard, *, stale: bool) -> SetFile:
+    """The file of a set with only the streams of a shard. Without a `stale` part, the other hosts would get no set."""
     why = "the backup failed on the host assigned to this stream"
     members = {
-        name: dataclasses.replace(member, status="carried", reason=why) if member.status == "current" else member
-        for name, member in one.streams.items()
+        name: dataclasses.replace(one, status="carried", reason=why) if stale and one.status == "current" else one
+        for name, one in file.streams.items()
+        if shard.has(name)
     }
-    return dataclasses.replace(one, about=dataclasses.replace(one.about, streams=members, complete=False))
+    vanished = {name: gone for name, gone in file.vanished.items() if shard.has(name)}
+    return dataclasses.replace(file, streams=members, vanished=vanished, complete=file.complete and not stale)
 
 
 def _part(account: str, host: str) -> str:
@@ -136,32 +137,6 @@ def _read_part(store: Store, account: str, host: str) -> tuple[str, layout.Store
     except ValueError as exc:
         raise StoreError(f"{store.place}: {key} cannot be read: {exc}.", error="backup_invalid") from None
     return body["run"], layout.parse_set(body["set"].encode(), body["name"], f"{store.place}: {key}")
-
-
-def _require_place(
-    path: str, store: Store, shard: Shard, local: t.Sequence[BackupSet], names: t.Sequence[str], take_over: str
-) -> tuple[layout.StoredSet | None, bool]:
-    """Raise BackupError if others use the place. Returns this host's part there, and whether it takes anything over.
-
-    Each host answers for its own part. So a new host may join those that have made the newest set.
-    """
-    account, inherits = os.path.basename(path), False
-    if names:
-        last = readable_set(store, account, names[-1])
-        if last and not set(last.hosts).intersection(shard.hosts):
-            inherits = require_own(path, store, local, last.name, last, take_over)
-    else:
-        require_unused(store, account)
-    try:
-        found = _read_part(store, account, shard.host)
-    except StoreError as exc:
-        if exc.error != "backup_invalid":
-            raise
-        found = None  # this run writes it again
-    if found is None:
-        return None, inherits
-    _run, part = found
-    return part, require_own(path, store, local, part.name, part, take_over) or inherits
 
 
 def _publish(store: Store, account: str, shard: Shard, run: str, options: CopyOptions) -> list[str]:
@@ -193,6 +168,7 @@ def _publish(store: Store, account: str, shard: Shard, run: str, options: CopyOp
         tags=tuple(tags.values()),
         more=tuple(one.index for one in others),
         hosts=tuple(shard.hosts),
+        merging=tuple(sorted({name for one in parts.values() for name in one.merging})),
     )
     names = layout.set_names(store, account)
     # The indexes of the newest set can be damaged, and no host has them any more.
@@ -202,8 +178,8 @@ def _publish(store: Store, account: str, shard: Shard, run: str, options: CopyOp
     else:
         if names and whole.name <= names[-1]:
             whole = dataclasses.replace(whole, name=set_name(datetime.datetime.now(datetime.timezone.utc), names))
-        # If another host has just done the same, its set stays.
-        store.create(set_key(account, whole.name), layout.set_bytes(whole))
+        # Another host can have just done the same.
+        publish(store, account, whole, replace=False)
     if options.locks is not None:
         lock_set(store, account, whole, options.locks)
     return []

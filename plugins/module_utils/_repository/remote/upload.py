@@ -11,24 +11,29 @@ import dataclasses
 import os
 import typing as t
 
+from ..._base.files import SET_FILE, read_bytes
 from ..._base.locks import hold
-from ..._store.age import recipients_of
-from ..._store.place import StoreError
 from ..._store.store import Store
-from ..._store.versions import Locks
+from ..content import Reader
 from ..errors import InvalidBackupError
+from ..local.set_file import set_path
 from ..local.sets import BackupSet, refuse_newer_set, sets_of
 from ..manifest import load_manifest
+from ..prune import Pin
+from ..repository import Repository
+from ..selection import Shard
+from ..transfer import Transfer
 from . import layout
 from .evidence import keep_sets, save_evidence
 from .inherited import Heir, last_sets
 from .journal import set_key
-from .last_copy import last_copy, newest_copy, remember, remember_newest
+from .last_copy import last_copy, remember, remember_newest
 from .listing import StoredData
 from .marks import Mark, using
-from .ownership import other_repository, readable_set, require_own, require_unused
+from .ownership import other_repository, readable_set, require_other_account, require_own, require_unused
+from .repository import StoreRepository
 from .results import distrust_damaged
-from .sending import contents_of, described, lock_set, store_data, with_names
+from .sending import CopyOptions, described, lock_set, publish, store_data
 
 # An archive that follows the account removes only new sets. Each set that is held is an open file.
 _HELD = 100
@@ -59,92 +64,121 @@ def sets_to_copy(local: t.Sequence[BackupSet], there: t.Sequence[str], *, every:
     return [one for one in whole if one.name > last] or ([] if common else whole[-1:])
 
 
-@dataclasses.dataclass(frozen=True)
-class CopyOptions:
-    """How to copy.
+class Upload(Transfer):
+    """A copy into an object store. The source's directory remembers what it has sent: see `last_copy`."""
 
-    `locks`: lock all data that the newest set needs, also what was sent with an earlier one. `take_over`: see
-    `require_own`. `resend`: send all data again. Damage on the disks of a store changes nothing that a listing shows.
-    """
+    def __init__(self, source: Repository, target: StoreRepository, options: CopyOptions, heir: Heir) -> None:
+        super().__init__(source, target, check=options.check)
+        self._path, self._store, self._options, self._heir = source.path, target.store, options, heir
+        self._account, self._place = target.account, str(target.store.place)
+        self._said = last_copy(self._path, self._place)
+        self.copied: list[Copied] = []
+        #: The names of all sets at the destination.
+        self.there: list[str] = []
+        #: The shard hosts whose parts the newest set still lacks.
+        self.waits_for: list[str] = []
 
-    recipients: t.Sequence[str]
-    parallel: int
-    check: bool = False
-    show_names: bool = False
-    locks: Locks | None = None
-    take_over: str = ""
-    resend: bool = False
-    metadata_recipients: t.Sequence[str] = ()
-
-    @property
-    def key_digest(self) -> str:
-        """As in the sets that are written with these options."""
-        return layout.key_digest(self.recipients, self.metadata_recipients)
-
-
-def copy_sets(
-    path: str, store: Store, *, every: bool, heir: Heir | None = None, **options: t.Any
-) -> tuple[list[Copied], list[str]]:
-    """Copy what a place lacks. Returns that, and the names of all sets there. Raises StoreError, BackupError.
-
-    If the newest set there has lost data or has other recipients, it is copied again; with `every`, each set. A set
-    that is damaged here does not keep later ones from being copied. `options`: those of `CopyOptions`.
-    """
-    return _Copy(path, store, CopyOptions(**options), heir or Heir()).run(every=every)
-
-
-class _Copy:
-    """One run for the directory of one account."""
-
-    def __init__(self, path: str, store: Store, options: CopyOptions, heir: Heir) -> None:
-        self._path, self._store, self._options, self._heir = path, store, options, heir
-        self._account, self._place = os.path.basename(path), str(store.place)
-        self._said = last_copy(path, self._place)
-        #: The sets at the place that were looked at, the newest first. `None`: it cannot be read.
-        self._seen: dict[str, layout.StoredSet | None] = {}
-
-    def run(self, *, every: bool) -> tuple[list[Copied], list[str]]:
-        store, account, options = self._store, self._account, self._options
-        recipients_of(options.recipients)  # An invalid one ends the run before anything is sent.
-        there = layout.set_names(store, account)
-        if options.locks is not None:
-            options.locks.require()
+    def _local_sets(self) -> list[BackupSet]:
+        """List both sides, and check the destination. Returns the finished sets of the source."""
+        self.there = self._target.set_names()
+        if self._options.locks is not None:
+            self._options.locks.require()
         local = sets_of(self._path)
         refuse_newer_set(local)
         for one in local[-_HELD:]:
             hold(one.path)
-        whole = [one for one in local if one.whole]
-        inherits = _require_place(self._path, store, local, there, options.take_over)
+        if not self.there:
+            require_unused(self._store, self._account)
+        return [one for one in local if one.whole]
+
+    def _marked(self) -> t.ContextManager[Mark | None]:
+        return contextlib.nullcontext() if self._check else using(self._store, self._account)
+
+    def _described(self, one: BackupSet, set_file: bytes = b"") -> tuple[layout.StoredSet, dict[str, Reader]]:
+        streams = self._source.contents(one.name, sorted(name for name, own in one.streams.items() if own.digest))
+        return described(one, set_file or read_bytes(set_path(one.path), SET_FILE), streams, self._options)
+
+    def _send(
+        self, about: layout.StoredSet, readers: t.Mapping[str, Reader], holdings: StoredData, *, resumes: bool
+    ) -> layout.StoredSet:
+        """Send the data that a set lacks. Returns the set as it may appear. `resumes`: see `StoredData.has`."""
+        options = self._options
+        if options.resend:
+            missing = [file for file in about.objects if not holdings.is_new(file, about)]
+        else:
+            missing = [file for file in about.objects if not holdings.has(file, about, resumes=resumes)]
+        if self._check:
+            holdings.expect(missing, about)
+        else:
+            about = store_data(holdings, about, readers, missing, options.parallel, options.locks)
+        self.copied.append(Copied(about.name, len(missing), sum(file.size for file in missing)))
+        return about
+
+    def _copy_pins(self, pins: t.Mapping[str, Pin]) -> bool:
+        """`save_evidence` has sent them, because a prune must know them before it sees a newer set."""
+        return set(self._said.pinned) != set(pins if self._check else last_copy(self._path, self._place).pinned)
+
+    def _release(self, notes: str, needed: t.Iterable[str], own: BackupSet, shard: Shard | None = None) -> None:
+        """End the protection of the inherited sets that `own` replaces. `notes`: the prefix of the evidence."""
+        others = set(needed).intersection(self.there) - set(last_copy(self._path, self._place).needed)
+        if free := self._heir.released(self._path, self._store, self._account, others, own, shard):
+            keep_sets(self._store, notes, remove=free)
+
+
+class SetUpload(Upload):
+    """Copies the sets that a destination lacks. A set that is damaged here does not keep later ones from being copied.
+
+    If the newest set there has lost data or has other recipients, it is copied again; with `every`, each set.
+    """
+
+    def _plan(self) -> None:
+        store, account, options, every = self._store, self._account, self._options, self._options.every
+        whole = self._whole = self._local_sets()
+        there, self._inherits = self.there, False
+        if there and there[-1] > self._said.newest:
+            last = readable_set(store, account, there[-1])
+            self._inherits = require_own(self._path, store, whole, there[-1], last, options.take_over)
         # The newest one there can be from a host with a wrong clock.
         asked = there if every else sorted({*there[-1:], *(one.name for one in whole[-1:] if one.name in there)})
+        #: The sets at the place that were looked at, the newest first. `None`: it cannot be read.
         self._seen = {name: readable_set(store, account, name) for name in reversed(asked)}
-        holdings = StoredData(store, account, at_once=True)
+        holdings = self._holdings = StoredData(store, account, at_once=True)
         distrust_damaged(holdings, filter(None, self._seen.values()))
         lost = [name for name, about in self._seen.items() if not (about and holdings.is_whole(about))]
-        inherited = last_sets(holdings, there) if inherits else []
+        self._inherited = last_sets(holdings, there) if self._inherits else []
         if whole:
-            self._heir.require_streams(store, inherited, whole[-1])
-        new = sets_to_copy(local, there, every=every)
+            self._heir.require_streams(store, self._inherited, whole[-1])
+        new = sets_to_copy(whole, there, every=every)
         stale = {*lost, *(asked if options.resend else self._for_others(whole))}
         if there and there[-1] not in stale and not self._prolong(there[-1], always=not new):
             stale.add(there[-1])
         again = [one for one in whole if one.name in stale and self._has_all(one)]
-        chosen = sorted([*again, *new], key=lambda one: one.name)
+        chosen = self._chosen = sorted([*again, *new], key=lambda one: one.name)
         require_elsewhere(store, chosen)
         lost = [name for name in lost if name == there[-1] or not self._is_listed(name, holdings)]
         # A prune may have removed an old set meanwhile.
         lost = sorted(set(lost).intersection(layout.set_names(store, account)))[-1:] if lost else []
         mended = max((one.name for one in chosen), default="")
-        copied = [Copied(name, failure=_not_here(store, self._path, name)) for name in lost if mended < name]
-        newest = next(iter(self._seen.values()), None)
-        if not options.check and (inherited or (newest and newest.needs)):
-            keep_sets(store, account, add=(one.name for one in inherited), needs=newest.needs if newest else ())
-        copied += self._copy_all(chosen, there, holdings) if chosen else []
-        there = sorted({*there, *(one.name for one in copied if not one.failure)})
+        self.copied = [Copied(name, failure=_not_here(store, self._path, name)) for name in lost if mended < name]
+
+    def _copy_sets(self) -> list[str]:
+        store, account, newest = self._store, self._account, next(iter(self._seen.values()), None)
+        if not self._check and (self._inherited or (newest and newest.needs)):
+            keep_sets(store, account, add=(one.name for one in self._inherited), needs=newest.needs if newest else ())
+        if self._chosen:
+            self._copy_chosen()
+        sent = [one.name for one in self.copied if not one.failure]
+        self.there = sorted({*self.there, *sent})
+        own = [one for one in self._whole if one.name in self.there]
         # Until this host has a set of its own there, the next run must take the place over again.
-        if not options.check and (whole or not inherits):
-            self._finish(whole, there, failed=any(one.failure for one in copied))
-        return copied, there
+        if not self._check and (self._whole or not self._inherits):
+            needed = save_evidence(self._path, store, account, self.there).needed
+            if own and len(sent) == len(self.copied):
+                self._release(account, needed, own[-1])
+            remember_newest(self._path, self._place, max([one.name for one in own] or self.there, default=""))
+        # Old sets can have millions of backups. The newest set of the last copy can have been verified since.
+        recent = (one for one in own if self._options.every or not one.unread or one.name >= self._said.newest)
+        return [*sent, *(one.name for one in recent)]
 
     def _is_listed(self, name: str, holdings: StoredData) -> bool:
         about = self._seen[name]
@@ -165,7 +199,7 @@ class _Copy:
         if one.complete or about is None:
             return one.complete or one.name in self._said.sending
         try:
-            return about.files <= {each.digest.sha256 for each in contents_of(one)[1]}
+            return about.files <= self._described(one)[0].files
         except InvalidBackupError:
             return False
 
@@ -183,76 +217,31 @@ class _Copy:
             lock_set(self._store, self._account, about, locks)
         return True
 
-    def _copy_all(self, chosen: t.Sequence[BackupSet], there: t.Sequence[str], holdings: StoredData) -> list[Copied]:
-        store, account = self._store, self._account
+    def _copy_chosen(self) -> None:
         needs: tuple[str, ...] = ()
-        copied = []
-        with contextlib.nullcontext() if self._options.check else using(store, account) as mark:
+        with self._marked() as mark:
             if mark is not None:
                 # A run that has just ended can have removed some.
-                holdings.look_again()
+                self._holdings.look_again()
                 # Once the new sets are there, a prune removes the older ones, unless it knows that they are needed.
-                needs = save_evidence(self._path, store, account, there).needed
-                remember(self._path, self._place, sending=[*there[-1:], *(one.name for one in chosen)])
-            for one in chosen:
+                needs = save_evidence(self._path, self._store, self._account, self.there).needed
+                remember(self._path, self._place, sending=[*self.there[-1:], *(one.name for one in self._chosen)])
+            for one in self._chosen:
+                resumes = one.name in self._said.sending and one.name > self._said.newest
                 try:
-                    copied.append(self._copy(one, holdings, mark, needs))
+                    about = self._send(*self._described(one), self._holdings, resumes=resumes)
                 except InvalidBackupError as exc:
-                    copied.append(Copied(one.name, failure=exc))
-        return copied
-
-    def _copy(self, one: BackupSet, holdings: StoredData, mark: Mark | None, needs: tuple[str, ...]) -> Copied:
-        options = self._options
-        index, contents = contents_of(one)
-        about = described(
-            one, index, contents, options.recipients, options.metadata_recipients, locked=options.locks is not None
-        )
-        about = dataclasses.replace(with_names(about, index) if options.show_names else about, needs=needs)
-        if options.resend:
-            missing = [file for file in about.objects if not holdings.is_new(file, about)]
-        else:
-            resumes = one.name in self._said.sending and one.name > self._said.newest
-            missing = [file for file in about.objects if not holdings.has(file, about, resumes=resumes)]
-        if mark is None:
-            holdings.expect(missing, about)
-        else:
-            readers = {each.digest.sha256: each.chunks for each in contents}
-            about = store_data(holdings, about, readers, missing, options.parallel, options.locks)
-            mark.renew()
-            self._publish(about)
-            if options.locks is not None:
-                lock_set(self._store, self._account, about, options.locks)
-        return Copied(one.name, len(missing), sum(file.size for file in missing))
+                    self.copied.append(Copied(one.name, failure=exc))
+                    continue
+                if mark is not None:
+                    mark.renew()
+                    self._publish(dataclasses.replace(about, needs=needs))
 
     def _publish(self, about: layout.StoredSet) -> None:
-        store, account, name = self._store, self._account, about.name
-        if name in self._seen:
-            layout.write_set(store, account, about)
-        elif not store.create(set_key(account, name), layout.set_bytes(about)):
-            if layout.read_set(store, account, name).finished_at != about.finished_at:
-                raise other_repository(self._path, store, name)
-            layout.write_set(store, account, about)  # a run beside this one has sent it, with other tags
-
-    def _finish(self, whole: t.Sequence[BackupSet], there: t.Sequence[str], *, failed: bool) -> None:
-        """Write the notes, there and here."""
-        store, account = self._store, self._account
-        needed = save_evidence(self._path, store, account, there).needed
-        own = [one for one in whole if one.name in there]
-        if own and not failed:
-            others = set(needed).intersection(there) - set(last_copy(self._path, self._place).needed)
-            if free := self._heir.released(self._path, store, account, others, own[-1]):
-                keep_sets(store, account, remove=free)
-        remember_newest(self._path, self._place, max([one.name for one in own] or there, default=""))
-
-
-def _require_place(path: str, store: Store, local: t.Sequence[BackupSet], there: t.Sequence[str], moment: str) -> bool:
-    """Returns the same as `require_own`."""
-    account = os.path.basename(path)
-    if not there:
-        require_unused(store, account)
-    if not there or there[-1] <= newest_copy(path, str(store.place)):
-        return False
-    return require_own(path, store, local, there[-1], readable_set(store, account, there[-1]), moment)
+        if not publish(self._store, self._account, about, replace=about.name in self._seen):
+            raise other_repository(self._path, self._store, about.name)
+        if self._options.locks is not None:
+            lock_set(self._store, self._account, about, self._options.locks)
 
 
 def _not_here(store: Store, path: str, name: str) -> InvalidBackupError:
@@ -269,17 +258,3 @@ def require_elsewhere(store: Store, chosen: t.Sequence[BackupSet]) -> None:
     newest = [(each.path, name) for each in chosen[-1:] if each.about for name in sorted(each.about.streams)]
     manifests = (load_manifest(os.path.join(place, name)) for place, name in newest[:5])
     require_other_account(store, [(one.stream, one.created) for one in manifests if one])
-
-
-def require_other_account(store: Store, streams: t.Iterable[tuple[str, str]]) -> None:
-    """Refuse a place in the account of the backups: both would be lost together. One common stream is proof enough.
-
-    `streams`: names, each with the time of its creation.
-    """
-    for name, created in streams:
-        if created and store.has_stream(name, created):
-            raise StoreError(
-                f"{store.place} is in the account being backed up (which has stream {name}), and would be lost with "
-                "it. Use a bucket in another cluster.",
-                error="invalid_options",
-            )

@@ -18,8 +18,9 @@ from ..._base.lookup import names_in
 from ..._base.notes import Note
 from ..._nats.model import StreamInfo
 from ..._store.age import recipients_of
-from ..._store.place import StoreError
+from ..._store.place import LOST, StoreError
 from ..._store.versions import Locks
+from ..content import Content, Reader, in_memory, stream_contents
 from ..errors import BackupError, InvalidBackupError
 from ..local import merge_log
 from ..local.directory import TAILS
@@ -33,21 +34,19 @@ from . import layout
 from .batch import Batch
 from .coding import compressed
 from .evidence import VERIFIED, Labels, keep_sets
-from .index import Files, Index, packed_bytes
+from .index import Files, Index, index_bytes, packed_bytes
 from .inherited import CLOSED, Heir
-from .journal import set_key
 from .listing import StoredData
 from .marks import Mark, using, writing
 from .outline import Outlines
-from .ownership import moment_after, readable_set, require_unused
+from .ownership import moment_after, readable_set, require_other_account, require_unused
 from .packs import Packed, Spool
 from .points import Points
 from .previous import StoredBackups
 from .records import PublicRecords, rekey_records
 from .results import recorded_damage
-from .sending import Content, Reader, index_of, lock_set, send, store_data, stream_contents
+from .sending import CopyOptions, lock_set, publish, send, store_data
 from .sets import Source
-from .upload import CopyOptions, require_other_account
 
 
 class StoreWriter(SetWriter):
@@ -62,15 +61,7 @@ class StoreWriter(SetWriter):
         self._store, self._account = outlines.store, outlines.account
         self._batch = Batch(self._store)
         #: A set that is encrypted like the new one.
-        self._keys = layout.StoredSet(
-            "",
-            "",
-            False,
-            tuple(copies.recipients),
-            layout.NO_INDEX,
-            (),
-            metadata_recipients=tuple(copies.metadata_recipients),
-        )
+        self._keys = copies.describe("", SetFile("", "", False, {}), Index("", {}))
         self._marks: list[Mark] = []
         self._holdings: StoredData
         self._forget()
@@ -160,7 +151,7 @@ class StoreWriter(SetWriter):
             except StoreError as exc:
                 if exc.error not in CLOSED:
                     raise
-                if exc.error not in ("backup_invalid", "store_object_missing"):
+                if exc.error not in LOST:
                     self._closed = (name, exc)
                     return None
                 text = f"Backup set {name} cannot be restored. {exc.message}"
@@ -250,9 +241,7 @@ class StoreWriter(SetWriter):
         own = [one for one in contents if not self._packs(one, manifest)]
         # A new snapshot can have the digest of the damaged one, and no listing shows damage on the disks of a store.
         repairs = self._last and self.previous.damage(directory_of(self._sets[self._last.name].path, manifest.stream))
-        self._send(
-            [(one.digest, one.chunks) for one in own if repairs or not self._holdings.has(one.digest, self._keys)]
-        )
+        self._send([one for one in own if repairs or not self._holdings.has(one.digest, self._keys)])
         for one in own:
             self._batch.discard(one.digest)
         self._batch.take(manifest, contents[-1].digest)
@@ -268,7 +257,7 @@ class StoreWriter(SetWriter):
             return False
         return True
 
-    def _send(self, files: t.Sequence[tuple[FileDigest, Reader]]) -> None:
+    def _send(self, files: t.Sequence[Content]) -> None:
         if files:
             send(self._store, self._account, files, self._keys, len(files), shown=False)
             self._holdings.expect((file for file, _read in files), self._keys)
@@ -280,7 +269,7 @@ class StoreWriter(SetWriter):
         for chunk in spool.read(span):
             hasher.update(chunk)
         pack = self._objects[hasher.hexdigest()] = FileDigest("", len(span), hasher.hexdigest())
-        self._send([(pack, lambda: spool.read(span))])
+        self._send([Content(pack, lambda: spool.read(span))])
         return pack.sha256
 
     def keep(self, path: str, stage: str, *, checked: bool) -> str:  # noqa: ARG002 - the index names the same objects
@@ -312,9 +301,7 @@ class StoreWriter(SetWriter):
             about = dataclasses.replace(about, index=content.digest, objects=objects, locked=locked)
             about = self._prepared(about, file, locks, content)
             layout.close_journal(store, account)
-            if not new:
-                layout.write_set(store, account, about)
-            elif not store.create(set_key(account, name), layout.set_bytes(about)):
+            if not publish(store, account, about, replace=not new):
                 raise BackupError(
                     f"Another host copied a backup set named {name} to {store.place}/{account}. Use a separate prefix "
                     "for each host.",
@@ -333,23 +320,13 @@ class StoreWriter(SetWriter):
 
     def _described(self, name: str, file: SetFile, index: Index) -> layout.StoredSet:
         """What the store shows of the new set, so far without its index."""
-        files = {one.sha256: one for own in index.streams.values() for one in own}
-        own = [one for digest, one in files.items() if digest not in index.inline and digest not in index.packed]
+        about = self._copies.describe(name, file, index)
         packs = dict.fromkeys(self._objects[one.source] for one in index.packed.values() if not one.numbers)
         return dataclasses.replace(
-            self._keys,
-            name=name,
-            finished_at=file.finished_at,
-            complete=file.complete,
+            about,
             checked=file.checked,
-            merging=file.merging,
-            objects=(*(FileDigest("", one.size, one.sha256) for one in own), *packs),
-            metadata=frozenset(one.sha256 for one in own if layout.is_document(one)),
-            packed=len(own) < len(files),
-            size=sum(one.size for one in files.values()),
+            objects=(*about.objects, *packs),
             packs=index.numbered_packs(),
-            locked=self._copies.locks is not None,
-            names=tuple(sorted(index.streams)) if self._copies.show_names else (),
             needs=self._last.needs if self._last else (),
         )
 
@@ -405,7 +382,6 @@ class StoreWriter(SetWriter):
 
 
 def _index_object(file: SetFile, index: Index) -> Content:
-    if not (index.inline or index.packed):
-        return index_of(content_of(file), index.streams)
-    content, _streams = packed_bytes(file, index)
-    return Content(FileDigest("", len(content), hashlib.sha256(content).hexdigest()), content=content)
+    if index.inline or index.packed:
+        return in_memory(packed_bytes(file, index)[0])
+    return in_memory(index_bytes(Index(content_of(file).decode(), index.streams)))

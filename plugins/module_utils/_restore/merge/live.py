@@ -140,7 +140,9 @@ class MergedStream(ReplacedStream):
         """Without this note, a later run would take the merged stream for another one. Raises PathError."""
         at = max(time_ns(info.answered_at) or time.time_ns(), time_ns(info.created))
         log = os.path.join(self.path, MERGES)
-        if content := merge_log.extended(merge_log.load(log), [dataclasses.replace(self.record, at=at)]):
+        if content := merge_log.extended(
+            merge_log.of_backup(self.path).read(), [dataclasses.replace(self.record, at=at)]
+        ):
             await to_its_end(lambda _stop: self.directory.write(log, content))
         await self._note(js, safety.ARRIVED)
         self.arrived = True

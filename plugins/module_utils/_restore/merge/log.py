@@ -23,7 +23,6 @@ from ..._nats.errors import NatsError
 from ..._nats.model import StreamInfo
 from ..._repository.checks.backup import Backup
 from ..._repository.local import merge_log, safety
-from ..._repository.local.directory import MERGES
 from ..._repository.local.merge_log import MergeRecord, Merges
 from ..._repository.local.set_file import Vanished
 from ..._repository.local.sets import LATEST
@@ -46,7 +45,7 @@ def target(js: JetStream, job: RestoreJob) -> str:
 
 def _in_safety_backups(job: RestoreJob) -> list[MergeRecord]:
     notes = job.replaced.directory.notes(safety.ARRIVED, safety.REPLACED)
-    return [record for note in notes for record in merge_log.load(os.path.join(note.path, MERGES))]
+    return [record for note in notes for record in merge_log.of_backup(note.path).read()]
 
 
 def earlier_merges(js: JetStream, job: RestoreJob, info: StreamInfo) -> Merges:
@@ -57,7 +56,7 @@ def earlier_merges(js: JetStream, job: RestoreJob, info: StreamInfo) -> Merges:
         for note in job.replaced.directory.notes(safety.PUT_BACK)
         if note.cluster == merge_log.place_of(js)
     ]
-    stored = [one for one in merge_log.load(merge_log.log_path(job.backup.path)) if not one.plain]
+    stored = [one for one in merge_log.of_backup(job.backup.path).read() if not one.plain]
     return merge_log.in_effect((*_in_safety_backups(job), *rollbacks, *stored), own, info)
 
 
@@ -78,7 +77,7 @@ def kept_creation(js: JetStream, job: RestoreJob, info: StreamInfo) -> bool:
     manifest = job.backup.manifest
     if manifest is None or manifest.created != info.created or info.last_seq <= job.backup.up_to:
         return False
-    log = merge_log.load_if_possible(merge_log.log_path(job.backup.path))
+    log = merge_log.of_backup(job.backup.path).read_if_possible()
     return any(one.backup == id_of(job.backup) for one in merge_log.in_effect(log, target(js, job), info))
 
 
@@ -106,11 +105,13 @@ async def note_restore(job: RestoreJob) -> None:
 
 
 def _store(job: RestoreJob, records: Merges) -> None:
-    repository, stream = repository_of(job), job.backup.stream
-    if repository is None:
-        merge_log.add(merge_log.log_path(job.backup.path), records)
-    elif records and (content := merge_log.extended(merge_log.read(repository.public_records, stream), records)):
-        repository.public_records.write(merge_log.DIRECTORY, merge_log.file_name(stream), content)
+    repository = repository_of(job)
+    log = (
+        merge_log.of_stream(repository.public_records, job.backup.stream)
+        if repository
+        else merge_log.of_backup(job.backup.path)
+    )
+    log.add(records)
 
 
 async def publish(job: RestoreJob) -> list[Note]:

@@ -177,7 +177,7 @@ class Recovery:
         if await merged_since(session, manifest, info, path):
             self._merged.add(name)
             return recreated.INTACT
-        log = merge_log.load_if_possible(merge_log.log_path(path))
+        log = merge_log.of_backup(path).read_if_possible()
         merges = merge_log.lineage(log, merge_log.target_of(session.js, session.account, name), info.created)
         if any(one.at > time_ns(manifest.started_at) for one in merges):
             self._merged.add(name)

@@ -1,0 +1,6 @@
+---
+bugfixes:
+  - >-
+    jetstream_backup_copy, jetstream_backup_fetch - transfer merge logs, pins, and verification and drill results. A repeated
+    merge from an off-site copy returned finished jobs. A run that transfers only such records reports a change.
+  - jetstream_backup_copy - retention at the destination keeps the backup set that an unfinished merge needs.
