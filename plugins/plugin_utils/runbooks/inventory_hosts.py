@@ -22,7 +22,8 @@ from ansible_collections.natsops.jetstream.plugins.plugin_utils.delegation impor
 
 from .action import RunbookAction
 from .report import Json, sentence_of
-from .shared.hosts import Host, HostError
+from .shared.hosts import HostError
+from .shared.modules import Host
 
 #: Host variables with the name of the host's server: the user's, and that of the inventory plugin.
 _NAMES = ("jetstream_server_name", "natsops_name")

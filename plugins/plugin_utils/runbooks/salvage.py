@@ -29,7 +29,6 @@ from .shared.modules import (
     SALVAGE,
     Ask,
     checked,
-    each_account,
     has_failed,
     ran,
     refusal_words,
@@ -117,7 +116,7 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
                 **store_login(own),
             }
 
-        facts["previews"] = each_account(ask, own, ACCOUNT_RECOVER, saved, check=True)
+        facts["previews"] = loss.each_account(ask, own, ACCOUNT_RECOVER, saved, check=True)
         facts["earlier"] = records.has_repair(ask, own, "salvage", server) or loss.has_report(
             ask, own, "salvage", '.*"outcome": "(done|failed)"'
         )

@@ -6,14 +6,12 @@
 
 from __future__ import annotations
 
-import typing as t
-
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.delegation import is_local
 
 from ..report import Json, sentence_of
 from .commands import timeout_of
-from .modules import SERVER_STORE, SERVICE, Module, R, ServerStore, has_failed
+from .modules import SERVER_STORE, SERVICE, Host, R, ServerStore, has_failed
 from .results import Picture, Result, Server
 from .variables import ClusterVariables
 
@@ -36,18 +34,6 @@ class SharedServiceError(InputError):
     def __init__(self, problem: str) -> None:
         super().__init__(f"Nothing was changed: {problem}")
         self.problem = problem
-
-
-class Host(t.Protocol):
-    """An inventory host. Both methods raise HostError."""
-
-    name: str
-
-    def variable(self, name: str) -> str:
-        """The value that a variable has for this host; empty if it has none."""
-
-    def run(self, module: Module[R], options: Json, seconds: float, *, check: bool = False, no_log: bool = False) -> R:
-        """Run a module there, and return its result, also if the module failed."""
 
 
 class HostedServer:

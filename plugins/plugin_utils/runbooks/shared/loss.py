@@ -19,10 +19,10 @@ from ..report import Json, Loss, ResultEntry, Step, result_entry, sentence_of
 from . import files
 from .cluster import whole_again
 from .facts import ClusterFacts, Output, Recoveries
-from .modules import Ask, has_failed, ran, status_of
+from .modules import Ask, Module, has_failed, ran, status_of
 from .repository import store_options, stored_backups
 from .results import Backup, Holding, RecoveredConsumer, RecoveredStream, Recovery, Removal, Result
-from .variables import ClusterVariables
+from .variables import ClusterVariables, connection_of
 
 # These streams are missing with everything that their backup holds.
 _MISSING = ("failed", "unreachable")
@@ -42,6 +42,18 @@ class LossFacts(ClusterFacts, total=False):
 
 #: An account and a stream.
 Key = tuple[str, str]
+
+
+def each_account(
+    ask: Ask, own: ClusterVariables, module: Module[Recovery], options: t.Callable[[str], Json], *, check: bool
+) -> Recoveries:
+    """A module's results for each account of the role, as a loop of Ansible registers them."""
+    found: list[Recovery] = []
+    for entry in own["accounts"]:
+        name = str(entry["name"])
+        login = connection_of(own["accounts"], name, own["system"])
+        found.append({**ask(module, options(name), login, check=check), "item": name})
+    return {"results": found}
 
 
 def recovery_options(own: ClusterVariables) -> t.Callable[[str], Json]:

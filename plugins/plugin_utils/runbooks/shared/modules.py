@@ -12,9 +12,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices im
 
 from ..report import Json, sentence_of
 from . import results
-from .facts import Recoveries
 from .results import Result
-from .variables import BaseVariables, connection_of
 
 #: The `error` of a result if the module's collection is not installed.
 NO_MODULE = "no_such_module"
@@ -110,6 +108,18 @@ class Ask(t.Protocol):
         """
 
 
+class Host(t.Protocol):
+    """An inventory host. Both methods raise HostError."""
+
+    name: str
+
+    def variable(self, name: str) -> str:
+        """The value that a variable has for this host; empty if it has none."""
+
+    def run(self, module: Module[R], options: Json, seconds: float, *, check: bool = False, no_log: bool = False) -> R:
+        """Run a module there, and return its result, also if the module failed."""
+
+
 def checked(result: R) -> R:
     """The result. Raises InputError with its sentence if the module failed."""
     if has_failed(result):
@@ -120,18 +130,6 @@ def checked(result: R) -> R:
 def path_exists(ask: Ask, path: str) -> bool:
     """Whether a path exists on the host."""
     return bool(checked(ask(STAT, {"path": path}))["stat"]["exists"])
-
-
-def each_account(
-    ask: Ask, own: BaseVariables, module: Module[results.Recovery], options: t.Callable[[str], Json], *, check: bool
-) -> Recoveries:
-    """A module's results for each account of the role, as a loop of Ansible registers them."""
-    found: list[results.Recovery] = []
-    for entry in own["accounts"]:
-        name = str(entry["name"])
-        login = connection_of(own["accounts"], name, own["system"])
-        found.append({**ask(module, options(name), login, check=check), "item": name})
-    return {"results": found}
 
 
 def ran(result: T | None) -> T:

@@ -17,7 +17,7 @@ from ..report import ResultEntry, result_entry, sentence_of
 from . import cluster, loss
 from .facts import BaseDecision, Preview, Recoveries
 from .hosts import HostError, SharedServiceError, UnreachableError
-from .modules import ACCOUNT_HOLD, CLUSTER_INFO, Ask, each_account, has_failed
+from .modules import ACCOUNT_HOLD, CLUSTER_INFO, Ask, has_failed
 from .results import Picture, Rescue, Result
 from .supervisors import supervisor_of
 from .variables import ClusterVariables
@@ -174,7 +174,7 @@ def hold_streams(
     own = runner.own
     accounts = [one for one in own["accounts"] if streams is None or one["name"] in streams]
     chosen: ClusterVariables = {**own, "accounts": accounts}
-    held = each_account(
+    held = loss.each_account(
         runner.ask,
         chosen,
         ACCOUNT_HOLD,

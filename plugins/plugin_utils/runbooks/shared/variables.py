@@ -12,9 +12,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices im
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.connection_options import CONNECTION, INHERITED
 
 from ..report import Json
-
-if t.TYPE_CHECKING:
-    from .hosts import Host
+from .modules import Host
 
 
 class Account(t.TypedDict, total=False):
