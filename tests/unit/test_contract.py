@@ -124,7 +124,7 @@ def test_imports_run_one_way() -> None:
 
 def files_of_imports() -> dict[str, set[str]]:
     """Return, by its absolute name, the modules of the collection that each one imports."""
-    files = {f"{package_of(path)}.{path.stem}": path for path in [*MODULES, *MODULE_UTILS.rglob("*.py")]}
+    files = {f"{package_of(path)}.{path.stem}": path for path in PLUGINS.rglob("*.py")}
     found = {}
     for name, path in files.items():
         found[name] = {

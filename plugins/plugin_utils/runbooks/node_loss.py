@@ -561,7 +561,7 @@ def _replace_pod(runner: Runner) -> None:
     runner.wait(lambda now: cluster.silent(now, server), seconds, remedy, streams=False)
 
     def prove() -> str:
-        runner.wait_for_catch_up([server], seconds, "Check the server log, and rerun the runbook.")
+        runner.wait_for_catch_up(server, may_restart=[server])
         return ""
 
     runner.step("catch_up", server, prove)

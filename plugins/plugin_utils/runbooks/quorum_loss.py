@@ -432,7 +432,7 @@ def _start_servers(runner: Runner) -> None:
     runner.wait(_no_leader, runner.own["wait_leader"], remedy, streams=False)
     runner.release(decision.get("release") or ())
     # The restore must not wait for ever. The report names what is still missing.
-    runner.watch(cluster.CatchUp(*dead), _STREAMS)
+    runner.watch(cluster.CatchUp(*dead), _STREAMS, may_restart=dead)
 
 
 def _no_leader(picture: Picture) -> str:
@@ -479,7 +479,7 @@ def _admit(runner: Runner, server: str, *, last: bool) -> None:
     # It must have the survivors' messages first, or it outvotes them together with the next one. After a rescue there
     # is a meta leader, but the streams elect theirs only when all copies are there.
     if not last and picture["meta"]["leader"] and cluster.oldest_version(picture) < (2, 15):
-        runner.watch(cluster.leaderless, _STREAMS)
+        runner.watch(cluster.leaderless, _STREAMS, may_restart=runner.decision["dead"])
 
 
 def _no_leader_or_size(picture: Picture) -> str:

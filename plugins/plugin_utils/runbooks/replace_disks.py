@@ -194,9 +194,7 @@ def _need_votes(facts: Facts, todo: t.Sequence[str]) -> None:
 def act(runner: Runner) -> None:
     """Raises InputError. A second run goes on with the server that was in work."""
     runner.release(runner.decision["release"])
-    maintenance.wait_for_catch_up(
-        runner, *(one for one in runner.decision["release"] if one in runner.decision["members"])
-    )
+    runner.wait_for_catch_up(*(one for one in runner.decision["release"] if one in runner.decision["members"]))
     finished = dict(runner.decision["replaced"])
     for server in runner.decision["todo"]:
         _write_note(runner, finished, server)
@@ -211,9 +209,7 @@ def _replace(runner: Runner, server: str) -> str:
 
     def empty() -> str:
         # A server that a killed run has started may still be catching up.
-        picture = maintenance.wait_for_catch_up(
-            runner, *runner.decision["members"], may_restart=runner.decision["todo"]
-        )
+        picture = runner.wait_for_catch_up(*runner.decision["members"], may_restart=runner.decision["todo"])
         options = {
             "peer": server,
             "only_copies": True,
@@ -226,7 +222,7 @@ def _replace(runner: Runner, server: str) -> str:
         return f"{text.count(len(moved.get('streams') or ()), 'stream')} moved"
 
     def prove() -> str:
-        picture = maintenance.wait_for_catch_up(runner, server, may_restart=[server])
+        picture = runner.wait_for_catch_up(server, may_restart=[server])
         if old and _disk(runner, server) == old:
             raise InputError(
                 f"{server} restarted with its old PVC. Find out what else uses that PVC, and rerun the runbook."

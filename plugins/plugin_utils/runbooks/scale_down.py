@@ -165,7 +165,7 @@ def act(runner: Runner) -> None:
     """Raises InputError. A second run goes on with the servers that are left."""
     decision, supervisor = runner.decision, runner.supervisor
     runner.release(decision.get("release") or ())
-    maintenance.wait_for_catch_up(runner, *(one for one in decision["release"] if one in decision["stay"]))
+    runner.wait_for_catch_up(*(one for one in decision["release"] if one in decision["stay"]))
     members = decision["members"]
     for server in decision["leaving"]:
         if server not in members:

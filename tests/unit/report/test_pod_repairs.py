@@ -165,3 +165,13 @@ def test_the_plan_names_the_claims_that_stay(claims):
 def test_a_pod_on_its_old_claim_is_not_replaced():
     _taken, failed = act("replace_disks", host_with(WHOLE, WHOLE, WHOLE, ONE_DEAD, WHOLE))
     assert failed == Mentions("nats-2", "old PVC")
+
+
+def test_node_loss_restarts_a_pod_that_never_gets_the_meta_log():
+    stalled = picture(names=PODS, version="2.10.29")
+    stalled["servers"][2] |= {"streams": 0, "health": "not current"}
+    taken, failed = act("node_loss", host_with(ONE_DEAD, *[stalled] * 40, WHOLE))
+    assert (taken, failed) == (
+        "fence nats-2, wipe nats-2, start nats-2, stop nats-2, start nats-2, catch_up nats-2",
+        "",
+    )

@@ -176,3 +176,13 @@ def test_an_empty_server_without_the_meta_log_is_restarted_at_most_twice(version
     assert taken == "evacuate n3, stop n3, wipe n3, start n3, " + "stop n3, start n3, " * restarts + "catch_up n3"
     assert failed == Mentions("600 s", "n3")
     assert sum(pauses) == 600
+
+
+@pytest.mark.parametrize(
+    ("commands", "restart"), [(COMMANDS, ", stop n3, start n3"), ({name: {"start": ["true"]} for name in NAMES}, "")]
+)
+def test_quorum_loss_restarts_a_stalled_server_if_it_can_stop_it(commands, restart):
+    stalled = picture(version="2.10.29")
+    stalled["servers"][1]["streams"] = 1
+    stalled["servers"][2] |= {"streams": 0, "health": "not current"}
+    assert quorum_loss(stalled, commands=commands) == ("start n2, start n3" + restart * 2, "")

@@ -144,20 +144,11 @@ def stop_safely(runner: Runner, server: str, empty: t.Callable[[], str]) -> None
         runner.start(server)
         if why:
             break
-        wait_for_catch_up(runner, server)
+        runner.wait_for_catch_up(server)
         why, off = alone, False
     raise InputError(
         f"Stopped {server}, but {why}. Restarted {server} with its disk. Fix the cause, and rerun the runbook."
     )
-
-
-def wait_for_catch_up(runner: Runner, *servers: str, may_restart: t.Sequence[str] = ()) -> Picture:
-    """The picture in which the servers have all their copies. Raises InputError.
-
-    `may_restart`: servers whose stop and start the operator has confirmed.
-    """
-    remedy = "Check the server log, or allow more time. Then rerun the runbook."
-    return runner.wait_for_catch_up(servers, runner.own["wait_timeout"], remedy, may_restart)
 
 
 def _unsettled(runner: Runner, picture: Picture, server: str) -> str:

@@ -119,12 +119,21 @@ class StepRunner(t.Generic[V_co, D_co]):
         for server in servers:
             self.step("release", server, functools.partial(self.supervisor.start, server))
 
-    def watch(self, lacks: Condition, seconds: float, **options: t.Any) -> tuple[Picture, str]:
-        """Look until nothing is lacking, or the time is over. Returns the last picture, and what it lacks."""
-        deadline, said = time.monotonic() + seconds, ""
+    def watch(
+        self, lacks: Condition, seconds: float, *, may_restart: t.Sequence[str] = (), **options: t.Any
+    ) -> tuple[Picture, str]:
+        """Look until nothing is lacking, or the time is over. Returns the last picture, and what it lacks.
+
+        `may_restart`: empty servers that the operator has confirmed. They are restarted if the meta log never arrives.
+        """
+        deadline, stalled_at, said = time.monotonic() + seconds, time.monotonic() + _STALLED, ""
         while True:
             picture = self.ask(CLUSTER_INFO, {"sample_interval": 0, **options})
             why = lacks(picture) if picture.get("meta") else sentence_of(picture).rstrip(".")
+            if why and picture.get("meta") and time.monotonic() >= stalled_at:
+                restarted = [one for one in may_restart if self._restart_if_stalled(one, picture)]
+                stalled_at = time.monotonic() + _STALLED
+                deadline = max(deadline, stalled_at) if restarted else deadline
             if not why or time.monotonic() >= deadline:
                 return picture, why
             if not said:
@@ -132,33 +141,27 @@ class StepRunner(t.Generic[V_co, D_co]):
             said = why
             time.sleep(_PAUSE)
 
+    def _restart_if_stalled(self, server: str, picture: Picture) -> bool:
+        allowed = self._restarts[server] < _RESTARTS and self.supervisor.can("stop", server)
+        if not (allowed and cluster.lacks_meta_log(picture, server)):
+            return False
+        self._restarts[server] += 1
+        self.try_stop(server, picture)
+        if stopped := self.done["steps"][-1]["status"] == "done":
+            self.start(server)
+        return stopped
+
     def wait(self, lacks: Condition, seconds: float, remedy: str, **options: t.Any) -> Picture:
         """As `watch`, but it raises InputError with `remedy` when the time is over."""
         picture, why = self.watch(lacks, seconds, **options)
         if why:
-            raise _timed_out(seconds, why, remedy)
+            raise InputError(f"Timed out after {seconds:g} s: {why}. {remedy}")
         return picture
 
-    def wait_for_catch_up(
-        self, servers: t.Sequence[str], seconds: float, remedy: str, may_restart: t.Sequence[str] = ()
-    ) -> Picture:
-        """Wait until `servers` have all their replicas. Restart those of `may_restart` that never get the meta log."""
-        lacks, deadline = cluster.CatchUp(*servers), time.monotonic() + seconds
-        while True:
-            picture, why = self.watch(lacks, min(_STALLED, deadline - time.monotonic()))
-            if not why:
-                return picture
-            if time.monotonic() >= deadline:
-                raise _timed_out(seconds, why, remedy)
-            for server in may_restart:
-                if cluster.lacks_meta_log(picture, server) and self._restarts[server] < _RESTARTS:
-                    self._restarts[server] += 1
-                    self.stop(server)
-                    self.start(server)
-
-
-def _timed_out(seconds: float, why: str, remedy: str) -> InputError:
-    return InputError(f"Timed out after {seconds:g} s: {why}. {remedy}")
+    def wait_for_catch_up(self, *servers: str, may_restart: t.Sequence[str] = ()) -> Picture:
+        """The cluster state in which the servers have all their replicas. Raises InputError."""
+        remedy = "Check the server log, or allow more time. Then rerun the runbook."
+        return self.wait(cluster.CatchUp(*servers), self.own["wait_timeout"], remedy, may_restart=may_restart)
 
 
 def _need_no_problem(preview: Preview | None) -> None:
