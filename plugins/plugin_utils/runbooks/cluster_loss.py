@@ -344,4 +344,4 @@ def _lost_since_backup(facts: Facts, backups: t.Sequence[SourceBackup], runs: t.
     return found
 
 
-RUNBOOK = Runbook(look, conclude, take_results=restoring.take_results, look_again=look_again, stats={"sources": []})
+RUNBOOK = Runbook(look, conclude, take_results=restoring.take_results, look_again=look_again, stats=restoring.STATS)

@@ -224,7 +224,7 @@ def _variables(text: str) -> Json:
 
 def _name_for(verb: str, name: str, call: Call) -> str:
     """What a variable of this run is called in the next one; empty if it does not belong there."""
-    if "_confirm" in name or name.endswith("_peer"):
+    if "_confirm" in name or name.endswith(("_peer", "_planned_sets")):
         return ""
     if verb == call.verb or not name.startswith(f"{call.verb}_"):
         return name

@@ -231,4 +231,4 @@ def _nothing_to_restore(facts: Facts, rows: t.Sequence[Row]) -> str:
     return text
 
 
-RUNBOOK = Runbook(look, conclude, take_results=restoring.take_results, stats={"sources": []})
+RUNBOOK = Runbook(look, conclude, take_results=restoring.take_results, stats=restoring.STATS)

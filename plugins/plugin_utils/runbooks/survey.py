@@ -57,6 +57,8 @@ def launch(verb: str, variables: t.Mapping[str, t.Any]) -> str:
     """What an operator launches to run a runbook with variables: the answers, and what no survey asks for."""
     what = f"workflow NATS {_WORKFLOWS[verb]}" if verb in _WORKFLOWS else f"job template NATS {verb.replace('_', ' ')}"
     answers, others = [], []
+    # A workflow makes its own plan.
+    variables = {name: value for name, value in variables.items() if name != f"{verb}_planned_sets"}
     for name, value in variables.items():
         own = name.removeprefix(f"{verb}_")
         question = own.replace("_", " ").capitalize()

@@ -39,6 +39,13 @@ argument_specs:
           - Backup set to restore in each account, by name or as V(latest). Defaults to the latest set.
         type: str
         default: ""
+      cluster_loss_planned_sets:
+        description:
+          - The backup set that a plan showed for each account. It is restored instead of the latest set.
+          - The printed confirmation command and the AWX workflow set this variable.
+        type: dict
+        default: "{{ natsops_cluster_loss.planned_sets | default({}) if common_job | default('') == 'approved' else {} }}"
+        version_added: 1.3.0
       cluster_loss_before:
         description:
           - >-

@@ -6,6 +6,7 @@ restore_system: "{{ jetstream_system | default({}) }}"
 restore_path: ""
 restore_repository: "{{ restore_path or jetstream_repository | default('/var/backups/nats') }}"
 restore_set: ""
+restore_planned_sets: "{{ natsops_restore.planned_sets | default({}) if common_job | default('') == 'approved' else {} }}"
 restore_before: ""
 restore_streams: ["*"]
 restore_exclude: []

@@ -52,6 +52,13 @@ argument_specs:
           - Backup set to restore, by name or as V(latest). Defaults to the latest set.
         type: str
         default: ""
+      restore_planned_sets:
+        description:
+          - The backup set that a plan showed for each account. It is restored instead of the latest set.
+          - The printed confirmation command and the AWX workflow set this variable.
+        type: dict
+        default: "{{ natsops_restore.planned_sets | default({}) if common_job | default('') == 'approved' else {} }}"
+        version_added: 1.3.0
       restore_before:
         description:
           - >-

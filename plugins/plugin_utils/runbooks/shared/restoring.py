@@ -72,6 +72,7 @@ _MEANING: Json = {
     "account": "",
     "into": "",
     "set": "",
+    "planned_sets": {},
     "before": "",
     "streams": ["*"],
     "exclude": [],
@@ -79,6 +80,8 @@ _MEANING: Json = {
     "on_conflict": "fail",
     "options": {},
 }
+#: What the plan of an AWX workflow passes on to the approved job.
+STATS: Json = {"sources": [], "planned_sets": {}}
 #: The public key of an account, which is its id in operator mode.
 _ID = re.compile("A[A-Z2-7]{55}")
 # A plan with one of these needs on_conflict. A merge also finishes a stream that has newer messages than its backup.
@@ -90,6 +93,7 @@ CHANGED = (*_DONE, "would_create", "would_replace", "would_merge", "would_finish
 
 class RestoreVariables(ClusterVariables, total=False):
     set: str
+    planned_sets: Json
     stream_name: str
     on_conflict: str
     options: Json
@@ -127,6 +131,7 @@ class RestoreDecision(BaseDecision, total=False):
 
 class RestoreFacts(ClusterFacts, total=False):
     set: str
+    planned_sets: Json
     before: str
     streams: list[str]
     exclude: list[str]
@@ -190,9 +195,8 @@ def preview(
 ) -> RestoreDecision:
     """The decision after a look at the sets, and after a restore in check mode."""
     facts["sources"] = decide(facts)["sources"]
-    chosen = {"set": own["set"] if own["set"] or own["before"] else "latest", "before": own["before"]}
-    places = [f"{own['repository']}/{account_directory_name(source['account'])}" for source in facts["sources"]]
-    found = [_stored(ask, own, place, chosen) for place in places]
+    chosen = {source["account"]: _choose(ask, own, source["account"]) for source in facts["sources"]}
+    found = [info for _variables, info in chosen.values()]
     if not all(one.get("backups") for one in found):
         add_stored(ask, own, facts)
         decide(facts)  # it refuses an account without backups, and names those that have some
@@ -201,11 +205,12 @@ def preview(
         # The module fetches each stream when its turn comes.
         options = {"temp_path": own["fetch_path"], **options, **({"as_of": own["as_of"]} if own["as_of"] else {})}
         facts["fetched_into"] = options["temp_path"]
-    infos = {one["account"]: info for one, info in zip(facts["sources"], facts["infos"]["results"])}
+    facts["planned_sets"] = {} if _is_explicit(own) else _planned_sets(own, dict(zip(chosen, found)))
     previews: list[RestoreRun] = []
     restores: list[RestoreCall] = []
     for source in decide(facts)["sources"]:
-        call = _call(source, own, options, infos[source["account"]]["backups"])
+        variables, info = chosen[source["account"]]
+        call = _call(source, variables, options, info["backups"])
         login = connection_of(own["accounts"], source["into"], {}) if own["accounts"] else None
         # The plan is stored, so the login is not among its options.
         given = {**call["options"], "system": own["system"] or None, **store_options(own)}
@@ -216,8 +221,41 @@ def preview(
     return {**decide(facts), "restores": restores}
 
 
-def _stored(ask: Ask, own: RestoreVariables, path: str, chosen: Json) -> Backups:
+def _is_explicit(own: RestoreVariables) -> bool:
+    return bool(own["before"]) or own["set"] not in ("", "latest", None)
+
+
+def _choose(ask: Ask, own: RestoreVariables, account: str) -> tuple[RestoreVariables, Backups]:
+    """The variables that select an account's backups, and those backups. An earlier plan fixes what is the latest."""
+    planned = None if _is_explicit(own) else (own.get("planned_sets") or {}).get(account)
+    if planned is None:
+        return own, _stored(ask, own, account)
+    if not (isinstance(planned, dict) and planned.get("set") and planned.get("finished_at")):
+        raise InputError(f"{own['verb']}_planned_sets has no set and finished_at for {account}. Run a new plan.")
+    own = {**own, "set": planned["set"]}
+    found = _stored(ask, own, account)
+    if has_failed(found) or set_of(found) == planned["set"]:
+        return own, found
+    # A continuous backup has superseded the set with one that also has later changes.
+    own = {**own, "set": "", "before": planned["finished_at"]}
+    return own, _stored(ask, own, account)
+
+
+def _planned_sets(own: RestoreVariables, infos: t.Mapping[str, Backups]) -> Json:
+    """The value of `planned_sets` with which a later run restores the same backups."""
+    return {
+        account: (own.get("planned_sets") or {}).get(account) or {"set": name, "finished_at": one["finished_at"]}
+        for account, info in infos.items()
+        if (name := set_of(info))
+        for one in info["sets"]
+        if one["set"] == name and one.get("finished_at")
+    }
+
+
+def _stored(ask: Ask, own: RestoreVariables, account: str) -> Backups:
     """The backups of an account in the chosen set. A directory that jetstream_salvage wrote has them without sets."""
+    path = f"{own['repository']}/{account_directory_name(account)}"
+    chosen = {"set": own["set"] if own["set"] or own["before"] else "latest", "before": own["before"]}
     found = ask(BACKUP_INFO, {"path": path, **chosen, **store_options(own)})
     if found.get("backups") or own["set"] or own["before"] or store_options(own):
         return found
