@@ -20,7 +20,7 @@ class ActionModule(HostsAction):
     """See the documentation in plugins/modules/runbook_act.yml."""
 
     _supports_check_mode = False
-    _VALID_ARGS = frozenset({"verb", "given", "options", "kubernetes", "decision", "paths"})
+    _VALID_ARGS = frozenset({"verb", "given", "options", "kubernetes", "decision", "paths", "identities"})
 
     def run(self, tmp: t.Any = None, task_vars: t.Any = None) -> Json:
         """Print each step as it begins. Return what was done, also after a failure."""

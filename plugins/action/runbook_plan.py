@@ -70,7 +70,7 @@ class ActionModule(HostsAction):
         options = {name.removeprefix(f"{verb}_"): one for name, one in args["options"].items()}
         result["seconds"] = {name: value for name, value in own.items() if unit_of(name, options.get(name, {}))}
         result["paths"] = {**{name: value for name, value in own.items() if name in _OF_TASKS}, **paths}
-        result["host_unreachable"] = self.host_unreachable
+        result.update(host_unreachable=self.host_unreachable, to_identify=list(self.to_identify))
         result["unknown"] = [*misplaced, *unknown.warnings]
         if verb == "archive" and result["unknown"]:  # its report comes an hour later
             result["warnings"] = [*result.get("warnings", ()), *result["unknown"]]

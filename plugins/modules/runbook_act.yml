@@ -36,6 +36,12 @@ DOCUMENTATION:
       type: dict
       default: {}
       version_added: 1.2.0
+    identities:
+      description: On an untested ansible-core, the results of the task that identifies each server's host and user.
+      type: list
+      elements: dict
+      default: []
+      version_added: 1.3.0
   extends_documentation_fragment:
     - natsops.jetstream.attributes
   attributes:

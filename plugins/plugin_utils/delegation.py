@@ -6,6 +6,9 @@
 
 `delegate_to` gives a task one host. A rolling repair alternates between the servers' hosts and the managed node, and
 each step depends on the one before. So the action opens the other connections itself, through Ansible's plugin loaders.
+
+Those are internals. On an untested ansible-core, a task with `delegate_to` first runs `IDENTIFY` on each host, and the
+action changes nothing there unless its own connection gives the same output.
 """
 
 from __future__ import annotations
@@ -23,6 +26,8 @@ from ansible.playbook.play_context import PlayContext
 from ansible.plugins import loader
 
 Json = dict[str, t.Any]
+#: Prints the user and the machine. Containers share the boot ID of their host, but not its process namespace.
+IDENTIFY = 'echo "<$(id -u)@$(uname -n)" $(cat /proc/sys/kernel/random/boot_id; readlink /proc/self/ns/pid)">"'
 
 
 class Overdue(BaseException):

@@ -8,29 +8,36 @@ from __future__ import annotations
 
 import contextlib
 import functools
+import shlex
 import typing as t
 
 from ansible.errors import AnsibleError
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
 from ansible_collections.natsops.jetstream.plugins.plugin_utils import evidence
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.delegation import (
+    IDENTIFY,
     Delegation,
     Overdue,
     prompted_passwords,
     time_limit,
 )
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.installed import TESTED, TESTED_CORES
 
 from .action import RunbookAction
 from .report import Json, sentence_of
-from .shared.hosts import HostError
-from .shared.modules import Host
+from .shared.hosts import HostError, UnreachableError
+from .shared.modules import COMMAND, Host
 
 #: Host variables with the name of the host's server: the user's, and that of the inventory plugin.
 _NAMES = ("jetstream_server_name", "natsops_name")
+_UNTESTED = "This ansible-core is untested. Use {}.{}, or define jetstream_commands.".format(*TESTED_CORES[1])
 
 
 class HostsAction(RunbookAction):
     """An action whose runbook can reach the hosts of the servers."""
+
+    #: On an untested ansible-core: the loop items of the task that identifies the hosts which this action has used.
+    to_identify: tuple[Json, ...] = ()
 
     def hosts(self, task_vars: Json) -> t.Callable[[str], Host | None]:
         """The function that finds a server's host. It reads the inventory at its first call."""
@@ -50,7 +57,15 @@ class HostsAction(RunbookAction):
 
     def delegation(self, host: str) -> Delegation:
         """This task for another host."""
-        return Delegation(self._task, self._templar, host)
+        there = Delegation(self._task, self._templar, host)
+        if not TESTED:
+            command = shlex.join(["sh", "-c", IDENTIFY])
+            self.to_identify += ({"host": host, "connection": there.task.connection, "command": command},)
+        return there
+
+    def identity(self, host: str) -> Json:
+        """The result of that task for a host."""
+        return next((one for one in self._task.args.get("identities") or () if one["common_host"]["host"] == host), {})
 
     @contextlib.contextmanager
     def delegated(self, there: Delegation, task_vars: Json, *, no_log: bool) -> t.Iterator[RunbookAction]:
@@ -90,6 +105,20 @@ class _Host:
             return str(self._there.value(name, ""))
 
     def run(self, module: t.Any, options: Json, seconds: float, *, check: bool = False, no_log: bool = False) -> t.Any:
+        if not (TESTED or check):
+            self._prove_identity(seconds)
+        return self._run(module, options, seconds, check=check, no_log=no_log)
+
+    def _prove_identity(self, seconds: float) -> None:
+        """Raise HostError unless the connection leads to the same machine and user as `delegate_to`."""
+        expected = self._action.identity(self.name)
+        if expected.get("unreachable"):
+            raise UnreachableError(f"Host {self.name} is unreachable.")
+        found = self._run(COMMAND, {"argv": ["sh", "-c", IDENTIFY]}, seconds).get("stdout")
+        if not found or found not in expected.get("stdout", ""):
+            raise HostError(f"Cannot prove that the connection leads to host {self.name} and its user. {_UNTESTED}")
+
+    def _run(self, module: t.Any, options: Json, seconds: float, *, check: bool = False, no_log: bool = False) -> t.Any:
         try:
             with (
                 time_limit(seconds),
@@ -110,3 +139,7 @@ class _Host:
         except AnsibleError as exc:
             cause = sentence_of(evidence.not_run(exc))
             raise HostError(f"Cannot use the inventory variables of host {self.name}: {cause}") from None
+        except (AttributeError, LookupError, TypeError, ValueError) as exc:
+            if TESTED or isinstance(exc, InputError):
+                raise
+            raise HostError(f"Cannot connect to host {self.name} ({type(exc).__name__}). {_UNTESTED}") from None

@@ -15,12 +15,21 @@ from integration.runbook import Runbooks
 from integration.runbooks.test_role_quorum_loss import back_up, stocked
 from servers import Options
 from servers.hosted import STORE_DIR, HostedCluster
+from tools import checkout
 from tools.tables import printed_rows
 
 pytestmark = pytest.mark.timeout(1200)
 RUNNING, FENCED = ["active", "enabled"], ["inactive", "disabled"]
 N2 = {"replace_disks_servers": ["n2"], "replace_disks_confirm": ["n2"]}
 LOST = {"node_loss_server": "n2", "node_loss_disk": "lost"}
+MISLED = """
+def connect(self, passwords, connect=Delegation.connect):
+    self = __import__("copy").copy(self)
+    self.variables = dict(self.variables)
+    {}
+    return connect(self, passwords)
+Delegation.connect = connect
+"""
 
 
 def hosted(size=3, version="2.15.3"):
@@ -164,3 +173,30 @@ def test_salvage_fetches_the_store(apps, tmp_path):
         n2.wipe()
         assert runbooks.run("salvage", **own, salvage_confirm_dead="n2").report["outcome"] == "nothing_to_do"
         assert files(fetched / "jetstream") == original
+
+
+@pytest.mark.parametrize(
+    "defect",
+    [
+        "",
+        "self.variables.update({other})",
+        'self.variables["ansible_become"] = False',
+        "self.task = None",
+    ],
+    ids=["none", "host", "user", "crash"],
+)
+def test_an_untested_ansible_core_changes_only_a_proven_host(defect, tmp_path):
+    """The defects stand for changes of Ansible's internals."""
+    collection = checkout.copy_collection(tmp_path / "collections") / "plugins/plugin_utils"
+    with hosted(4) as cluster:
+        runbooks, n1, n2 = Runbooks(cluster, tmp_path), cluster.node("n1"), cluster.node("n2")
+        runbooks.environment["ANSIBLE_COLLECTIONS_PATH"] = str(tmp_path / "collections")
+        with (collection / "installed.py").open("a") as file:
+            file.write("TESTED = False\n")
+        with (collection / "delegation.py").open("a") as file:
+            file.write(MISLED.format(defect.format(other=n1.machine.variables)))
+        n2.kill()
+        done = runbooks.run("node_loss", **LOST, node_loss_confirm_dead="n2")
+        (fence,) = (one for one in done.report["results"] if one["step"] == "fence")
+        assert (fence["status"], "untested" in fence["detail"]) == ("not stopped" if defect else "done", bool(defect))
+        assert (n1.service(), n2.service()) == (RUNNING, ["inactive", "enabled"] if defect else FENCED)

@@ -90,7 +90,7 @@ class HostedServer:
         """The fingerprint of the store, and with `first` a part of its files."""
         options = {"operation": "read", "store_dir": self.host.variable("jetstream_store_dir"), "first": first}
         # -vvv would print the messages.
-        done = self.host.run(SERVER_STORE, options, self._timeout("fetch"), no_log=first is not None)
+        done = self.host.run(SERVER_STORE, options, self._timeout("fetch"), check=True, no_log=first is not None)
         return self._checked(done, f"read the store of {self._server}", "")
 
     def _need_own_service(self, picture: Picture) -> None:
