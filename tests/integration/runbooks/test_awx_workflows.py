@@ -29,7 +29,9 @@ pytestmark = [pytest.mark.slow, pytest.mark.timeout(1200)]
 WORKFLOWS = {item["name"]: item for item in CONTENT["controller_workflows"]}
 
 
-def launch(controller: Controller, name: str, *, approve: bool = True, inventory: Any = (), **given: Any) -> str:
+def launch(
+    controller: Controller, name: str, *, approve: bool = True, inventory: Any = (), meanwhile: Any = None, **given: Any
+) -> str:
     """Run a workflow with the variables of an inventory. Returns its nodes in order; failed ones end with `!`."""
     variables = answers.launch(WORKFLOWS[f"NATS {name}"], given)
 
@@ -42,6 +44,8 @@ def launch(controller: Controller, name: str, *, approve: bool = True, inventory
         )
         print(f"{template}: {ran.status}\n{ran.output[-2000:] if ran.code else ''}")
         assert not re.search(r"backup[ _]missing", ran.output)
+        if meanwhile and node["identifier"] == "plan":
+            meanwhile()
         return not ran.code, ran.artifacts
 
     ended = graph.execute(WORKFLOWS[f"NATS {name}"], run, approve=approve)
@@ -58,8 +62,11 @@ def test_a_night_and_two_losses(make_server: MakeServer, tmp_path: Path) -> None
     oracle.ask(server, "STREAM.DELETE.A")
     assert launch(controller, "restore with approval", approve=False) == "plan approval!"
     assert "A" not in oracle.stream_names(server)
-    assert launch(controller, "restore with approval") == "plan approval safety_backup restore verify"
+    # The backup before the approval lacks the stream.
+    ran = launch(controller, "restore with approval", meanwhile=lambda: controller.run("NATS backup"))
+    assert ran == "plan approval safety_backup restore verify"
     same(content(server), wanted)
+    assert not controller.run("NATS backup").code
     server.kill()
     server.wipe()
     server.start()
