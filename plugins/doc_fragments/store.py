@@ -60,6 +60,12 @@ options:
             except static keys require C(boto3). Interactive prompts are not supported, so a role must not set
             C(mfa_serial).
         type: str
+      environment_fallback:
+        description:
+          - If these settings cannot read the backups, use the credentials of the environment instead.
+          - Runbooks set this when they take the settings from C(jetstream_copies), whose keys can be write-only.
+        type: bool
+        version_added: 1.3.0
       servers:
         description: URLs of the NATS servers that host the object store.
         type: list

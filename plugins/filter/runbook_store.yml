@@ -27,5 +27,5 @@ EXAMPLES: |
 
 RETURN:
   _value:
-    description: The C(store) value of the entry whose C(dest) is the repository. Empty if no entry matches.
+    description: The C(store) value of the entry whose C(dest) is the repository, with C(environment_fallback). Empty if no entry matches.
     type: dict

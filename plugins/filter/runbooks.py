@@ -29,7 +29,8 @@ def _store(copies: t.Any, repository: str) -> t.Any:
     # The runbook backup reports malformed entries. They must not stop a restore.
     entries = [one for one in copies if isinstance(one, t.Mapping)] if isinstance(copies, t.Sequence) else []
     same = (one for one in entries if str(one.get("dest")).rstrip("/") == main_repository(str(repository)))
-    return next(same, {}).get("store") or {}
+    store = next(same, {}).get("store") or {}
+    return {"environment_fallback": True, **store} if store and isinstance(store, t.Mapping) else store
 
 
 def _safe_to_stop(after: t.Any, servers: t.Sequence[str]) -> str:

@@ -120,6 +120,7 @@ STORE: Spec = {
             "secret_key": {"type": "str", "no_log": True},
             "session_token": {"type": "str", "no_log": True},
             "profile": {"type": "str"},
+            "environment_fallback": {"type": "bool"},
             **OTHER_CONNECTION,
         },
         "required_together": [("access_key", "secret_key")],

@@ -69,6 +69,7 @@ class Login:
     secret_key: str = dataclasses.field(default="", repr=False)
     session_token: str = dataclasses.field(default="", repr=False)
     profile: str = ""
+    environment_fallback: bool = False
     nats: t.Mapping[str, t.Any] = dataclasses.field(default_factory=dict, repr=False)
 
 

@@ -89,7 +89,7 @@ class S3:
     def settings(self) -> dict[str, t.Any]:
         """For obstore: `endpoint` and `region`, and the keys or a `credential_provider`. Some can be empty."""
         login = self._login
-        found: dict[str, t.Any] = {"endpoint": login.endpoint or _endpoint_variable(), "region": login.region}
+        found: dict[str, t.Any] = {"endpoint": login.endpoint or endpoint_variable(), "region": login.region}
         if self.needs_session:
             # A profile can have an endpoint too. Only a client knows it.
             endpoint = self._client.meta.endpoint_url
@@ -188,7 +188,7 @@ class S3:
         from botocore.config import Config  # noqa: PLC0415
 
         login = self._login
-        endpoint = login.endpoint or _endpoint_variable()
+        endpoint = login.endpoint or endpoint_variable()
         authority = login.ca_cert and certificate(login, as_path=True)
         try:
             client = self._session.client(
@@ -280,7 +280,7 @@ def _ignores_endpoints() -> bool:
     return os.environ.get("AWS_IGNORE_CONFIGURED_ENDPOINT_URLS", "").lower() == "true"
 
 
-def _endpoint_variable() -> str:
+def endpoint_variable() -> str:
     if _ignores_endpoints():
         return ""
     return next(filter(None, map(os.environ.get, ENDPOINT_VARIABLES)), "")

@@ -50,7 +50,11 @@ def test_unreadable_records_are_not_absent():
 def test_the_login_of_the_matching_entry():
     store_of = FilterModule().filters()["runbook_store"]
     copies = ["malformed", {"dest": f"{STORE}/", "store": {"profile": "a"}}]
-    assert store_of(copies, STORE) == store_of(copies, f"{STORE}/.salvage/n1") == {"profile": "a"}
+    assert (
+        store_of(copies, STORE)
+        == store_of(copies, f"{STORE}/.salvage/n1")
+        == {"profile": "a", "environment_fallback": True}
+    )
     assert store_of(copies, f"{STORE}b") == {}
 
 

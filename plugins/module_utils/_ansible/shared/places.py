@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import typing as t
 
@@ -15,8 +16,8 @@ from ..._repository.local.sets import parse_moment
 from ..._repository.remote.layout import SetHead, StoredSet
 from ..._repository.remote.sets import newest_readable, set_heads
 from ..._store.age import identities_of, one_key_each, recipients_of
-from ..._store.opening import open_store
-from ..._store.place import Login, Place, StoreError
+from ..._store.opening import fallback_logins, open_store
+from ..._store.place import Login, MissingObjectError, Place, StoreError
 from ..._store.store import Store
 from ..._store.versions import Locks, Past
 
@@ -39,13 +40,31 @@ def account_at(address: str, params: t.Mapping[str, t.Any], *, brief: bool = Fal
             "The URL must end with the account directory, as in s3://bucket/prefix/APP.",
             error="invalid_options",
         )
-    return store_at(above, params, brief=brief), account
+    return store_at(above, params, brief=brief, account=account), account
 
 
-def store_at(address: str, params: t.Mapping[str, t.Any], *, brief: bool = False) -> Store:
-    """The store at an address. With the option `as_of`, as it was at that moment."""
-    store = open_store(address, login_of(params), brief=brief)
-    store = Past(store.place, login_of(params), parse_moment(params["as_of"])) if params.get("as_of") else store
+def store_at(address: str, params: t.Mapping[str, t.Any], *, brief: bool = False, account: str = "") -> Store:
+    """The store at an address. With the option `as_of`, as it was at that moment. `account`: the only one in use."""
+
+    def opened(login: Login, *, brief: bool) -> Store:
+        store = open_store(address, login, brief=brief)
+        return Past(store.place, login, parse_moment(params["as_of"])) if params.get("as_of") else store
+
+    def can_read(login: Login) -> bool:
+        try:
+            store = opened(login, brief=True)
+            # A key for copies can list everything, and read the set files.
+            private = (one.key for one in store.list(account) if {"data", "records"} & {*one.key.split("/")[:-1]})
+            with contextlib.suppress(StopIteration, MissingObjectError):
+                store.size(next(private))
+        except StoreError:
+            return False
+        return True
+
+    login = login_of(params)
+    if fallbacks := fallback_logins(address, login):
+        login = next(filter(can_read, (login, *fallbacks)), login)
+    store = opened(login, brief=brief)
     store.temp_path = params.get("temp_path") or store.temp_path
     return store
 
