@@ -125,10 +125,9 @@ fuzz: venv ## verify 10,000 corrupted backups (FUZZ_ARGS: --cases, --first, --se
 
 coverage: venv ## measure all tests but the `slow` ones of the full tier, and print each tier's branch coverage; fails below 90 %
 	@rm -rf .cache/measured
-	-@$(RUN) -m tools.tests integration -q -p tiers.measure $(PYTEST_ARGS)
-	-@$(RUN) -m tools.tests unit -q -p tiers.measure $(PYTEST_ARGS)
-	-@$(RUN) -m tools.tests integration -q -p tiers.measure -m slow --tier=quick $(PYTEST_ARGS)
-	@$(RUN) -m tiers.records
+	@status=0; for tests in integration unit 'integration -m slow --tier=quick'; do \
+	  $(RUN) -m tools.tests $$tests -q -p tiers.measure $(PYTEST_ARGS) || status=1; \
+	done; $(RUN) -m tiers.records && exit $$status
 
 tiers: venv ## choose the quick and ci tiers from the measurements of `make coverage`
 	@$(RUN) -m tiers.choose

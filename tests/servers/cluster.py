@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import tempfile
 import time
 from collections.abc import Callable
@@ -22,6 +23,7 @@ from .server import Endpoint, PortTakenError, Server, ServerError, wait_for
 READY_TIMEOUT = 40.0
 # Seconds that the first start may take before it is tried again.
 FRESH_TIMEOUT = 5.0
+NO_LEADER = 10008
 
 
 class Cluster(Endpoint):
@@ -97,9 +99,10 @@ class Cluster(Endpoint):
         config = {"name": "UNPLACED", "placement": {"tags": ["no-such-tag"]}}
         try:
             answer = oracle.request(self, "STREAM.CREATE.UNPLACED", config, "other")
-        except (KeyError, nats.errors.Error, oracle.OracleError):
-            return True  # some setups lack this user, or JetStream for it
-        return "peer offline" not in answer["error"]["description"]
+        except (KeyError, nats.errors.Error, oracle.OracleError) as exc:
+            # Some setups lack this user, or JetStream for it. They refuse at once.
+            return not isinstance(exc.__cause__ or exc, asyncio.TimeoutError)
+        return answer["error"]["err_code"] != NO_LEADER and "peer offline" not in answer["error"]["description"]
 
     def _start_all(self, wait: bool, timeout: float) -> None:
         for node in self.nodes:

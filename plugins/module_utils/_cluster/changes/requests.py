@@ -24,7 +24,7 @@ from .wait import watch_until
 ANSWER = 6.0
 # A change that was accepted shows on every live server well within this.
 READ_BACK = 20.0
-NOT_MEMBER, CHANGE_IN_FLIGHT, NOTHING_LEADS = 10044, 10202, 10008
+NOT_MEMBER, CHANGE_IN_FLIGHT = 10044, 10202
 CHANGED = "The cluster state changed after the plan was made."
 
 
