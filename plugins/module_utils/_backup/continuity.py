@@ -9,20 +9,21 @@ A merge can change the sequences of messages, but never their times. So the sear
 
 from __future__ import annotations
 
+import asyncio
 import bisect
 import typing as t
 
 from .._nats.api import JetStream
 from .._nats.deleted import stream_and_deleted
-from .._nats.metadata import last_merge, merged_at
-from .._nats.model import Json, StoredMessage, StreamInfo, is_queue
+from .._nats.errors import NatsError
+from .._nats.metadata import merged_at
+from .._nats.model import StoredMessage, StreamInfo
 from .._nats.session import Session
 from .._repository.checks.compare import went_back
+from .._repository.checks.recovery import FindOverlap, Overlap, time_range
 from .._repository.local import merge_log
 from .._repository.manifest import Manifest
 from .._snapshot.states import gained_older, is_recreated, of_backup, time_ns
-
-_REMOVING = ("max_msgs", "max_bytes", "max_age", "max_msgs_per_subject", "allow_rollup_hdrs", "allow_msg_ttl")
 
 
 class Neighbours(t.NamedTuple):
@@ -50,20 +51,21 @@ async def around(js: JetStream, stream: str, time: int, low: int, high: int) -> 
 
 async def _window(js: JetStream, manifest: Manifest, info: StreamInfo) -> tuple[range, Neighbours]:
     """The live sequences between the older and the newer messages than the backup's, and the messages at its end."""
-    ends = info.state.first_seq, info.last_seq
-    older = (await around(js, info.name, time_ns(manifest.state.first_ts) - 1, *ends)).before
-    end = await around(js, info.name, time_ns(manifest.state.last_ts) or time_ns(manifest.started_at), *ends)
+    ends, (first_ns, last_ns) = (info.state.first_seq, info.last_seq), time_range(manifest)
+    older = (await around(js, info.name, first_ns - 1, *ends)).before
+    end = await around(js, info.name, last_ns, *ends)
     return range(older.sequence + 1 if older else 1, end.after.sequence if end.after else info.last_seq + 1), end
 
 
-def _merges(session: Session, info: StreamInfo, path: str) -> merge_log.Merges:
+def logged_merges(session: Session, info: StreamInfo, path: str) -> merge_log.Merges:
+    """The merges and restores that made the live stream, from the log of its backup in the directory `path`."""
     target = merge_log.target_of(session.js, session.account, info.name)
     return merge_log.in_effect(merge_log.of_backup(path).read_if_possible(), target, info)
 
 
 def logged_since(session: Session, manifest: Manifest, info: StreamInfo, path: str) -> bool:
     """Whether the merge log has a merge of the stream after its backup in the directory `path`."""
-    return any(one.at > time_ns(manifest.started_at) for one in _merges(session, info, path))
+    return any(one.at > time_ns(manifest.started_at) for one in logged_merges(session, info, path))
 
 
 async def merged_since(session: Session, manifest: Manifest, info: StreamInfo, path: str) -> bool:
@@ -108,27 +110,21 @@ async def has_same_history(session: Session, manifest: Manifest, info: StreamInf
     )
 
 
-async def has_recovered(session: Session, manifest: Manifest, info: StreamInfo, path: str) -> bool:
-    """Whether a stream has got back all messages of a backup, after it had lost them."""
-    lost = manifest.state
-    merges = [one for one in _merges(session, info, path) if one.backup == merge_log.backup_id(manifest)]
-    if not lost.messages or any(one.completes(manifest) for one in merges):
-        return True
-    note, end_ns = last_merge(info.config), time_ns(lost.last_ts)
-    noted = note.time_ns > time_ns(manifest.started_at)
-    if noted and note.whole_ns >= end_ns and not went_back(manifest, info.state, info.config):
-        return True
-    if not info.state.messages or 0 < end_ns < time_ns(info.state.first_ts):
-        return False
-    window, end = await session.run(lambda js: _window(js, manifest, info))
-    if end.before and time_ns(end.before.time) == end_ns and removes_messages(info.config) and not (merges or noted):
-        return True
-    now, deleted = await session.run(lambda js: stream_and_deleted(js, info.name))
-    first = max(window.start, now.state.first_seq)
-    gaps = bisect.bisect_left(deleted, window.stop) - bisect.bisect_left(deleted, first)
-    return window.stop - first - gaps >= lost.messages and window.stop > lost.last_seq
+def live_overlap(session: Session) -> FindOverlap:
+    """Searches the live streams. Call the result in a thread."""
+    loop = asyncio.get_running_loop()
 
+    async def search(js: JetStream, manifest: Manifest) -> Overlap:
+        window, end = await _window(js, manifest, await js.stream_info(manifest.stream))
+        now, deleted = await stream_and_deleted(js, manifest.stream)
+        first = max(window.start, now.state.first_seq)
+        gaps = bisect.bisect_left(deleted, window.stop) - bisect.bisect_left(deleted, first)
+        return Overlap(window.stop - first - gaps, time_ns(end.before and end.before.time), window.stop)
 
-def removes_messages(config: Json) -> bool:
-    """Whether messages go away by themselves, so that they cannot be counted."""
-    return is_queue(config) or any(int(config.get(name) or 0) > 0 for name in _REMOVING)
+    def find(manifest: Manifest) -> Overlap | None:
+        try:
+            return asyncio.run_coroutine_threadsafe(session.run(lambda js: search(js, manifest)), loop).result()
+        except NatsError:
+            return None
+
+    return find

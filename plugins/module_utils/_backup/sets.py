@@ -21,6 +21,8 @@ from .._nats.model import Listing, StreamInfo, StreamState
 from .._nats.session import Session
 from .._nats.unfinished import merging_set
 from .._repository.checks.compare import advised
+from .._repository.checks.recovery import Recovery
+from .._repository.local import merge_log
 from .._repository.local.directory import Staging
 from .._repository.local.set_file import Member, SetFile, Vanished, is_complete, member_of
 from .._repository.local.sets import (
@@ -38,7 +40,7 @@ from .._repository.writer import SetWriter
 from .._snapshot.states import traits_of
 from .._store.place import StoreError
 from .account import AccountBackup, AccountOptions
-from .continuity import has_recovered, has_same_history, merged_since
+from .continuity import has_same_history, live_overlap, logged_merges, merged_since
 from .order import left_behind
 from .plan import AS_BEFORE
 
@@ -96,7 +98,8 @@ class SetBackup(AccountBackup):
 
     async def _release(self, about: SetFile) -> list[Note]:
         """End the protection of sets that are no longer needed; returns warnings about the others."""
-        inherited = await in_thread(lambda _stop: self._writer.release(about, self._recovered))
+        find_overlap = live_overlap(self._session)
+        inherited = await in_thread(lambda _stop: self._writer.release(about, self._recovered, find_overlap))
         self._inherited = {name: one for name, one in inherited.vanished.items() if name not in self._vanished}
         return [*loss_notes(self._inherited), *inherited.notes]
 
@@ -211,14 +214,16 @@ class SetBackup(AccountBackup):
     async def _note_losses(self, listing: Listing[StreamInfo], results: t.Sequence[StreamResult]) -> list[Note]:
         """Find the losses by the states of the streams. Then release each set whose messages the stream has."""
         notes, listed = self._note_deleted(listing, results), self._listed(listing)
+        saved = {one.stream for one in results if one.status not in ("failed", "skipped")}
         for name in self._vanished.keys() & listed.keys():
             for one in self._vanished[name].sets:
                 with contextlib.suppress(NatsError):  # in doubt, the set stays protected
-                    if await self._may_release(name, one):
+                    if await self._may_release(name, one, saved=name in saved):
                         self._recovered.add((name, one))
         return self._note_deleted(listing, results) if self._recovered else notes
 
-    async def _may_release(self, stream: str, name: str) -> bool:
+    async def _may_release(self, stream: str, name: str, *, saved: bool) -> bool:
+        """`saved`: this run has backed up the stream. Until then, the set has the only backup of restored messages."""
         path = directory_of(os.path.join(self._path, name), stream)
         manifest = load_manifest(path)
         if manifest is None:
@@ -226,8 +231,10 @@ class SetBackup(AccountBackup):
         noted = self._previous.about.vanished.get(stream) if self._previous and self._previous.about else None
         earlier = noted.sets if noted else ()
         info = await self._session.run(lambda js: js.stream_info(stream))
-        if name in earlier:
-            return await has_recovered(self._session, manifest, info, path)
+        recovery = Recovery(manifest, info, logged_merges(self._session, info, path))
+        if name in earlier or recovery.was_partial:
+            find_overlap = live_overlap(self._session)
+            return saved and await in_thread(lambda _stop: recovery.is_complete(find_overlap))
         # For a mirror or a sealed stream, the only repair is to replace what it had since the loss.
         replaced = not traits_of(manifest.config).mergeable and any((stream, one) in self._recovered for one in earlier)
         return replaced or await merged_since(self._session, manifest, info, path)
@@ -254,7 +261,13 @@ class SetBackup(AccountBackup):
         live.update({name: one.state for name, one in new.items()})
         configs = {name: one.config for some in (listed, new) for name, one in some.items()}
         given_up = ("*",) if self._allow_empty and self._is_empty(existing) else self._given_up
-        self._vanished = vanished_streams(self._writer.sets(), self._previous, live, given_up, self._recovered, configs)
+        has_logs = exists(os.path.join(self._path, merge_log.DIRECTORY))
+
+        def merges(name: str) -> merge_log.Merges:
+            return logged_merges(self._session, listed[name], self._place(name)) if has_logs and name in listed else ()
+
+        sets = self._writer.sets()
+        self._vanished = vanished_streams(sets, self._previous, live, given_up, self._recovered, configs, merges)
         self.advice = {
             name: advised(listed[name].state, configs[name], several=bool(one.others))
             for name, one in self.vanished.items()

@@ -14,6 +14,7 @@ import typing as t
 
 from .._base.text import listing
 from .local.retention import Keep, kept_by
+from .local.set_file import SetFile
 from .local.sets import BackupSet, parse_moment, refuse_newer_set
 from .local.vanished import unconfirmed
 
@@ -177,12 +178,24 @@ def _protected(
         *((name, "newest complete set") for name in _newest(finished, lambda one: one.complete)),
         *((name, "newest set that passed a full verification") for name in passed(facts.verified)),
         *((name, "newest set that passed a restore drill") for name in passed(facts.drilled)),
-        *facts.needed(asked).items(),
-        *((name, "needed to restore a stream on hold") for name in facts.held),
-        *((name, "needed by an unfinished merge") for name in (newest.merging if newest else ())),
-        *((name, pin.text) for name, pin in facts.pins.items() if pin.holds(now)),
     ]
-    return dict(reversed(reasons))
+    return {**required_sets(newest, facts.needed(asked), facts.held, facts.pins, now), **dict(reversed(reasons))}
+
+
+def required_sets(
+    newest: SetFile | None,
+    needed: t.Mapping[str, str],
+    held: t.Iterable[str],
+    pins: t.Mapping[str, Pin],
+    now: datetime.datetime,
+) -> dict[str, str]:
+    """The sets that no later set can replace, each with its reason. The arguments are as in `Facts`."""
+    return {
+        **{name: pin.text for name, pin in pins.items() if pin.holds(now)},
+        **dict.fromkeys(newest.merging if newest else (), "needed by an unfinished merge"),
+        **dict.fromkeys(held, "needed to restore a stream on hold"),
+        **needed,
+    }
 
 
 def _newest(sets: t.Sequence[BackupSet], test: SetTest) -> list[str]:

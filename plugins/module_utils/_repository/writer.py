@@ -17,6 +17,7 @@ from .._base.notes import Note
 from .._nats.model import StreamInfo
 from .._snapshot.ranges import Ranges
 from .checks.backup import Backup
+from .checks.recovery import FindOverlap
 from .local.directory import MANIFEST
 from .local.set_file import SetFile, Vanished
 from .local.sets import BackupSet, newest
@@ -164,10 +165,10 @@ class SetWriter(abc.ABC):
     def confirm(self, newest: BackupSet, about: SetFile) -> None:
         """Replace the file of the newest set, whose backups are all still current."""
 
-    def release(self, about: SetFile, recovered: t.Container[tuple[str, str]]) -> Inherited:  # noqa: ARG002
-        """End the protection of sets that `about` no longer needs. Retention in a directory reads `about` itself.
+    def release(self, _about: SetFile, _recovered: t.Container[tuple[str, str]], _find: FindOverlap, /) -> Inherited:
+        """End the protection of sets that the new set file no longer needs. Retention in a directory reads that file.
 
-        `recovered`: streams, each with a set whose messages it has again.
+        `_recovered`: streams, each with a set whose messages it has again.
         """
         return Inherited({}, ())
 

@@ -185,7 +185,7 @@ async def _examine(js: JetStream, job: RestoreJob, create: Plan, existing: Strea
     backup, name, replace = create.backup, create.name, job.options.replaces(existing)
     existing = dataclasses.replace(existing, config=unfenced(existing.config))
     existing, of_state, notes = await compare_live_stream(
-        js, backup, existing, job.target.gone_back, replace=replace, restored=kept_creation(js, job, existing)
+        js, backup, existing, job.target.gone_back, replace=replace, restored=kept_creation(job, existing)
     )
     listing: Listing[ConsumerInfo] = Listing(())
     if existing.state.consumer_count:

@@ -7,6 +7,7 @@
 from __future__ import annotations
 
 import contextlib
+import datetime
 import os
 import typing as t
 
@@ -14,11 +15,12 @@ from ..._base.directories import remove_path
 from ..._base.locks import is_held
 from ..._base.lookup import exists
 from ..._base.notes import Note
+from ..prune import needed_by_streams, required_sets
 from ..writer import Stop
 from .directory import CHECKED, DRILLED, MANIFEST
 from .held import needed_sets
 from .new_set import link_stream, remove_set, removing
-from .prune import pin_path
+from .prune import pin_of, pin_path, write_pin
 from .set_file import SetFile, set_path
 from .sets import LATEST, BackupSet, is_set_name
 from .stream_directory import directory_of
@@ -112,20 +114,21 @@ def replaced_set(path: str, about: SetFile, name: str) -> t.Iterator[str]:
     """Remove sets of the account's directory `path` that the newest set `name` replaces. Needs the directory's lock.
 
     Yields the path of one of them, so that the next set can take over its directories; empty without one. A set stays
-    if it is pinned, if a process reads it, if a lost stream needs it, or if the result of a check is only there.
+    if retention requires it, if a process reads it, or if the result of a check is only there.
     """
-    there = set(os.listdir(path))
-    replaced = sorted(one for one in there if is_set_name(one) and about.stands_for(one, name))
-    needed = {one for gone in about.vanished.values() for one in gone.sets}.union(about.merging)
-    old = []
-    for one in replaced[: 2 - KEPT or None]:
-        directory = os.path.join(path, one)
-        is_whole = os.path.basename(set_path(directory)) in there
-        if not is_whole or one in needed or os.path.basename(pin_path(directory)) in there:
-            continue
-        if is_held(directory) or one in needed_sets(path) or _has_own_notes(directory, os.path.join(path, name)):
-            continue
-        old.append(one)
+    there, newest = set(os.listdir(path)), BackupSet(name, os.path.join(path, name), about)
+    replaced = sorted(one for one in there if is_set_name(one) and about.stands_for(one, name))[: 2 - KEPT or None]
+    sets = [BackupSet(one, os.path.join(path, one)) for one in replaced if set_path(one) in there]
+    pins = {one.name: pin for one in sets if pin_path(one.name) in there and (pin := pin_of(one))}
+    now = datetime.datetime.now(datetime.timezone.utc)
+    required = required_sets(about, needed_by_streams([newest]), needed_sets(path), pins, now) if sets else {}
+    old = [
+        one.name
+        for one in sets
+        if not (one.name in required or is_held(one.path) or _has_own_notes(one.path, newest.path))
+    ]
+    for one in pins.keys() & old:
+        write_pin(os.path.join(path, one), None)
     for one in old[1:]:
         remove_set(path, one)
     if old:

@@ -42,6 +42,7 @@ if t.TYPE_CHECKING:
 DIRECTORY = "merges"
 NAME = re.compile(r"([0-9a-f]{32})(-[0-9a-f]{32})?\.json")
 _KEPT = 100
+_SERVER_ID = re.compile("N[A-Z2-7]{55}")
 _RANGES = ("returned", "redelivered")
 _RECORD = s.record(
     {
@@ -101,7 +102,11 @@ def place_of(js: JetStream) -> str:
 
 def target_of(js: JetStream, account: str, stream: str) -> str:
     """Identifies a live stream. The same backup can also be merged elsewhere, for example in a rehearsal."""
-    return _hash(json.dumps([place_of(js), account, stream]))
+    return _target(place_of(js), account, stream)
+
+
+def _target(place: str, account: str, stream: str) -> str:
+    return _hash(json.dumps([place, account, stream]))
 
 
 def _hash(text: str) -> str:
@@ -224,4 +229,20 @@ def in_effect(records: t.Iterable[MergeRecord], target: str, info: StreamInfo) -
         for one in lineage(records, target, info.created)
         if state.last_seq >= one.last_seq
         and not (state.messages and state.first_seq <= one.last_seq and time_ns(state.first_ts) > one.at)
+    ]
+
+
+def before_backup(records: Merges, backup: Manifest) -> list[MergeRecord]:
+    """`in_effect` for a run without a connection. A manifest does not always identify the target.
+
+    A complete merge in a rehearsal must not count, so only a server without a name is recognized by time alone.
+    """
+    place = str(backup.server.get("domain") or backup.server.get("cluster") or backup.server.get("server_name"))
+    own, info = _target(place, backup.account, backup.stream), StreamInfo(backup.config, backup.state, backup.created)
+    return [
+        one
+        for target in {one.target for one in records}
+        for one in in_effect(records, target, info)
+        if target == own
+        or (one.previous <= time_ns(info.created) and (_SERVER_ID.fullmatch(place) or not one.complete_until))
     ]

@@ -12,11 +12,12 @@ import typing as t
 from ..._base.notes import Note
 from ..._base.text import listing
 from ..._base.times import now
-from ..._nats.model import Json, StreamState
-from ..checks.compare import went_back
+from ..._nats.model import Json, StreamInfo, StreamState
+from ..checks.recovery import Recovery
 from ..errors import InvalidBackupError
 from ..manifest import load_manifest
 from ..selection import Selector
+from .merge_log import Merges
 from .set_file import Vanished
 from .sets import BackupSet
 from .stream_directory import directory_of
@@ -29,13 +30,14 @@ def vanished_streams(
     given_up: t.Sequence[str],
     recovered: t.Container[tuple[str, str]] = (),
     configs: t.Mapping[str, Json] | None = None,
+    merges: t.Callable[[str], Merges] = lambda _stream: (),
 ) -> dict[str, Vanished]:
     """The vanished streams to note in the next set, after the set `previous`.
 
     `live`: the states of the account's streams; `None` for one that did not answer. `recovered`: streams, each with
     a set whose messages it has again. `given_up`: globs of losses that a person confirmed; their entries go with the
     last set that has their backup. Until then, old pictures of the cluster can still name them.
-    `configs`: the configurations of the streams in `live`.
+    `configs`, `merges`: the configurations and logged merges of the streams in `live`.
     """
     if previous is None or previous.about is None:
         return {}
@@ -48,8 +50,8 @@ def vanished_streams(
             was = was.without([one for one in was.sets if one not in there or (name, one) in recovered])
         if was:
             found[name] = dataclasses.replace(was, exists=exists)
-        config = (configs or {}).get(name)
-        if name not in kept or (exists and (state is None or not _lacks(previous, name, state, config))):
+        info = None if state is None else StreamInfo((configs or {}).get(name, {}), state, "")
+        if name not in kept or (exists and (info is None or not _lacks(previous, name, info, merges(name)))):
             continue
         if (name, previous.name) in recovered:
             continue
@@ -72,13 +74,13 @@ def _digest(one: BackupSet | None, stream: str) -> str:
     return member.digest if member else ""
 
 
-def _lacks(one: BackupSet, stream: str, state: StreamState, config: Json | None) -> bool | None:
+def _lacks(one: BackupSet, stream: str, info: StreamInfo, merges: Merges) -> bool | None:
     """Whether a stream in this state lacks messages that its backup in a set has; `None` if that cannot be read."""
     try:
         manifest = load_manifest(directory_of(one.path, stream))
     except InvalidBackupError:
         return None
-    return went_back(manifest, state, config) if manifest else None
+    return Recovery(manifest, info, merges).shows_loss if manifest else None
 
 
 def unconfirmed(one: BackupSet | None) -> dict[str, Vanished]:

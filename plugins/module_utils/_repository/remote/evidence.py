@@ -44,7 +44,7 @@ FOLDER = "evidence/sets"
 #: The folder of the encrypted records with the reasons of pins.
 REASONS = "pins"
 #: Kinds of labels. UNPINNED: the pin that a directory has copied here no longer counts.
-PIN, UNPINNED, HELD, VERIFIED = "pin", "unpinned", "held", "verified"
+PIN, UNPINNED, HELD, LOST, VERIFIED = "pin", "unpinned", "held", "lost", "verified"
 
 
 class Labels:
@@ -55,6 +55,9 @@ class Labels:
         self.listed = {one.key.rpartition("/")[2]: one for one in store.list(f"{account}/{FOLDER}") if is_own(one.key)}
         self._names = {name for name, one in self.listed.items() if one.size}
         self._objects = PublicRecords(store, account)
+
+    def __contains__(self, name: str) -> bool:
+        return name in self._names
 
     def sets(self, kind: str, ids: t.Container[str] | None = None) -> set[str]:
         """The sets with a label of this kind, and with one of these `ids`."""

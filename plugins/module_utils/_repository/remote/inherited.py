@@ -10,32 +10,37 @@ the old one count as needed at the place, until a comparison finds nothing lost,
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import functools
 import typing as t
 
 from ..._base.notes import Note
 from ..._base.times import now
-from ..._nats.metadata import merged_at
-from ..._nats.model import Json, StreamInfo, StreamState, is_queue
-from ..._snapshot.states import time_ns
-from ..._store.place import StoreError
+from ..._nats.model import StreamInfo
+from ..._snapshot.errors import FormatError
+from ..._snapshot.reader import open_snapshot
+from ..._store.place import StoreError, ignoring
 from ..._store.store import Store
-from ..checks.compare import advised, went_back
+from ..checks.backup import inspect
+from ..checks.compare import advised
+from ..checks.recovery import FindOverlap, Overlap, Recovery, time_range
 from ..errors import BackupError, InvalidBackupError
 from ..local import merge_log
-from ..local.merge_log import in_effect
+from ..local.chain import chained, open_backup
 from ..local.set_file import Vanished
 from ..local.sets import BackupSet
 from ..local.stream_directory import directory_of
+from ..local.vanished import unconfirmed
 from ..manifest import Manifest, load_manifest
 from ..selection import Shard, selected
 from . import layout
+from .evidence import LOST, Labels, sha256
 from .last_copy import last_copy, remember
 from .listing import StoredData
 from .ownership import readable_set
 from .records import PublicRecords
-from .sets import Source, documents
+from .sets import Source
 
 #: The errors of a set that this run cannot open, while the store itself works.
 CLOSED = ("wrong_key", "backup_invalid", "store_object_missing", "store_archived")
@@ -97,19 +102,19 @@ class Heir:
         account: str,
         name: str,
         newest: t.Mapping[str, Manifest],
+        find_overlap: FindOverlap,
         known: t.Collection[str] = (),
         shard: Shard | None = None,
     ) -> list[str] | None:
         """The streams whose messages only the set `name` has; `None` if it cannot be opened. Raises StoreError.
 
-        `known`: what an earlier comparison found. Then only these streams count, and each must have its messages back.
+        `known`: the losses that this host has found before. It can name them even without a key.
         """
         lost = [stream for stream in known if not self.confirmed(stream)]
         if self.gives_up_all or (known and not lost):
             return []
         try:
-            about = layout.read_set(store, account, name)
-            opened = documents(Source(store, account, about, self.identities(about.recipients)))
+            before = self._source(store, account, name).manifests()
         except (StoreError, InvalidBackupError) as exc:
             if isinstance(exc, StoreError) and exc.error not in (*CLOSED, "store_denied"):
                 raise
@@ -122,16 +127,13 @@ class Heir:
                 self.notes.append(Note("not_compared", text, cause="set_unreadable"))
                 return None
         else:
-            before = {one.stream: one for one in opened.manifests.values() if not shard or shard.has(one.stream)}
-            asked = [one for one in (lost if known else before) if one in before and not self.confirmed(one)]
-            lost = [one for one in asked if not continues(before[one], newest.get(one), proven=bool(known))]
-            merged = {
-                one
-                for one in lost
-                if one in newest and not newest[one].suspect
-                if (one, name) in self.recovered or _merged(store, account, before[one], newest[one])
-            }
-            lost = [one for one in lost if one not in merged]
+            before = {stream: one for stream, one in before.items() if not shard or shard.has(stream)}
+            # After the first comparison, this host's own sets protect what a stream loses.
+            asked = [one for stream, one in before.items() if stream in known or not known]
+            recorded = known or self._recorded_losses(store, account, name)
+            lost = self._compare(Labels(store, account), name, asked, newest, find_overlap, recorded)
+            suspect = (one for one in before.keys() & newest.keys() if newest[one].suspect and not before[one].suspect)
+            lost += [one for one in suspect if not (one in lost or self.confirmed(one))]
         # A suspect backup has a warning of its own.
         for stream in (one for one in lost if not (one in newest and newest[one].suspect)):
             was = self.vanished.get(stream)
@@ -140,6 +142,51 @@ class Heir:
                 self.advice[stream] = advised(newest[stream].state, newest[stream].config, several=bool(was))
             self.vanished[stream] = dataclasses.replace(was, others=(*was.others, name)) if was else gone
         return lost
+
+    def _compare(
+        self,
+        labels: Labels,
+        name: str,
+        backups: t.Iterable[Manifest],
+        newest: t.Mapping[str, Manifest],
+        find_overlap: FindOverlap,
+        recorded: t.Container[str],
+    ) -> list[str]:
+        """The streams that lack messages of their `backups` in the set `name`.
+
+        New messages soon hide a loss, and this host can be lost too. So the store keeps a label for each.
+        """
+        records, lost = PublicRecords(labels.store, labels.account), []
+        logs = {one.name for one in merge_log.all_logs(records)}
+        for old in backups:
+            stream, label = old.stream, f"{name}.{LOST}-{sha256(old.stream)[:32]}"
+            lacks = not self.confirmed(stream) and (stream, name) not in self.recovered
+            if lacks and (new := newest.get(stream)):
+                log = merge_log.of_stream(records, stream)
+                merges = merge_log.before_backup(log.read_if_possible() if log.name in logs else (), new)
+                info = StreamInfo(new.config, new.state, new.created, answered_at=new.finished_at)
+                recovery = Recovery(old, info, merges)
+                was_lost = stream in recorded or label in labels or recovery.shows_loss
+                lacks = was_lost and not recovery.is_complete(find_overlap)
+            if lacks:
+                labels.write(label)
+                lost.append(stream)
+            else:
+                labels.remove(label)
+        return lost
+
+    def _source(self, store: Store, account: str, name: str) -> Source:
+        about = layout.read_set(store, account, name)
+        return Source(store, account, about, self.identities(about.recipients))
+
+    def _recorded_losses(self, store: Store, account: str, name: str) -> set[str]:
+        """The streams for which a later set, also one of an earlier host, protects the set `name`."""
+        for later in (one for one in reversed(layout.set_names(store, account)) if one > name):
+            with ignoring(*CLOSED), contextlib.suppress(InvalidBackupError):
+                losses = unconfirmed(self._source(store, account, later).backup_set)
+                if streams := {stream for stream, one in losses.items() if name in one.sets}:
+                    return streams
+        return set()
 
     def released(
         self, path: str, store: Store, account: str, names: t.Iterable[str], own: BackupSet, shard: Shard | None = None
@@ -151,38 +198,30 @@ class Heir:
         newest = _manifests(own) if names else {}
         for name in names:
             known = [stream for its_set, _slash, stream in remembered if its_set == name]
-            lost = self.lost_in(store, account, name, newest, known, shard)
-            pairs += [f"{name}/{stream}" for stream in lost or ()]
+            lost = self.lost_in(store, account, name, newest, functools.partial(_overlap, own), known, shard)
+            pairs += [f"{name}/{stream}" for stream in lost or () if stream in self.vanished]
             free += [name] if lost == [] else []
         remember(path, place, lost=pairs)
         return free
 
 
-def _merged(store: Store, account: str, before: Manifest, after: Manifest) -> bool:
-    """Whether the merge log shows that the later backup follows a complete merge of the earlier one."""
-    info = StreamInfo(after.config, after.state, after.created)
-    log = merge_log.of_stream(PublicRecords(store, account), before.stream).read_if_possible()
-    return any(one.completes(before) and one in in_effect(log, one.target, info) for one in log)
-
-
-def continues(before: Manifest, after: Manifest | None, *, proven: bool = False) -> bool:
-    """Whether a later backup can stand for an earlier one of its stream.
-
-    `proven`: it must also have a message from then. New messages soon have the sequences of lost ones.
-    """
-    if after is None or (after.suspect and not before.suspect) or went_back(before, after.state, after.config):
-        return False
-    return not (proven and before.state.messages) or reaches_back(after.state, after.config, before)
-
-
-def reaches_back(state: StreamState, config: Json, before: Manifest) -> bool:
-    """Whether the oldest message of a stream is not younger than the last one of a backup.
-
-    A queue deletes the jobs that a merge has returned. Earlier releases noted that in its configuration.
-    """
-    if is_queue(config) and merged_at(config) > time_ns(before.started_at):
-        return True
-    return bool(state.messages) and time_ns(state.first_ts) <= time_ns(before.state.last_ts)
+def _overlap(own: BackupSet, old: Manifest) -> Overlap | None:
+    """Search the stream's backup in the local set `own`."""
+    backup, (first_ns, last_ns) = inspect(directory_of(own.path, old.stream), "none"), time_range(old)
+    count = latest = 0
+    try:
+        opened = (
+            open_backup(backup, backup.data)
+            if chained(backup)
+            else open_snapshot(backup.data, known=backup.known_bytes)
+        )
+        for message in opened.messages(payloads=False):
+            if message.time_ns > last_ns:
+                return Overlap(count, latest, message.sequence)
+            count, latest = count + (message.time_ns >= first_ns), message.time_ns
+    except (FormatError, FileNotFoundError):
+        return None
+    return Overlap(count, latest, backup.up_to + 1)
 
 
 def last_sets(holdings: StoredData, there: t.Sequence[str]) -> list[layout.StoredSet]:

@@ -20,6 +20,7 @@ from ..._nats.model import StreamInfo
 from ..._store.age import recipients_of
 from ..._store.place import LOST, StoreError
 from ..._store.versions import Locks
+from ..checks.recovery import FindOverlap
 from ..content import Content, Reader, in_memory, stream_contents
 from ..errors import BackupError, InvalidBackupError
 from ..local import merge_log
@@ -367,14 +368,16 @@ class StoreWriter(SetWriter):
             needed.add(self._last.name)
         return needed
 
-    def release(self, about: SetFile, recovered: t.Container[tuple[str, str]]) -> Inherited:
+    def release(self, about: SetFile, recovered: t.Container[tuple[str, str]], find: FindOverlap, /) -> Inherited:
         store, account, heir = self._store, self._account, self._heir
         others = set(keep_sets(store, account).needed) - needed_by_streams([BackupSet("", "", about)]).keys()
         newest = self.previous.manifests
         heir.given_up = [*heir.given_up, *(name for name, one in about.vanished.items() if one.given_up)]
         heir.recovered = recovered
         free = [
-            one for one in sorted(others) if one not in self._sets or heir.lost_in(store, account, one, newest) == []
+            one
+            for one in sorted(others)
+            if one not in self._sets or heir.lost_in(store, account, one, newest, find) == []
         ]
         if free:
             keep_sets(store, account, remove=free)

@@ -15,13 +15,14 @@ import functools
 import os
 import time
 
-from ..._backup.continuity import removes_messages
+from ..._backup.continuity import logged_merges
 from ..._base.notes import Note
 from ..._base.threads import in_thread
 from ..._nats.api import JetStream
 from ..._nats.errors import NatsError
 from ..._nats.model import StreamInfo
 from ..._repository.checks.backup import Backup
+from ..._repository.checks.recovery import removes_messages
 from ..._repository.local import merge_log, safety
 from ..._repository.local.merge_log import MergeRecord, Merges
 from ..._repository.local.set_file import Vanished
@@ -72,34 +73,44 @@ def _losses(repository: Repository) -> dict[str, Vanished]:
     return unconfirmed(other_set(repository, LATEST))
 
 
-def kept_creation(js: JetStream, job: RestoreJob, info: StreamInfo) -> bool:
+def kept_creation(job: RestoreJob, info: StreamInfo) -> bool:
     """Whether a stream with new messages has the creation time of its backup only because a restore has kept that."""
     manifest = job.backup.manifest
     if manifest is None or manifest.created != info.created or info.last_seq <= job.backup.up_to:
         return False
-    log = merge_log.of_backup(job.backup.path).read_if_possible()
-    return any(one.backup == id_of(job.backup) for one in merge_log.in_effect(log, target(js, job), info))
+    merges = logged_merges(job.replaced.session, info, job.backup.path)
+    return any(one.backup == id_of(job.backup) and (one.complete_until or not one.plain) for one in merges)
 
 
 async def note_restore(job: RestoreJob) -> None:
-    """Record a complete restore where the stream will not show it.
+    """Record a restore where the stream will not show it.
 
     The messages of a protected backup can be gone again before the next backup, and an origin can have kept its
     creation time. If the record cannot be written, that backup stays protected, and new messages are a conflict.
+    A restore that leaves out old messages or subjects looks like a purge, so its record protects the backup.
     """
-    backup, js = job.backup, job.replaced.session.js
+    backup, js, selection = job.backup, job.replaced.session.js, job.options.selection
+    filtered = any((selection.since_seq, selection.since_ns, selection.subjects, selection.exclude))
+    partial = filtered and job.name == backup.stream and repository_of(job) is not None
     # A drill, which places no sources, restores into a sandbox.
-    if not (backup.manifest and job.options.selection.everything and job.options.places_sources):
+    if not (backup.manifest and (selection.everything or partial) and job.options.places_sources):
         return
     with contextlib.suppress(OSError, NatsError, StoreError):
-        protected = removes_messages(backup.config) and job.name == backup.stream and await is_protected(job)
-        if not (protected or (backup.format == "V2" and job.name in job.target.sourced)):
+        needed = partial or (removes_messages(backup.config) and job.name == backup.stream and await is_protected(job))
+        if not (needed or (backup.format == "V2" and job.name in job.target.sourced)):
             return
         info = await js.stream_info(job.name)
-        if protected or info.created == backup.manifest.created:
+        if needed or info.created == backup.manifest.created:
             at, created = time_ns(info.answered_at) or time.time_ns(), time_ns(info.created)
             record = MergeRecord(
-                target(js, job), at, created, backup.up_to, id_of(backup), complete_until=at, plain=True
+                target(js, job),
+                at,
+                created,
+                min(backup.up_to, info.last_seq),
+                id_of(backup),
+                recreated=partial,
+                complete_until=0 if partial else at,
+                plain=True,
             )
             await in_thread(lambda _stop: _store(job, [record]))
 

@@ -13,7 +13,6 @@ import hashlib
 import time
 import typing as t
 
-from ..._backup.continuity import removes_messages
 from ..._base.text import count
 from ..._base.threads import in_thread
 from ..._base.times import format_ns
@@ -24,6 +23,7 @@ from ..._nats.metadata import last_merge, merged_at, without_note
 from ..._nats.model import ConsumerInfo, Json, StreamInfo, StreamState, is_queue
 from ..._repository.checks.backup import Backup
 from ..._repository.checks.compare import DIFFERED
+from ..._repository.checks.recovery import removes_messages
 from ..._repository.errors import RestoreError
 from ..._repository.local.chain import chained, summed
 from ..._repository.local.merge_log import MergeRecord

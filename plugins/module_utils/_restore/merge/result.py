@@ -10,12 +10,12 @@ import dataclasses
 import itertools
 import typing as t
 
-from ..._backup.continuity import removes_messages
 from ..._base import text
 from ..._base.notes import Kind as NoteKind
 from ..._base.notes import Note
 from ..._base.text import count
 from ..._nats.model import BUCKETS, Json, is_queue
+from ..._repository.checks.recovery import removes_messages
 from ..._repository.results import RestoreResult
 from ..._snapshot.ranges import Ranges
 from .consumers import Span
