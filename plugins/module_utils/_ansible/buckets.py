@@ -7,11 +7,11 @@
 from __future__ import annotations
 
 from .._declared.apply.bucket import carry_out_bucket, of_bucket, plan_bucket
-from .._declared.apply.model import Applied, StreamPlan, lost_json
+from .._declared.apply.model import lost_json
 from .._declared.buckets import KV, OBJECT, BucketKind, bucket_words, in_bucket_words
+from .._nats.fields import ambiguous_durations
 from .._nats.model import Json
 from .._nats.normal import normal_stream
-from .._nats.release_lines import Line
 from .argspec import PROGRESS, ArgumentSpec
 from .module import Context, Outcome
 from .shared.declared import DESIRED, options_of, rules_of
@@ -44,11 +44,7 @@ async def _bucket(context: Context, kind: BucketKind) -> Outcome:
         lambda js: plan_bucket(js, kind, params, rules, absent=params["state"] == "absent"),
         lambda js, plan: carry_out_bucket(js, kind, plan, rules),
     )
-    return _outcome(kind, plan, done, line, check=context.check_mode)
-
-
-def _outcome(kind: BucketKind, plan: StreamPlan, done: Applied, line: Line, *, check: bool) -> Outcome:
-    seen = of_bucket(kind, plan)
+    seen, check = of_bucket(kind, plan), context.check_mode
     bucket = seen.name
     config = plan.wanted if check or done.info is None else normal_stream(done.info.config, line)
     values: Json = {
@@ -66,6 +62,6 @@ def _outcome(kind: BucketKind, plan: StreamPlan, done: Applied, line: Line, *, c
         changed=plan.action != "none",
         values=values,
         diff=diff(seen, line, {"bucket": bucket}, lambda whole: bucket_words(kind, bucket, whole)),
-        warnings=(*seen.warnings, *done.warnings),
+        warnings=(*ambiguous_durations(params), *seen.warnings, *done.warnings),
         sentence=in_bucket_words(kind, bucket, sentence),
     )

@@ -15,7 +15,7 @@ from .._declared.declaration import parsed, wanted_consumer
 from .._declared.pasted import consumer_options
 from .._nats.api import JetStream
 from .._nats.errors import ApiError
-from .._nats.fields import CONSUMER_FIELDS
+from .._nats.fields import CONSUMER_FIELDS, ambiguous_durations
 from .._nats.model import ConsumerInfo, Json
 from .._nats.normal import declared_words, difference, normal_consumer
 from .._nats.session import Session
@@ -62,7 +62,7 @@ async def consumer(context: Context) -> Outcome:
         return Outcome(False, _nothing(params), _diff(None, params["name"]), sentence=_no_stream(params))
     # If the connection was lost after the change, the second plan finds nothing to do.
     plan = next((one for one in plans if one.action != "none"), plan)
-    return _outcome(plan, found, start, check=context.check_mode)
+    return _outcome(context, plan, found, start)
 
 
 async def _plan(
@@ -101,8 +101,8 @@ def _no_stream(params: t.Mapping[str, t.Any]) -> str:
     return f"Consumer {cut(params['name'])} is already absent: stream {cut(params['stream'])} does not exist."
 
 
-def _outcome(plan: ConsumerPlan, found: ConsumerInfo | None, start: int, *, check: bool) -> Outcome:
-    limits = plan.stream.config.get("consumer_limits")
+def _outcome(context: Context, plan: ConsumerPlan, found: ConsumerInfo | None, start: int) -> Outcome:
+    check, limits = context.check_mode, plan.stream.config.get("consumer_limits")
     config = plan.wanted if check or found is None else normal_consumer(found.config, limits)
     defaults = wanted_consumer(plan.name, {}, None, limits=limits)
     values: Json = {
@@ -120,6 +120,7 @@ def _outcome(plan: ConsumerPlan, found: ConsumerInfo | None, start: int, *, chec
         values=values,
         diff=_diff(plan, plan.name, defaults),
         warnings=(
+            *ambiguous_durations(context.params),
             *plan.warnings,
             *unplanned_warnings(plan, found),
             *(plan.repeated if plan.repeats > plan.again else ()),

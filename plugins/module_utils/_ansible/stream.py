@@ -14,7 +14,7 @@ from .._declared.apply.stream import carry_out_stream, plan_stream
 from .._declared.declaration import parsed, wanted_stream
 from .._declared.pasted import stream_options
 from .._nats.api import JetStream
-from .._nats.fields import STREAM_FIELDS
+from .._nats.fields import STREAM_FIELDS, ambiguous_durations
 from .._nats.model import Json, StreamState
 from .._nats.normal import declared_words, difference, normal_stream
 from .._nats.release_lines import Line
@@ -54,7 +54,7 @@ async def stream(context: Context) -> Outcome:
         lambda js: plan_stream(js, name, declared, rules),
         lambda js, plan: carry_out_stream(js, plan, rules),
     )
-    return outcome(plan, done, line, check=context.check_mode)
+    return outcome(plan, done, line, params, check=context.check_mode)
 
 
 async def made(
@@ -77,7 +77,7 @@ async def made(
         return plan, done, session.js.line
 
 
-def outcome(plan: StreamPlan, done: Applied, line: Line, *, check: bool) -> Outcome:
+def outcome(plan: StreamPlan, done: Applied, line: Line, params: t.Mapping[str, t.Any], *, check: bool) -> Outcome:
     """What the module returns about a plan, carried out or not."""
     status = DONE[plan.action][check]
     config = plan.wanted if check or done.info is None else normal_stream(done.info.config, line)
@@ -98,7 +98,7 @@ def outcome(plan: StreamPlan, done: Applied, line: Line, *, check: bool) -> Outc
         changed=plan.action != "none",
         values=values,
         diff=diff(plan, line, {"name": plan.name}, lambda whole: declared_words(whole, STREAM_FIELDS, defaults)),
-        warnings=(*plan.warnings, *done.warnings),
+        warnings=(*ambiguous_durations(params), *plan.warnings, *done.warnings),
         sentence=stream_sentence(plan, done, check=check),
     )
 

@@ -36,7 +36,7 @@ from .._base.shapes import VERSION, too_new
 from .._base.text import and_more
 from .._base.values import entries, whole_number
 from .._nats.errors import OptionsError
-from .._nats.fields import CONSUMER_FIELDS, STREAM_FIELDS, Field
+from .._nats.fields import CONSUMER_FIELDS, STREAM_FIELDS, Field, ambiguous_durations
 from .._nats.model import Json
 from .._nats.subjects import ILLEGAL_IN_NAMES, check_stream_name
 from . import pasted
@@ -69,6 +69,7 @@ class DeclaredConsumer:
     name: str
     declared: Json
     complete: bool
+    warnings: tuple[Note, ...] = ()
 
 
 @dataclasses.dataclass(frozen=True)
@@ -98,7 +99,7 @@ class DeclaredStream:
 
 @dataclasses.dataclass(frozen=True)
 class DeclaredAccount:
-    """All declared streams by name, in the order of the declaration. `warnings`: about files that were not read."""
+    """All declared streams by name, in the order of the declaration."""
 
     streams: t.Mapping[str, DeclaredStream]
     warnings: tuple[Note, ...] = ()
@@ -146,14 +147,38 @@ def parse_account(documents: t.Sequence[tuple[str, t.Any]]) -> DeclaredAccount:
     if wrong:
         distinct = list(dict.fromkeys(map(str, wrong)))
         raise OptionsError(" ".join(distinct[:_MOST]) + and_more(len(distinct) - _MOST))
-    return DeclaredAccount(found)
+    warnings = [note for one in found.values() for note in ambiguous_durations(one.given, one.label)]
+    warnings += [note for one in found.values() for each in (one.consumers or {}).values() for note in each.warnings]
+    return DeclaredAccount(found, tuple(warnings))
 
 
 def declares(content: t.Any) -> bool:
     """Whether the content of a file is meant as a declaration."""
-    if pasted.is_stream(content) or _is_consumer(content):
-        return True
-    return isinstance(content, dict) and any(name.lower() in TOP for name in content)
+    return _is_pasted(content) or (isinstance(content, dict) and any(name.lower() in TOP for name in content))
+
+
+def unused_output(documents: t.Sequence[tuple[str, t.Any]]) -> list[str]:
+    """The JSON files of the `nats` CLI that repeat the declaration beside them, or fit none of its streams."""
+    output = {name: one for name, one in documents if name.lower().endswith(".json") and _is_pasted(one)}
+    others = [one for one in documents if one[0] not in output]
+    if not (output and any(not _is_pasted(one) for _name, one in others)):
+        return []
+    declared = parse_account([one for one in others if not _is_consumer(one[1])]).streams
+    streams = {
+        name: str(pasted.stream_options(one).get("name")) for name, one in output.items() if pasted.is_stream(one)
+    }
+
+    def is_unused(consumer: Json) -> bool:
+        stream = str(consumer.get("stream_name"))
+        if stream in declared:
+            return str(consumer.get("name")) in (declared[stream].consumers or ())
+        return stream not in streams.values()
+
+    return [name for name, one in output.items() if (streams[name] in declared if name in streams else is_unused(one))]
+
+
+def _is_pasted(content: t.Any) -> bool:
+    return pasted.is_stream(content) or _is_consumer(content)
 
 
 def _is_consumer(content: t.Any) -> bool:
@@ -311,7 +336,9 @@ def _consumers(
         options = {key: value for key, value in one.items() if key not in ("name", _COMPLETE.name)}
         options = _options(options, (*CONSUMER_FIELDS, _CONFIG), own, wrong)
         try:
-            found[name] = DeclaredConsumer(name, parsed(options, CONSUMER_FIELDS), whole)
+            found[name] = DeclaredConsumer(
+                name, parsed(options, CONSUMER_FIELDS), whole, tuple(ambiguous_durations(options, own))
+            )
         except OptionsError as exc:
             wrong.append(_Mistake(str(exc), own))
     return found

@@ -15,7 +15,7 @@ from .._base.lookup import is_dir
 from .._base.notes import Note
 from .._base.text import listing
 from .._nats.errors import OptionsError
-from .account import DeclaredAccount, declares, parse_account
+from .account import DeclaredAccount, declares, parse_account, unused_output
 from .documents import documents
 
 FILE = Kind("declared account", 64 << 20, follow=True)
@@ -43,8 +43,12 @@ def read_account(path: str) -> DeclaredAccount:
         has = f" Found: {listing(left_out)}." if left_out else ""
         raise OptionsError(f"path {path} contains no declaration.{has} {rule} Specify a file or another directory.")
     text = f"Skipped in {path}: {listing(left_out, 20)}. {rule}"
-    warnings = (Note("declaration_ignored", text, cause="file_not_read"),) if left_out else ()
-    return dataclasses.replace(parse_account(found), warnings=warnings)
+    warnings: tuple[Note, ...] = (Note("declaration_ignored", text, cause="file_not_read"),) if left_out else ()
+    if unused := unused_output(found):
+        text = f"Skipped {listing(unused, 20)}: another file declares the same object, or the stream is not declared."
+        warnings += (Note("declaration_ignored", text, cause="file_not_read"),)
+    account = parse_account([one for one in found if one[0] not in unused])
+    return dataclasses.replace(account, warnings=(*warnings, *account.warnings))
 
 
 def _documents(path: str) -> list[tuple[str, t.Any]]:

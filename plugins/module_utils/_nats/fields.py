@@ -9,6 +9,7 @@ from __future__ import annotations
 import dataclasses
 import typing as t
 
+from .._base.notes import Note
 from . import units
 
 Kind = t.Literal[
@@ -215,3 +216,11 @@ CONSUMER_FIELDS = (
     Field("priority_timeout", "duration"),
     Field("metadata", "labels"),
 )
+
+
+def ambiguous_durations(options: t.Mapping[str, t.Any], owner: str = "") -> t.Iterator[Note]:
+    """A warning for each declared number that is read as seconds, although it may be nanoseconds."""
+    for name, value in {**options, **(options.get("consumer_limits") or {})}.items():
+        if name in _DELETES and units.is_ambiguous(value):
+            text = f"{name}: {value} is read as seconds. Add a unit: {value}s, or {units.as_duration(int(value))} if"
+            yield Note("option_ambiguous", f"{owner}{owner and ': '}{text} you meant nanoseconds.", cause="duration")

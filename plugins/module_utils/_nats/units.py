@@ -23,19 +23,20 @@ def duration(value: t.Any, option: str, *, deletes: bool = False) -> int:
     """Nanoseconds. Zero and -1 mean none. Raises OptionsError.
 
     A number is seconds, unless it looks like the nanoseconds of the JetStream API. `deletes`: a server deletes
-    something after this time, so a number that can be either is refused.
+    something after this time, so a number that can be either is the longer time.
     """
     number = bare_number(value)
     if is_nanoseconds(number):
         return _fitting(values.duration, f"{number}ns", option)
-    if number < _SUSPECT or not is_milliseconds(number):
-        return 0 if str(value).strip() in ("-1", "") else _fitting(values.duration, value, option)
-    if deletes:
-        raise OptionsError(
-            f"{option}: {number} could mean nanoseconds or seconds ({number * SECOND // values.UNITS['y']} years). "
-            f"Add a unit: {as_duration(number)} or {number}s."
-        )
-    return number
+    if is_ambiguous(number) and not deletes:
+        return number
+    return 0 if str(value).strip() in ("-1", "") else _fitting(values.duration, value, option)
+
+
+def is_ambiguous(value: t.Any) -> bool:
+    """Whether a number without a unit can be years in seconds, or whole milliseconds in nanoseconds."""
+    number = bare_number(value)
+    return number >= _SUSPECT and is_milliseconds(number) and not is_nanoseconds(number)
 
 
 def bare_number(value: t.Any) -> int:

@@ -14,7 +14,7 @@ from typing import Any
 import pytest
 
 from integration import rounds
-from integration.expect import fails, works
+from integration.expect import works
 from servers import Options, Server, oracle
 from servers.ansible import play
 from servers.binaries import LINES
@@ -148,7 +148,8 @@ def test_a_playbook_copies_a_stream_of_a_cluster(make_cluster, make_server: Make
 def test_single_numbers(make_server: MakeServer) -> None:
     server = make_server()
     stream = {**server.connection(), "name": "A"}
-    fails("jetstream_stream", {**stream, "max_age": 5000 * MS}, "invalid_options", "max_age", "5s or 5000000000s")
+    (warning,) = works("jetstream_stream", {**stream, "max_age": 5000 * MS})["warning_details"]
+    assert warning["code"] == "option_ambiguous"
     works("jetstream_stream", {**stream, "max_age": 315360000})
     works("jetstream_consumer", {**stream, "stream": "A", "ack_wait": 5000 * MS})
     works("jetstream_kv_bucket", {**stream, "ttl": 3_600_000 * MS})

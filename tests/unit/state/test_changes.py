@@ -8,7 +8,6 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors import OptionsError
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.fields import CONSUMER_FIELDS, STREAM_FIELDS
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.normal import changes, declared_words
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.release_lines import Line
@@ -78,8 +77,7 @@ def test_a_switch_is_off_unless_it_is_declared() -> None:
     assert [one.name for one in (*STREAM_FIELDS, *CONSUMER_FIELDS) if one.kind == "flag" and one.default] == []
 
 
-def test_an_ambiguous_number_is_rejected_only_if_the_duration_deletes_data():
+def test_an_ambiguous_number_is_seconds_only_if_the_duration_deletes_data():
     fields = {one.name: one for one in STREAM_FIELDS}
     assert fields["duplicate_window"].parsed(500_000_000) == 500_000_000
-    with pytest.raises(OptionsError, match="max_age: 500000000"):
-        fields["max_age"].parsed(500_000_000)
+    assert fields["max_age"].parsed(500_000_000) == 500_000_000 * 10**9

@@ -51,9 +51,9 @@ def test_seconds_that_were_added_to_a_pasted_configuration() -> None:
         {"object_buckets": [{"bucket": "b", "ttl": SECOND}]},
     ],
 )
-def test_a_guess_that_could_delete_something_is_refused(account: dict[str, Any]) -> None:
-    with pytest.raises(OptionsError, match=r"31 years.* 1s or 1000000000s"):
-        parse_account([("", account)])
+def test_an_ambiguous_retention_time_is_named(account: dict[str, Any]) -> None:
+    (warning,) = parse_account([("", account)]).warnings
+    assert (warning.kind, "1000000000s, or 1s" in warning) == ("option_ambiguous", True)
 
 
 @pytest.mark.parametrize(
@@ -71,5 +71,5 @@ def test_a_file_of_a_consumer_that_cannot_be_used(documents: list[Any], words: s
 
 def test_a_wrong_consumer_field_is_reported_once():
     with pytest.raises(OptionsError) as caught:
-        consumer(inactive_threshold=SECOND)
+        consumer(inactive_threshold="soon")
     assert caught.value.message.count("inactive_threshold") == 1
