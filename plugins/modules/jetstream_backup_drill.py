@@ -146,9 +146,15 @@ schema:
   type: str
   returned: success
 passed:
-  description: Whether every tested backup was restored without differences.
+  description: Whether every tested backup was restored without differences, and RV(skipped_sets) is empty.
   type: bool
   returned: success
+skipped_sets:
+  description: Damaged backup sets that are newer than the selected ones, with their C(account), C(set) and C(trouble).
+  type: list
+  elements: dict
+  returned: success
+  version_added: 1.3.0
 path:
   description: Directory or URL that was inspected.
   type: str

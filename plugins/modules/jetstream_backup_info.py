@@ -248,6 +248,12 @@ restorable:
         and C(to).
       type: list
       elements: dict
+skipped_sets:
+  description: Damaged backup sets that are newer than the selected ones, with their C(account), C(set) and C(trouble).
+  type: list
+  elements: dict
+  returned: success
+  version_added: 1.3.0
 backups:
   description: Backups found, one entry per backup path.
   type: list

@@ -123,9 +123,10 @@ async def restore(session: Session, path: str, stream: str) -> None:
 
 async def drill(binary: str, path: str) -> None:
     """Restore a backup into a private server and read it back."""
+    from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.reader import BackupReader, Query
     from ansible_collections.natsops.jetstream.plugins.module_utils._sandbox.drill import DrillOptions, DrillRun
 
-    (done,) = await DrillRun(DrillOptions(binary)).run([path])
+    (done,) = await DrillRun(DrillOptions(binary)).run({path: BackupReader(Query())})
     assert done.status == "identical", (done.reason, done.differences)
     print(done.status)
 

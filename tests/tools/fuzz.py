@@ -33,7 +33,7 @@ from tools import checkout
 # As `python -m tools.fuzz` it finds the collection by itself.
 sys.path.insert(0, str(checkout.link_collection()))
 
-from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.backup_report import read_overview
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.backup_report import open_accounts, overview_of
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.shared.sets import describe
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors import NatsError
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.model import StreamState
@@ -179,7 +179,7 @@ def look_at(root: Path, streams: list[Path]) -> None:
         if place in spoilt:
             _read(backup)
     with contextlib.suppress(NatsError):
-        found = read_overview(str(root / "backup"), limits=Limits(60.0, 60.0, time.time()))
+        found = overview_of(open_accounts({"path": str(root / "backup")}), limits=Limits(60.0, 60.0, time.time()))
         page(found)
         markdown(found)
     sets = sets_of(account)

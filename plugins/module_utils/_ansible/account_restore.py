@@ -16,8 +16,8 @@ from .._nats.errors import OptionsError
 from .._nats.session import Session
 from .._nats.subscriptions import TO_CHANGE_STREAMS
 from .._repository.errors import CriticalWarningError, RestoreError
-from .._repository.local.damage import skipped_sets
-from .._repository.local.sets import LATEST, listed_sets
+from .._repository.local.damage import skipped_warnings
+from .._repository.local.sets import LATEST
 from .._repository.local.vanished import lacking
 from .._repository.repository import Repository
 from .._repository.results import RestoreResult, restore_json, summary_of_failures
@@ -82,7 +82,7 @@ async def _restore_account(
     params = context.params
     path, chosen, options, _moment = await in_thread(lambda _stop: source.open(repository, options))
     by_age = source.before or source.set == LATEST
-    skipped = skipped_sets(listed_sets(repository.path), chosen, source.before) if chosen and by_age else []
+    skipped = skipped_warnings(repository.skipped(chosen.name, source.before), chosen.name) if chosen and by_age else []
     async with Session(context.connection) as session, stray_finder(context, session) as (strays, notes):
         check_chunk(session, params)
         await session.js.connection.subscriptions.require(TO_CHANGE_STREAMS)

@@ -20,21 +20,22 @@ from .._nats.errors import OptionsError
 from .._nats.model import Json
 from .._repository.checks.backup import Backup, problems_json
 from .._repository.checks.batch import check_backups
-from .._repository.checks.reader import BackupReader
+from .._repository.checks.reader import BackupReader, Query
 from .._repository.checks.records import last_drill
 from .._repository.errors import InvalidBackupError, PathError
-from .._repository.local.directory import looks_like_backup
-from .._repository.local.wrong_path import ABOVE, REPOSITORY, SETS, STREAM, STREAMS, kind, no_sets, wrong_path_error
+from .._repository.local.damage import skipped_warnings
+from .._repository.local.sets import LATEST
+from .._repository.local.wrong_path import ABOVE, kind, no_sets
 from .._repository.results import failure_json
 from .._repository.selection import Selector
 from .._restore.model import RestoreOptions
 from .._restore.send import Upload
 from .._sandbox.drill import Drill, DrillOptions, DrillRun
 from .argspec import OPENS, PROGRESS, ArgumentSpec, named, positive
-from .backup_info import all_backups, real_directory, select
+from .backup_info import local_backups, no_backups
 from .module import Context, Outcome
 from .shared import sentences
-from .shared.sets import Selection, account_directories, chosen_backups, membership
+from .shared.sets import Selection, membership
 
 DRILL = ArgumentSpec(
     {
@@ -66,8 +67,8 @@ async def drill(context: Context) -> Outcome:
     positive(params, "stall_timeout", "timeout")
     if params["moments"] < 0:
         raise OptionsError(f"moments must be at least 0, not {params['moments']}.")
-    selection, found, idle = await in_thread(lambda _stop: _find(params, write=not context.check_mode))
-    chosen, reader, known = sample(found, params["sample"]), selection.reader, selection.known
+    selection, readers, found, notes = await in_thread(lambda _stop: _find(params, write=not context.check_mode))
+    chosen = {one.path: readers[one.path] for one in sample(found, params["sample"])}
     upload = Upload(stall_timeout=params["stall_timeout"], timeout=params["timeout"])
     options = DrillOptions(
         binary=params["server_binary"],
@@ -76,13 +77,13 @@ async def drill(context: Context) -> Outcome:
         limits=params["server_limits"],
         restore=RestoreOptions(upload=upload),
     )
-    run = DrillRun(options, reader)
+    run = DrillRun(options)
     started, began = now(), time.monotonic()
     try:
-        results = await run.run([backup.path for backup in chosen], params["moments"])
+        results = await run.run(chosen, params["moments"])
     finally:
-        await in_thread(lambda _stop: reader.flush())
-    streams = [describe(result, started, membership(result.backup.path, known)) for result in results]
+        await in_thread(lambda _stop: selection.flush())
+    streams = [describe(one, started, membership(one.backup.path, readers[one.backup.path].known)) for one in results]
     evidence: Json = {
         "schema": SCHEMA,
         "path": selection.path,
@@ -90,43 +91,51 @@ async def drill(context: Context) -> Outcome:
         "server_version": run.version,
         "cleared": run.cleared,
         "streams": streams,
+        "skipped_sets": selection.skipped_sets(),
         "summary": {
             **summarize(results, streams, time.monotonic() - began),
             "left_out": len(found) - len(chosen),
         },
     }
-    evidence["passed"] = all(result.status == "identical" for result in results)
-    return Outcome(False, evidence, warnings=(*idle, *reader.warnings), sentence=sentences.drill_sentence(evidence))
+    evidence["passed"] = not evidence["skipped_sets"] and all(result.status == "identical" for result in results)
+    return Outcome(False, evidence, warnings=(*notes, *selection.warnings), sentence=sentences.drill_sentence(evidence))
 
 
-def _in_directory(params: t.Mapping[str, t.Any], *, write: bool) -> Selection:
-    path = real_directory(params["path"])
-    accounts = [] if looks_like_backup(path) else account_directories(path)
-    if not looks_like_backup(path) and (kind(path) == ABOVE or (not accounts and (params["set"] or params["before"]))):
+def _local_backups(given: str, query: Query) -> tuple[str, list[str], list[str]]:
+    """Backups outside of sets are drilled only if there are no sets."""
+    path, accounts, outside = local_backups(given, query)
+    if kind(path) == ABOVE:
         raise no_sets(path)
-    if accounts or params["set"] or params["before"]:
-        directories = chosen_backups(accounts, params["set"], params["before"])
-    elif not (directories := all_backups(path)):
-        raise wrong_path_error(path, (STREAM, STREAMS, SETS, REPOSITORY), "a stream or account backup")
-    return Selection(path, BackupReader(write=write), [one for one in directories if not is_empty(one)])
+    if not (accounts or outside):
+        raise no_backups(path)
+    return path, accounts, [] if accounts else outside
 
 
-def _find(params: t.Mapping[str, t.Any], *, write: bool) -> tuple[Selection, list[Backup], tuple[Note, ...]]:
-    """The backups to choose from, and warnings. Of a repository, they are those that a restore would take."""
-    found = select({**params, "newest_only": True}, _in_directory, write=write)
+def _find(
+    params: t.Mapping[str, t.Any], *, write: bool
+) -> tuple[Selection, dict[str, BackupReader], list[Backup], list[Note]]:
+    """Of a repository, the backups to choose from are those that a restore would take."""
+    query = Query(params["set"] or "", params["before"] or "", newest_only=True, data=True, write=write)
+    found = Selection(params, query._replace(set=query.set or LATEST), lambda given: _local_backups(given, query))
+    # The nats CLI leaves empty directories for memory streams. If a set lists such a backup, it is damaged.
+    readers = {
+        one: reader
+        for one, reader in found.backups().items()
+        if membership(one, reader.known).get("status") in ("current", "carried") or not is_empty(one)
+    }
     if found.lost:
-        found.reader.flush()
+        found.flush()
         raise InvalidBackupError(found.lost[0])
-    path, selector = found.path, Selector(map(os.path.basename, found.backups), named(params), params["exclude"])
-    chosen = [one for one in found.backups if os.path.basename(one) in selector]
-    backups = [one.backup for one in check_backups(found.reader, chosen)]
+    path, selector = found.path, Selector(map(os.path.basename, readers), named(params), params["exclude"])
+    chosen = {one: reader for one, reader in readers.items() if os.path.basename(one) in selector}
+    backups = [one.backup for one in check_backups(chosen)]
     for name in selector.named:
         if name not in {os.path.basename(one.path) for one in backups}:
             raise OptionsError(
                 f"No backup of stream {name} found in {path}. Check the stream name.", error="stream_not_found"
             )
     if not backups:
-        if not found.backups:
+        if not readers:
             raise PathError(
                 f"The selected backup set in {path} is empty: its run skipped all streams or found none. Select "
                 "another with the set or before option, or take a new backup.",
@@ -136,7 +145,8 @@ def _find(params: t.Mapping[str, t.Any], *, write: bool) -> tuple[Selection, lis
             f"No backup of the selected streams found in {path}. Check the streams and exclude options.",
             error="path_not_backup",
         )
-    return found, backups, selector.warnings("backup")
+    skipped = (note for one in found.readers for note in skipped_warnings(one.skipped(), one.used))
+    return found, readers, backups, [*skipped, *selector.warnings("backup")]
 
 
 def sample(backups: t.Sequence[Backup], wanted: str | None) -> list[Backup]:

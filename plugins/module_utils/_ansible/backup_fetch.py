@@ -13,6 +13,7 @@ from .._base.paths import account_of, is_address
 from .._nats.errors import OptionsError
 from .._nats.model import Json
 from .._repository.local.directory import normal_path
+from .._repository.local.repository import DirectoryRepository
 from .._repository.local.sets import LATEST, check_repository
 from .._repository.local.wrong_path import check_backup_path
 from .._repository.remote.download import Download, Wanted, size_of
@@ -20,8 +21,8 @@ from .._store.place import StoreError
 from .argspec import OPENS, PROGRESS, ArgumentSpec
 from .module import Context, Outcome
 from .shared.places import parallel_of
-from .shared.repository import open_repository
 from .shared.sentences import fetch_sentence
+from .shared.store_repository import store_repository
 
 BACKUP_FETCH = ArgumentSpec(
     {
@@ -55,17 +56,16 @@ def _fetch(context: Context) -> Outcome:
     if params["set"] != LATEST and params["before"]:
         raise OptionsError("set and before are mutually exclusive. Specify a backup set or a point in time.")
     wanted = Wanted(params["set"], params["before"] or "", params["streams"], params["exclude"])
-    path = normal_path(params["path"])
-    with open_repository(params["source"], params) as source, open_repository(path, params) as target:
-        check_repository(path)
-        check_backup_path(path, sets=True)
-        done = Download(source, target, wanted, parallel_of(params), check=context.check_mode)
-        done.run()
+    source, path = store_repository(params["source"], params), normal_path(params["path"])
+    check_repository(path)
+    check_backup_path(path, sets=True)
+    done = Download(source, DirectoryRepository(path), wanted, parallel_of(params), check=context.check_mode)
+    done.run()
     sets = [one.name for one, _streams in done.parts]
     backups = {name: files for _one, streams in done.parts for name, files in streams.items()}
     values: Json = {
         "path": path,
-        "account": account_of(os.path.basename(source.address)),
+        "account": account_of(source.account),
         "set": sets[0],
         "set_path": os.path.join(path, sets[0]),
         "sets": sets,

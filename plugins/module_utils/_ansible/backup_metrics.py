@@ -14,19 +14,19 @@ import typing as t
 from .._base.files import UnreadableError, replace_file
 from .._base.locks import locked_directory
 from .._base.lookup import is_dir
-from .._base.paths import account_directory_name, is_address
+from .._base.paths import account_directory_name
 from .._nats.errors import MissingLibraryError, OptionsError
 from .._nats.model import Json
 from .._render import metrics
 from .._render.overview import Limits
 from .._repository.errors import LockedError, PathError
 from .._repository.local.directory import normal_path, os_errors
-from .._repository.remote.last_copy import copies_of, list_places, notes_of
 from .._store.place import StoreError, parse_place
 from .argspec import OPENS, ArgumentSpec, positive
-from .backup_report import earlier, overview_of
+from .backup_report import earlier, open_accounts, overview_of
 from .module import Context, Outcome
 from .notify import read_report
+from .shared.repository import parse_address
 from .shared.sentences import metrics_sentence
 
 BACKUP_METRICS = ArgumentSpec(
@@ -101,7 +101,7 @@ def _place(path: str | None, run: Json) -> str:
     """What a run was about: a repository, or without one a standby site."""
     if not path:
         return str(run["details"].get("site") or "")
-    return path.rstrip("/") if is_address(path) else normal_path(path)
+    return parse_address(path)
 
 
 def _measure(context: Context) -> Outcome:
@@ -109,9 +109,12 @@ def _measure(context: Context) -> Outcome:
     dest = check_dest(params["dest"])
     run = read_report(params["report"], "report") if params["report"] else None
     found: Json = {"accounts": [], "problems": []}
-    unreadable = None
+    unreadable, repositories = None, {}
     try:
-        found = overview_of(params, limits=Limits(now=time.time())) if params["path"] else found
+        if params["path"]:
+            opened = open_accounts(params)
+            found = overview_of(opened, limits=Limits(now=time.time()))
+            repositories = {one.repository.address: one.repository for one in opened.readers}
     except (PathError, UnreadableError, StoreError) as exc:
         if run is None:
             raise
@@ -126,13 +129,12 @@ def _measure(context: Context) -> Outcome:
     retired = set()
     for account in found["accounts"]:
         samples += metrics.of_account(account, found["problems"], params["interval"])
-        if is_address(account["directory"]):
-            continue  # nothing is copied from a store
-        if not context.check_mode and (os.path.basename(account["directory"]) in names or account["named"] in names):
-            list_places(account["directory"], places)
-        retired |= {(one.place, account["account"]) for one in notes_of(account["directory"]) if one.retired}
-        for place, newest in copies_of(account["directory"]).items():
-            samples += metrics.of_copy(account, place, newest, params["interval"])
+        updates = not context.check_mode and names & {os.path.basename(account["directory"]), account["named"]}
+        for one in repositories[account["directory"]].copies(places if updates else None):
+            if one.retired:
+                retired.add((one.place, account["account"]))
+            else:
+                samples += metrics.of_copy(account, one.place, one.newest, params["interval"])
     if run is not None:
         samples += metrics.of_run(run, _place(params["path"], run))
         for part in run.get("details", {}).get("copy_and_prune", ()):

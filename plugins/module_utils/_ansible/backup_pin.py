@@ -19,9 +19,9 @@ from .._nats.model import Json
 from .._repository.local.sets import parse_moment
 from .._repository.prune import Pin
 from .argspec import OPENS, ArgumentSpec
-from .backup_prune import sets_address
+from .backup_prune import sets_directory
 from .module import Context, Outcome
-from .shared.repository import open_repository
+from .shared.repository import open_repository, parse_address
 
 BACKUP_PIN = ArgumentSpec(
     {
@@ -43,7 +43,7 @@ async def backup_pin(context: Context) -> Outcome:
 
 def _pin(context: Context) -> Outcome:
     params = context.params
-    path, pin = sets_address(params["path"]), _wanted(params) if params["state"] == "present" else None
+    path, pin = parse_address(params["path"], sets_directory), _wanted(params) if params["state"] == "present" else None
     with open_repository(path, params) as repository:
         name, before = repository.retention.pin(params["set"], pin, check=context.check_mode)
     was, now = (one.text if one else "not pinned" for one in (before, pin))

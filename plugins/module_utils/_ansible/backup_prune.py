@@ -11,7 +11,6 @@ import math
 import typing as t
 
 from .._base.notes import Note
-from .._base.paths import is_address
 from .._base.text import count, listing, size
 from .._base.times import with_both_names
 from .._nats.errors import OptionsError
@@ -21,11 +20,10 @@ from .._repository.local.retention import Keep
 from .._repository.local.sets import check_repository
 from .._repository.local.wrong_path import SETS, account_path, has_sets, wrong_path_error
 from .._repository.prune import Freed, Pruned
-from .._repository.remote.last_copy import newest_copy
 from .._store.place import parse_place
 from .argspec import PROGRESS, STORE, ArgumentSpec
 from .module import Context, Outcome
-from .shared.repository import open_repository
+from .shared.repository import open_repository, parse_address
 from .shared.sentences import prune_sentence
 
 _COUNTS = ("last", "hourly", "daily", "weekly", "monthly", "yearly")
@@ -70,20 +68,12 @@ def sets_directory(given: str) -> str:
     return path
 
 
-def sets_address(given: str) -> str:
-    """The same, or the address of an account's sets in a store."""
-    return given.rstrip("/") if is_address(given) else sets_directory(given)
-
-
 def _prune(context: Context) -> Outcome:
     params, keep = context.params, _keep(context.params)
-    path = sets_address(params["path"])
-    if params["copies"] and is_address(path):
-        raise OptionsError(
-            "copies applies only to a local repository, but path is a remote repository. Remove the copies option."
-        )
-    copies = {place: newest_copy(path, place) for place in map(str, map(parse_place, params["copies"]))}
+    path = parse_address(params["path"], sets_directory)
     with open_repository(path, params, brief=True) as repository:
+        newest = {one.place: one.newest for one in repository.copies()} if params["copies"] else {}
+        copies = {place: newest.get(place, "") for place in map(str, map(parse_place, params["copies"]))}
         plan = repository.retention.prune(keep, check=context.check_mode, copies=copies)
     done = plan.freed or Freed()
     values: Json = {
@@ -96,7 +86,7 @@ def _prune(context: Context) -> Outcome:
         "not_copied": _not_copied(plan),
         "damaged": list(plan.damaged),
     }
-    if is_address(path):
+    if plan.freed is not None:
         values["bytes"] = done.size
     sentence = prune_sentence(values["removed"], len(plan.kept), check=context.check_mode)
     for one in values["not_copied"]:

@@ -15,12 +15,12 @@ import typing as t
 
 from .._base.files import REPORT, FileError, make_directories, read_bytes, replace_file
 from .._base.lookup import is_dir, subdirectories
-from .._base.paths import is_address
 from .._nats.errors import OptionsError
 from .._nats.model import Json
 from .._render.overview import Limits, make_overview
 from .._render.repository_page import markdown, page, verdict
 from .._repository.checks.overview import Overview
+from .._repository.checks.reader import Query
 from .._repository.errors import PathError
 from .._repository.local.directory import looks_like_backup, normal_path, os_errors, path_error
 from .._repository.local.sets import holds_sets
@@ -28,6 +28,7 @@ from .._repository.local.wrong_path import REPOSITORY, SETS, STREAMS, kind, wron
 from .argspec import OPENS, ArgumentSpec, positive
 from .module import Context, Outcome
 from .shared.sentences import report_sentence
+from .shared.sets import Selection
 
 BACKUP_REPORT = ArgumentSpec(
     {
@@ -56,7 +57,7 @@ async def backup_report(context: Context) -> Outcome:
 
 def _report(params: t.Mapping[str, t.Any], dest: str, check: bool) -> Outcome:
     limits = Limits(params["max_age"], params["max_unverified"], time.time())
-    overview = overview_of(params, title=params["title"], limits=limits)
+    overview = overview_of(open_accounts(params), title=params["title"], limits=limits)
     stem = dest[: -len(_SUFFIX)]
     files = {
         f"{stem}.json": json.dumps(overview, sort_keys=True) + "\n",
@@ -86,43 +87,36 @@ def _report(params: t.Mapping[str, t.Any], dest: str, check: bool) -> Outcome:
     return Outcome(bool(changed), values, diff=diff, sentence=sentence)
 
 
-def overview_of(params: t.Mapping[str, t.Any], *, title: str = "", limits: Limits) -> Json:
-    """The content of a report about the directory or store in the option `path`. Raises PathError, StoreError."""
-    if not is_address(params["path"]):
-        return read_overview(params["path"], title=title, limits=limits)
-    from .shared.place_info import store_overview  # noqa: PLC0415  only stores need its libraries, which load slowly
-
-    return make_overview(params["path"].rstrip("/"), *store_overview(params), title=title, limits=limits)
+def open_accounts(params: t.Mapping[str, t.Any]) -> Selection:
+    """The accounts in the option `path`, also those without sets. Raises PathError, StoreError."""
+    return Selection(params, Query(), _accounts)
 
 
-def read_overview(given: str, *, title: str = "", limits: Limits) -> Json:
-    """The content of a report about a directory. Raises PathError."""
-    path = os.path.realpath(normal_path(given))
-    if not is_dir(path):
-        raise wrong_path_error(path, (REPOSITORY, SETS, STREAMS), "a backup repository")
-    if looks_like_backup(path):
-        raise PathError(
-            f"path {path} is the backup of a single stream. Specify an account directory or a repository.",
-            error="path_not_backup",
-        )
-    places = _accounts(path)
-    overview = Overview(len(places))
-    accounts = [overview.with_sets(one) if holds_sets(one) else overview.plain(one) for one in places]
+def overview_of(found: Selection, *, title: str = "", limits: Limits) -> Json:
+    """The content of a report. Raises PathError, StoreError."""
+    overview = Overview(len(found.readers))
+    accounts = [one.overview(overview) for one in found.readers]
+    return make_overview(found.path, accounts, overview.disk, title=title, limits=limits)
+
+
+def _accounts(given: str) -> tuple[str, list[str], list[str]]:
+    """See `Local`. The accounts are the given directory, or those below it that hold backups."""
+    path, accounts = os.path.realpath(normal_path(given)), []
+    if is_dir(path):
+        if looks_like_backup(path):
+            raise PathError(
+                f"path {path} is the backup of a single stream. Specify an account directory or a repository.",
+                error="path_not_backup",
+            )
+        accounts = [path] if _is_account(path) else list(filter(_is_account, subdirectories(path)))
     if not accounts:
         raise wrong_path_error(path, (REPOSITORY, SETS, STREAMS), "a backup repository")
-    return make_overview(path, accounts, overview.disk, title=title, limits=limits)
+    return path, accounts, []
 
 
-def _accounts(path: str) -> list[str]:
-    """The directories of accounts: the given one, or those below it that hold backups."""
-    if holds_sets(path) or _holds_streams(path):
-        return [path]
-    return [place for place in subdirectories(path) if holds_sets(place) or _holds_streams(place)]
-
-
-def _holds_streams(path: str) -> bool:
+def _is_account(path: str) -> bool:
     """Raises UnreadableError if no backup is found, and a directory cannot be read."""
-    return kind(path, depth=1) == STREAMS
+    return holds_sets(path) or kind(path, depth=1) == STREAMS
 
 
 def earlier(name: str, *, disposable: bool = False) -> str:

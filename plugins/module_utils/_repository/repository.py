@@ -21,6 +21,7 @@ if t.TYPE_CHECKING:
     from .local.as_of import AsOf
     from .local.safety import SafetyDirectory
     from .prune import Pin, Retention
+    from .remote.last_copy import LastCopy
     from .writer import SetWriter
 
 Stop = t.Callable[[], bool]
@@ -63,6 +64,17 @@ class Repository(abc.ABC):
 
         The newest set from before that time is always among them: it says which streams existed.
         """
+
+    def skipped(self, used: str, before: str = "") -> list[BackupSet]:  # noqa: ARG002
+        """The damaged sets that the last choice by age has passed over for the set `used`, up to the time `before`.
+
+        An object store passes over none: opening such a set fails.
+        """
+        return []
+
+    def copies(self, listed: t.Container[str] | None = None) -> list[LastCopy]:  # noqa: ARG002
+        """The destinations that sets were copied to. With `listed`, all others are retired first."""
+        return []
 
     @abc.abstractmethod
     def contents(self, name: str, streams: t.Iterable[str]) -> Contents:

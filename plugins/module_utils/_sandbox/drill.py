@@ -60,33 +60,34 @@ _MAX_PAYLOAD = 64 * 1024 * 1024
 class DrillRun:
     """Drills backups one after the other, because a single server can run only one restore at a time."""
 
-    def __init__(self, options: DrillOptions, reader: BackupReader | None = None) -> None:
-        self._options, self._reader = options, reader or BackupReader()
+    def __init__(self, options: DrillOptions) -> None:
+        self._options = options
         self.version = ""
         self.cleared: list[str] = []
         self._need = 0
         self._running: tuple[Session, LocalServer] | None = None
         self._stack = contextlib.AsyncExitStack()
 
-    async def run(self, paths: t.Sequence[str], moments: int = 0) -> list[Drill]:
+    async def run(self, readers: t.Mapping[str, BackupReader], moments: int = 0) -> list[Drill]:
         """Drill these backups in their order, and record the results. The failure of one backup is in its result.
 
         `moments`: how many earlier points in time to drill as well. Raises ServerError, StoreError and PathError.
         """
-        reader, done = self._reader, []
-        backups = await in_thread(lambda _stop: [reader.check(path) for path in paths])
+        done = []
+        backups = await in_thread(lambda _stop: [reader.check(path) for path, reader in readers.items()])
         self._need = max((one.size + (2 + chained(one)) * one.known_bytes for one in backups), default=0)
-        meter.plan([reader.size(one.path) for one in backups for _time in range(1 + min(moments, _earlier(one)))])
+        drills = (one.path for one in backups for _time in range(1 + min(moments, _earlier(one))))
+        meter.plan([readers[path].size(path) for path in drills])
         with contextlib.ExitStack() as space:
-            await in_thread(lambda _stop: space.enter_context(reader.downloading(self._options.parent)))
+            await in_thread(lambda _stop: [space.enter_context(one.downloading()) for one in set(readers.values())])
             async with self._stack:
                 for backup in backups:
-                    done += await self._backup(backup, moments)
+                    done += await self._backup(readers[backup.path], backup, moments)
         return done
 
-    async def _backup(self, backup: Backup, moments: int) -> list[Drill]:
+    async def _backup(self, reader: BackupReader, backup: Backup, moments: int) -> list[Drill]:
         """The drills of one backup, the newest point in time first. Its files are on this host only meanwhile."""
-        reader, path, done = self._reader, backup.path, []
+        path, done = backup.path, []
         await self._connected()
         with contextlib.ExitStack() as files:
             began = time.monotonic()

@@ -20,7 +20,7 @@ from .report import Draft, Json, Step, Warnings, in_account, module_warnings
 from .shared import verdict
 from .shared.facts import BaseDecision, BaseFacts, Output
 from .shared.modules import BACKUP_INFO, Ask, checked, ran
-from .shared.repository import store_options
+from .shared.repository import damaged_newer_sets, store_options
 from .shared.results import Backups, Drill, DrilledStream, DrillSummary
 from .shared.runbook import Runbook
 from .shared.variables import BaseVariables
@@ -64,6 +64,8 @@ class Decision(BaseDecision, total=False):
     backups: int
     #: The chosen streams that have no current backup in their set, so that no drill shows their present state.
     lacking: list[str]
+    #: A phrase for each damaged set that the drill would have taken.
+    skipped: list[str]
 
 
 class Facts(BaseFacts, total=False):
@@ -141,7 +143,8 @@ def decide(facts: Facts) -> Decision:
         for name, member in (one.get("streams") or {}).items()
         if one["path"] in used and member["status"] in _NOT_CURRENT and name in selector
     ]
-    return {"plan": [step], "confirmed": True, "backups": len(chosen), "lacking": lacking}
+    skipped = damaged_newer_sets(facts["info"])
+    return {"plan": [step], "confirmed": True, "backups": len(chosen), "lacking": lacking, "skipped": skipped}
 
 
 def label(one: DrilledStream, repository: str) -> str:
@@ -171,7 +174,7 @@ def conclude(facts: Facts) -> Draft:
         report.update(
             {"outcome": "planned", "sentence": f"Would run a restore drill on {count}. No server was started."}
         )
-        return verdict.close(report, broken=broken)
+        return verdict.close(report, broken=[*broken, *decision.get("skipped", ())])
     repository = str(done["path"])
     rows = sorted(done["streams"], key=lambda one: _WORST.index(one["status"]) if one["status"] in _WORST else 9)
     report["results"] = [
@@ -202,7 +205,7 @@ def conclude(facts: Facts) -> Draft:
     report["details"] = {"drill": with_both_names({key: done[key] for key in _KEPT})}
     others = decision["backups"] - len({one["path"] for one in rows}) if facts.get("sample") else 0
     unchecked = [f"{text.count(others, 'backup')} outside the sample"] if others > 0 else []
-    missed = _missed(facts, summary)
+    missed = [*(f"The restore drill failed: {one}." for one in damaged_newer_sets(done)), *_missed(facts, summary)]
     bad = [one for one in rows if not one["identical"]]
     if bad or missed:
         first = [f"{label(one, repository)} {_SAID[one['status']]}: {_detail(one).rstrip('.')}." for one in bad[:3]]

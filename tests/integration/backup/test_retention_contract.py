@@ -4,12 +4,15 @@
 """Retention, pins, checks and drills: the same history gives the same results in every kind of repository."""
 
 import hashlib
+import json
 import os
+import shutil
 from pathlib import Path
 
 import pyrage
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.shared.place_info import in_store
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.shared.place_info import store_readers
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.reader import Query
 from ansible_collections.natsops.jetstream.plugins.module_utils._store.cloud import CloudStore
 from ansible_collections.natsops.jetstream.plugins.module_utils._store.place import StoreError
 
@@ -133,6 +136,33 @@ def test_later_runs_see_checks_and_drills(subject, run, tmp_path):
         assert len(list(root(subject).glob("evidence/sets/*"))) == 3
 
 
+@pytest.mark.parametrize("subject", ["directory"], indirect=True)
+@pytest.mark.parametrize("lost", ["set file", "set", "backup", "files"])
+def test_a_drill_fails_for_a_damaged_newest_set(subject, run, lost):
+    old, new = night(subject), night(subject)
+    if lost == "set file":
+        (root(subject) / f"{new}.json").write_text("{")
+    else:
+        shutil.rmtree(root(subject) / new / ("" if lost == "set" else "A"))
+    if lost == "files":
+        (root(subject) / new / "A").mkdir()
+    done = run("drill")
+    assert not done["passed"]
+    found = [one["set"] for one in done["skipped_sets"]], [one["status"] for one in done["streams"]]
+    assert found == (([new], ["identical"] * 2) if lost.startswith("set") else ([], ["invalid", "identical"]))
+    assert run("drill", set=old)["passed"]
+
+
+@ENCRYPTED
+@pytest.mark.parametrize("lost", ["set", "index"])
+def test_a_drill_refuses_a_damaged_newest_set_in_a_store(subject, run, lost):
+    _old, new = night(subject), night(subject)
+    file = root(subject) / "sets" / f"{new}.json"
+    index = next(root(subject).glob(f"data/{json.loads(file.read_bytes())['index']['sha256']}*"))
+    (file if lost == "set" else index).write_text("{")
+    assert new in run("drill", error="backup_invalid")["msg"]
+
+
 @ON_DISK
 def test_a_backup_with_a_full_check_counts_as_verified(subject):
     checked, _other, newest = (night(subject, mode="full", verify=level) for level in ("full", "quick", "quick"))
@@ -241,13 +271,13 @@ def test_a_download_that_breaks_off_is_no_damage(subject, monkeypatch, tmp_path,
             raise StoreError("It broke off.", error=error)
 
     monkeypatch.setattr(CloudStore, "chunks", chunks)
-    unset = dict.fromkeys(("set", "before", "newest_only", "identity_command"))
-    found = in_store({**subject.where, **unset, "verify": "full"}, write=True)
-    reader, path = found.reader, found.backups[0]
+    params = {**subject.where, "identity_command": None, "temp_path": str(tmp_path)}
+    (reader,) = store_readers(params, Query(data=True, write=True))
+    path = reader.backups()[0]
     for level in ("quick", "full"):
         with pytest.raises(StoreError, match="broke off"):
             reader.check(path, level)
-    with reader.downloading(str(tmp_path)), pytest.raises(StoreError, match="broke off"), reader.files(path, bool):
+    with reader.downloading(), pytest.raises(StoreError, match="broke off"), reader.files(path, bool):
         pass
     reader.flush()
     assert not (root(subject) / "evidence").exists()

@@ -14,6 +14,7 @@ from integration import rounds
 from integration.cluster import kit
 from integration.runbook import Runbooks
 from servers import oracle, wait_for
+from servers.binaries import nats_server
 
 
 def test_assess_names_what_it_could_not_check(make_cluster, apps, tmp_path):
@@ -32,7 +33,7 @@ def test_assess_names_what_it_could_not_check(make_cluster, apps, tmp_path):
     assert re.match(r"1 critical finding\.[^.]*account not checked \(OTHER\)", ran.report["sentence"]), ran.output
 
 
-def test_a_damaged_newest_set_is_named(make_server, tmp_path):
+def test_a_damaged_newest_set_is_named(make_server, server_version, tmp_path):
     server = make_server()
     runbooks = Runbooks(server, tmp_path, jetstream_accounts=[{"name": "APP", **server.connection("app")}])
     rounds.create_stream(server, "ORDERS", subjects=["orders"])
@@ -41,8 +42,8 @@ def test_a_damaged_newest_set_is_named(make_server, tmp_path):
         newest = rounds.backup_account(server, runbooks.repository / "APP", sets=True)["set"]
     (runbooks.repository / "APP" / f"{newest}.json").write_text("{")
     oracle.ask(server, "STREAM.DELETE.ORDERS")
-    for verb, code in (("verify", 2), ("restore", 0)):
-        ran = runbooks.run(verb)
+    for verb, code in (("verify", 2), ("drill", 2), ("restore", 0)):
+        ran = runbooks.run(verb, drill_server_binary=str(nats_server(server_version)))
         assert ran.code == code, ran.output
         assert ran.names(newest, "account APP", "unusable"), ran.output
     assert rounds.messages(server, "ORDERS") == 10

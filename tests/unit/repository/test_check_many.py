@@ -16,7 +16,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._repository.chec
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks import records as checked
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.backup import inspect
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.batch import Share
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.reader import BackupReader
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.reader import BackupReader, Query
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.records import (
     DrillRecord,
     last_drill,
@@ -44,7 +44,11 @@ def levels(looked):
 
 
 def check_all(places: list[str], level: str, share: Share, *, write: bool, **more: Any) -> list[checking.CheckResult]:
-    return list(checking.check_backups(BackupReader(write=write), places, level, share, **more))
+    return list(
+        checking.check_backups(
+            dict.fromkeys(places, BackupReader(Query(newest_only=True, write=write))), level, share, **more
+        )
+    )
 
 
 def test_everything_is_checked_and_noted(places):
@@ -125,7 +129,11 @@ def test_all_sets_that_share_a_backup_know_its_drill(places, tmp_path):
 @pytest.mark.parametrize("level", ["none", "full"])
 def test_a_result_is_not_kept_after_it_was_handed_on(places: list[str], level: str) -> None:
     """Thousands of manifests would not fit into the memory that a run may take."""
-    looked = checking.check_backups(BackupReader(), places, level, Share(fraction=0.1 if level == "full" else None))
+    looked = checking.check_backups(
+        dict.fromkeys(places, BackupReader(Query(newest_only=True))),
+        level,
+        Share(fraction=0.1 if level == "full" else None),
+    )
     earlier = [weakref.ref(next(looked).backup) for _place in places[:-1]]
     assert next(looked).backup.path == places[-1]
     gc.collect()

@@ -72,7 +72,7 @@ def copy(account: Path, store: Store, **options: Any) -> None:
 def test_the_directory_knows_its_copies(account: Path, store: Store) -> None:
     write_set(account, FIRST, {"ORDERS": b"data"})
     copy(account, store)
-    assert last_copy.copies_of(str(account)) == {str(store.place): FIRST}
+    assert [(one.place, one.newest) for one in last_copy.notes_of(str(account))] == [(str(store.place), FIRST)]
 
 
 def fetch(store: Store, path: Path, **options: Any) -> download.Download:

@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import collections
+import contextlib
 import dataclasses
 import datetime
 import gzip
@@ -103,7 +104,7 @@ class History:
 
     def __init__(self, home):
         self.home, self.objects, self.model, self.keys = home, {}, {}, []
-        self.opened = []  # their staging directories last as long as they do
+        self.opened = contextlib.ExitStack()
         self.clock = datetime.datetime.now(datetime.timezone.utc).replace(microsecond=0)
 
     def repository(self):
@@ -111,8 +112,8 @@ class History:
         store.temp_path = tempfile.mkdtemp(dir=self.home)
         public = [str(key.to_public()) for key in self.keys]
         options = CopyOptions(public[:1], 2, metadata_recipients=public[1:])
-        self.opened.append(StoreRepository(store, "APP", lambda: self.keys[-1:], options))
-        return self.opened[-1], store
+        repository = StoreRepository(store, "APP", lambda: self.keys[-1:], options)
+        return self.opened.enter_context(repository.staging()), store
 
     def writer(self, *, continuous=True):
         repository, store = self.repository()

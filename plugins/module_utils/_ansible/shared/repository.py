@@ -23,6 +23,11 @@ from ..module import Outcome
 Params = t.Mapping[str, t.Any]
 
 
+def parse_address(given: str, local: t.Callable[[str], str] = normal_path) -> str:
+    """The address of a repository in an option. `local` checks and normalizes the path of a directory."""
+    return given.rstrip("/") if is_address(given) else local(given)
+
+
 @contextlib.contextmanager
 def open_repository(address: str, params: Params, *, brief: bool = False) -> t.Iterator[Repository]:
     """The repository of one account: a directory, or an address such as `s3://bucket/prefix/APP`.
@@ -32,7 +37,7 @@ def open_repository(address: str, params: Params, *, brief: bool = False) -> t.I
     if is_address(address):
         from .store_repository import store_repository  # noqa: PLC0415  it loads slowly
 
-        with contextlib.closing(store_repository(address, params, brief=brief)) as repository:
+        with store_repository(address, params, brief=brief).staging() as repository:
             yield repository
     else:
         if odd := [name for name in ("recipients", "metadata_recipients", "lock_days") if params.get(name)]:

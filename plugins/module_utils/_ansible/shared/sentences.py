@@ -144,6 +144,8 @@ def drill_sentence(evidence: Json) -> str:
             if len(streams) == 1
             else " All streams are identical to their backups."
         )
+    if skipped := evidence.get("skipped_sets"):
+        text += f" The drill failed, because it had to skip {count(len(skipped), 'damaged newer backup set')}."
     left = summary["left_out"]
     return f"{text} Deferred {count(left, 'backup')} to a later run." if left else text
 

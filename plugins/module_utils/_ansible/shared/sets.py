@@ -6,55 +6,90 @@
 
 from __future__ import annotations
 
-import dataclasses
 import datetime
 import os
 import typing as t
 
 from ..._base.files import UnreadableError
-from ..._base.lookup import names_in, subdirectories
+from ..._base.lookup import subdirectories
 from ..._base.notes import Note
-from ..._base.paths import account_of
+from ..._base.paths import is_address
 from ..._base.times import with_both_names
+from ..._nats.errors import OptionsError
 from ..._nats.model import Json
 from ..._repository.checks.backup import Backup, problems_json
-from ..._repository.checks.reader import BackupReader
-from ..._repository.errors import InvalidBackupError, NewerVersionError, PathError
-from ..._repository.local.as_of import as_of
-from ..._repository.local.prune import pin_of
-from ..._repository.local.set_file import Member, load
+from ..._repository.checks.reader import BackupReader, DirectoryReader, Query, RepositoryReader
+from ..._repository.checks.summary import account_in, member_json
+from ..._repository.errors import InvalidBackupError, PathError
+from ..._repository.local.repository import DirectoryRepository
+from ..._repository.local.set_file import load
 from ..._repository.local.sets import (
     LATEST,
     BackupSet,
-    age,
-    choose,
     holds_sets,
     is_set_name,
-    listed_sets,
-    newest,
-    sets_of,
 )
-from ..._repository.local.wrong_path import below
-from ..._repository.manifest import Manifest
-from ..._repository.prune import DAMAGED_PIN, Pin
+
+#: Parses a local path. Returns it, the directories of its accounts, and the backups outside of them.
+Local = t.Callable[[str], tuple[str, list[str], list[str]]]
 
 
-@dataclasses.dataclass
 class Selection:
-    """The `backups` that a module's options mean in the directory or store `path`, and their reader.
+    """The repositories of all accounts in the option `path`. Raises OptionsError, PathError and StoreError."""
 
-    `known`: as in `membership`. `sets`: as returned; it is called after the checks, and may add to the warnings.
-    `lost`: warnings about damaged sets. `opened`: false if only the sets are listed, and not their backups.
-    """
+    def __init__(self, params: t.Mapping[str, t.Any], query: Query, local: Local) -> None:
+        self.readers: t.Sequence[RepositoryReader]
+        self._wanted, self._outside = params.get("set"), list[str]()
+        self._plain = BackupReader(query)
+        if self._wanted and query.before:
+            raise OptionsError("set and before are mutually exclusive. Specify a backup set or a point in time.")
+        if is_address(params["path"]):
+            from .place_info import store_readers  # noqa: PLC0415  only stores need its libraries, which load slowly
 
-    path: str
-    reader: BackupReader
-    backups: list[str] = dataclasses.field(default_factory=list)
-    known: dict[str, BackupSet | None] = dataclasses.field(default_factory=dict)
-    sets: t.Callable[[], list[Json]] = list
-    lost: list[Note] = dataclasses.field(default_factory=list)
-    warnings: list[Note] = dataclasses.field(default_factory=list)
-    opened: bool = True
+            self.path, self.readers = params["path"].rstrip("/"), store_readers(params, query)
+        elif params.get("as_of"):
+            raise OptionsError(
+                "as_of requires the URL of a versioned S3 bucket. For a directory, use the before option."
+            )
+        else:
+            self.path, accounts, self._outside = local(params["path"])
+            self.readers = [DirectoryReader(DirectoryRepository(one), query) for one in accounts]
+
+    def backups(self) -> dict[str, BackupReader]:
+        """The backups that the query means, each with its reader."""
+        found, without = dict[str, BackupReader](), 0
+        for reader in self.readers:
+            try:
+                found.update(dict.fromkeys(reader.backups(), reader))
+            except PathError as exc:
+                # An account without a finished set does not hide the others. The list of sets shows it.
+                without += 1
+                if exc.error != "set_not_found" or self._wanted != LATEST or without == len(self.readers):
+                    raise
+        return dict(sorted({**found, **dict.fromkeys(self._outside, self._plain)}.items()))
+
+    def flush(self) -> None:
+        """Make the recorded results durable."""
+        for reader in self.readers:
+            reader.flush()
+
+    @property
+    def lost(self) -> list[Note]:
+        """Warnings about damaged sets."""
+        return [note for one in self.readers for note in one.lost]
+
+    @property
+    def warnings(self) -> list[Note]:
+        """All other warnings."""
+        return [note for one in (*self.readers, self._plain) for note in one.warnings]
+
+    def skipped_sets(self) -> list[Json]:
+        """The result of that name."""
+        return [
+            {"account": account_in(reader.repository.address, None), "set": one.name, "trouble": one.unfinished_reason}
+            for reader in self.readers
+            for one in reader.skipped()
+        ]
 
 
 def account_directories(path: str, *, skip_unreadable: bool = False) -> list[str]:
@@ -72,98 +107,6 @@ def account_directories(path: str, *, skip_unreadable: bool = False) -> list[str
             if not skip_unreadable:
                 raise
     return found
-
-
-def chosen_sets(accounts: t.Sequence[str], wanted: str | None, before: str | None) -> list[BackupSet]:
-    """The one set of each account that the options set and before mean. Raises PathError."""
-    if not accounts:
-        raise PathError(
-            "path contains no backup sets. For a plain backup directory, omit the set and before options.",
-            error="set_not_found",
-        )
-    if len(accounts) > 1 and wanted == LATEST:
-        # An account without a finished set does not hide the others. The list of sets shows it.
-        found = [choose(sets, path) for path in accounts for sets in [listed_sets(path)] if newest(sets)]
-        if found:
-            return found
-    return [choose(listed_sets(path), path, wanted or LATEST, before or "") for path in accounts]
-
-
-def chosen_backups(accounts: t.Sequence[str], wanted: str | None, before: str | None) -> list[str]:
-    """The directories of the backups that a restore with these options takes. Raises PathError."""
-    if not before or wanted or not accounts:
-        return sorted(directory for one in chosen_sets(accounts, wanted, before) for directory in below(one.path))
-    found: list[str] = []
-    for account in accounts:
-        moment = as_of(listed_sets(account), account, before)
-        there = below(moment.chosen.path) if moment.chosen else ()
-        found += (one for one in there if os.path.basename(one) not in moment.held)
-        found += moment.held.values()
-    return sorted(found)
-
-
-def newest_backups(account: str) -> list[str]:
-    """The directory of each stream's newest backup, also of streams that only older sets have."""
-    found: dict[str, str] = {}
-    for one in reversed(sets_of(account)):
-        new = set(names_in(one.path)).difference(found) if one.whole else ()
-        found.update({name: os.path.join(one.path, name) for name in new if name in one.streams})
-    return sorted(found.values())
-
-
-def sets_json(path: str, sets: t.Sequence[BackupSet], examined: t.Container[str], *, newest_only: bool) -> list[Json]:
-    """The sets of an account, the oldest first. `examined`: paths of sets whose streams are listed in any case."""
-    now, named = datetime.datetime.now(datetime.timezone.utc), newest([one for one in sets if not one.unreadable])
-    first = None if named and any(one.unreadable and one.name > named.name for one in sets) else named
-    found = []
-    for one in ([named] if named else sets[-1:]) if newest_only else sets:
-        try:
-            pin = pin_of(one)
-        except (UnreadableError, NewerVersionError):
-            pin = DAMAGED_PIN
-        found.append(set_json(account_in(path, named), one, one is first, pin, now))
-        if one.whole and (one.path in examined or not one.unread):
-            found[-1]["streams"] = {name: member_json(own, None, now) for name, own in sorted(one.streams.items())}
-    return found
-
-
-def account_in(path: str, newest_set: BackupSet | None) -> str:
-    """The name of the account whose directory it is, as its path says it."""
-    about = newest_set.about if newest_set else None
-    return account_of(os.path.basename(path), (about.account_name, about.account) if about else ())
-
-
-def set_json(account: str, one: BackupSet, first: bool, pin: Pin | None, now: datetime.datetime) -> Json:
-    """A set without its streams. `first`: it is the newest."""
-    answer: Json = {
-        "account": account,
-        "set": one.name,
-        "path": one.path,
-        "whole": one.whole,
-        "complete": one.complete,
-        "newest": first,
-        "pinned": bool(pin and pin.holds(now)),
-        **({"pin": {"reason": pin.reason, "until": pin.until}} if pin else {}),
-    }
-    if one.about is None:
-        return {**answer, "trouble": one.trouble or one.unfinished_reason, "damaged": one.damaged}
-    about = one.about
-    answer.update(
-        consistent=about.consistent,
-        finished_at=about.finished_at,
-        account_id=about.account,
-        account_name=about.account_name or about.account,
-        checked=about.checked or about.finished_at,
-        age=round(age(about.checked or about.finished_at, now), 1),
-    )
-    return with_both_names(answer)
-
-
-def member_json(member: Member, manifest: Manifest | None, now: datetime.datetime) -> Json:
-    """How a stream is in a set; `age` counts from when its backup was last found to be what the stream is."""
-    at = member.current_at or (manifest.started_at if manifest else "")
-    answer: Json = {"status": member.status, "current_at": at or None, "age": round(age(at, now), 1) if at else None}
-    return {**answer, "reason": member.reason} if member.reason else answer
 
 
 def membership(path: str, known: dict[str, BackupSet | None]) -> Json:
@@ -186,7 +129,7 @@ def membership(path: str, known: dict[str, BackupSet | None]) -> Json:
     member = one.about.streams.get(name) if one and one.about else None
     if member is None:
         return {**answer, "status": "foreign" if one and one.about else "unfinished"}
-    return {**answer, **member_json(member, None, datetime.datetime.now(datetime.timezone.utc))}
+    return {**answer, **member_json(member, datetime.datetime.now(datetime.timezone.utc))}
 
 
 def describe(backup: Backup) -> Json:

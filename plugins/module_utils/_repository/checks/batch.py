@@ -42,24 +42,23 @@ class CheckResult:
 
 
 def check_backups(
-    reader: BackupReader,
-    paths: t.Sequence[str],
+    readers: t.Mapping[str, BackupReader],
     level: str = "none",
     share: Share = Share(),
     *,
     clock: t.Callable[[], float] = time.monotonic,
     stop: t.Callable[[], bool] | None = None,
 ) -> t.Iterator[CheckResult]:
-    """Check these backups; yields the results in the same order. Each one holds a whole manifest.
+    """Check backups, each with its reader; yields the results in the same order. Each one holds a whole manifest.
 
     If `share` has a limit, backups that were never checked come first, then those with the oldest check; all others
     are checked at level `none`.
     """
-    begun, chosen = clock(), paths
+    begun, chosen = clock(), list(readers)
     if not share.everything:
-        chosen = [path for _time, path in sorted(map(_age_key, check_backups(reader, paths)))]
+        chosen = [path for _time, path in sorted(map(_age_key, check_backups(readers)))]
         chosen = chosen[: math.ceil((share.fraction or 1) * len(chosen))]
-    sizes = {path: reader.size(path) for path in chosen}
+    sizes = {path: readers[path].size(path) for path in chosen}
     meter.plan(list(sizes.values()))
 
     def check(path: str) -> Backup | None:
@@ -67,16 +66,16 @@ def check_backups(
             return None
         name = os.path.basename(path)
         with meter.stream(name, sizes[path]):
-            return reader.check(path, level, stop, functools.partial(meter.moved, name))
+            return readers[path].check(path, level, stop, functools.partial(meter.moved, name))
 
-    threads = reader.threads(level)
+    threads = min((one.threads(level) for one in set(readers.values())), default=1)
     with concurrent.futures.ThreadPoolExecutor(threads) as executor:
         found = executor.map(check, chosen) if threads > 1 else map(check, chosen)
         if not share.everything:
             done = dict(zip(chosen, found))
-            found = (done.pop(path, None) for path in paths)
-        for path, backup in zip(paths, found):
-            yield _with_past(backup or reader.check(path))
+            found = (done.pop(path, None) for path in readers)
+        for path, backup in zip(readers, found):
+            yield _with_past(backup or readers[path].check(path))
 
 
 def _with_past(backup: Backup) -> CheckResult:

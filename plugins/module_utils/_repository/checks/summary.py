@@ -2,16 +2,21 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""One backup, and one set, as the report page shows them."""
+"""One backup, and one set, as results and the report page show them."""
 
 from __future__ import annotations
 
+import datetime
+import os
 import typing as t
 
+from ..._base.paths import account_of
 from ..._base.times import with_both_names
 from ..._nats.model import Json
 from ..._snapshot.report import ERROR
-from ..local.sets import BackupSet
+from ..local.set_file import Member
+from ..local.sets import BackupSet, age
+from ..prune import Pin
 from .backup import Backup
 from .records import checked_json, drilled_json, last_check, last_drill, why_suspect
 
@@ -77,3 +82,45 @@ def totals(cells: t.Sequence[Json]) -> Json:
         "verified": max((one["time"] for one in checks if one["valid"] and one["level"] == "full"), default=""),
         "drilled": max((one["time"] for one in drills if one["passed"]), default=""),
     }
+
+
+def account_in(path: str, newest_set: BackupSet | None) -> str:
+    """The name of the account whose directory it is, as its path says it."""
+    about = newest_set.about if newest_set else None
+    return account_of(os.path.basename(path), (about.account_name, about.account) if about else ())
+
+
+def set_json(account: str, one: BackupSet, first: bool, pin: Pin | None, *, streams: bool = True) -> Json:
+    """A set as jetstream_backup_info returns it. `first`: it is the newest."""
+    now = datetime.datetime.now(datetime.timezone.utc)
+    answer: Json = {
+        "account": account,
+        "set": one.name,
+        "path": one.path,
+        "whole": one.whole,
+        "complete": one.complete,
+        "newest": first,
+        "pinned": bool(pin and pin.holds(now)),
+        **({"pin": {"reason": pin.reason, "until": pin.until}} if pin else {}),
+    }
+    if one.about is None:
+        return {**answer, "trouble": one.trouble or one.unfinished_reason, "damaged": one.damaged}
+    about = one.about
+    answer.update(
+        consistent=about.consistent,
+        finished_at=about.finished_at,
+        account_id=about.account,
+        account_name=about.account_name or about.account,
+        checked=about.checked or about.finished_at,
+        age=round(age(about.checked or about.finished_at, now), 1),
+    )
+    if streams:
+        answer["streams"] = {name: member_json(own, now) for name, own in sorted(one.streams.items())}
+    return with_both_names(answer)
+
+
+def member_json(member: Member, now: datetime.datetime) -> Json:
+    """How a stream is in a set; `age` counts from when its backup was last found to be what the stream is."""
+    at = member.current_at
+    answer: Json = {"status": member.status, "current_at": at or None, "age": round(age(at, now), 1) if at else None}
+    return {**answer, "reason": member.reason} if member.reason else answer

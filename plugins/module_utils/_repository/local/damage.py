@@ -21,7 +21,7 @@ from ..checks.backup import Backup
 from ..errors import InvalidBackupError
 from .directory import os_errors
 from .set_file import SetFile, load
-from .sets import LATEST, BackupSet, Unread, parse_moment
+from .sets import LATEST, BackupSet, Unread
 
 REASON = "the directory is empty, because the nats CLI does not back up memory streams"
 
@@ -94,17 +94,16 @@ def loss_warnings(sets: t.Iterable[BackupSet]) -> list[Note]:
     return warnings
 
 
-def skipped_sets(sets: t.Iterable[BackupSet], used: BackupSet, before: str = "") -> list[Note]:
-    """A warning for each damaged set that would have been used in place of `used`. `before`: the point in time."""
+def skipped_warnings(skipped: t.Iterable[BackupSet], used: str) -> list[Note]:
+    """A warning for each set of `Repository.skipped`. `used`: the set that the run takes instead, if any."""
     return [
         Note(
             "repository_damaged",
             f"The newer backup set {one.path} is unusable ({one.unfinished_reason}), "
-            f"so this run uses {used.name}. Newer messages may be missing.",
+            f"so this run uses {used or 'no set of that account'}. Newer messages may be missing.",
             cause="newer_set_unusable",
         )
-        for one in sets
-        if one.damaged and one.name > used.name and not (before and parse_moment(one.name) > parse_moment(before))
+        for one in skipped
     ]
 
 

@@ -22,6 +22,7 @@ from ..errors import FollowedError, LockedError, PathError
 from ..manifest import digest_of
 from ..prune import Pin
 from ..records import DirectoryRecords
+from ..remote.last_copy import LastCopy, list_places, notes_of
 from ..repository import Findings, Part, Repository, Stop, never
 from ..writer import SetWriter
 from .as_of import AsOf, as_of
@@ -29,7 +30,7 @@ from .directory import MANIFEST, os_errors
 from .lock_file import LockFile
 from .prune import DirectoryRetention, pin_of
 from .safety import SafetyDirectory, default_root
-from .sets import BackupSet, choose, is_set_name, listed_sets, sets_of
+from .sets import BackupSet, choose, is_set_name, listed_sets, parse_moment, sets_of
 from .stream_directory import directory_of
 from .writer import DirectoryWriter
 from .wrong_path import below
@@ -42,23 +43,36 @@ class DirectoryRepository(Repository):
         self.address = self.path = path
         self.records = self.public_records = DirectoryRecords(path)
         self.retention = DirectoryRetention(path)
+        self._listed: list[BackupSet] = []
 
     def set_names(self) -> list[str]:
         return [one.name for one in sets_of(self.path) if one.whole]
+
+    def sets(self) -> list[BackupSet]:
+        """A new listing, with the sets that are damaged or unreadable."""
+        self._listed = listed_sets(self.path)
+        return self._listed
+
+    def skipped(self, used: str, before: str = "") -> list[BackupSet]:
+        newer = (one for one in self._listed if one.damaged and one.name > used)
+        return [one for one in newer if not before or parse_moment(one.name) <= parse_moment(before)]
+
+    def copies(self, listed: t.Container[str] | None = None) -> list[LastCopy]:
+        if listed is not None:
+            list_places(self.path, listed)
+        return notes_of(self.path)
 
     def select(self, wanted: str, before: str = "") -> list[Part]:
         moment = self.open_moment(before) if before else None
         chosen, held = (moment.chosen, moment.held) if moment else (self.open_set(wanted), {})
         streams: dict[str, list[str]] = {}
         if chosen:
-            there = (os.path.relpath(one, chosen.path) for one in below(chosen.path))
+            there = {os.path.relpath(one, chosen.path) for one in below(chosen.path)}
+            there.update(name for name, member in chosen.streams.items() if member.digest)
             streams[chosen.path] = [name for name in there if name not in held]
         for name, path in held.items():
             streams.setdefault(os.path.dirname(path), []).append(name)
-        return [
-            (chosen if chosen and path == chosen.path else self.open_set(os.path.basename(path)), sorted(names))
-            for path, names in sorted(streams.items())
-        ]
+        return [(one, sorted(streams[one.path])) for one in self._listed if one.path in streams]
 
     def contents(self, name: str, streams: t.Iterable[str]) -> Contents:
         return {stream: stream_contents(os.path.join(self.path, name, stream)) for stream in streams}
@@ -90,10 +104,10 @@ class DirectoryRepository(Repository):
         return {one.name: pin for one in sets if (pin := pin_of(one))}
 
     def open_set(self, name: str, streams: t.Container[str] | None = None) -> BackupSet:  # noqa: ARG002
-        return choose(listed_sets(self.path), self.path, name)
+        return choose(self.sets(), self.path, name)
 
     def open_moment(self, before: str) -> AsOf:
-        return as_of(listed_sets(self.path), self.path, before)
+        return as_of(self.sets(), self.path, before)
 
     def require_data(self, backups: t.Iterable[str]) -> dict[str, int]:  # noqa: ARG002
         return {}

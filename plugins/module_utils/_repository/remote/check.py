@@ -17,141 +17,221 @@ import typing as t
 from ..._base.directories import remove_path
 from ..._base.files import BACKUP_FILE, MANIFEST_FILE, Kind
 from ..._base.notes import Note
+from ..._base.paths import account_of
 from ..._base.times import now
 from ..._nats.model import Json
 from ..._snapshot.check.file import check_file
 from ..._snapshot.data import Moved, Remote, ignore
 from ..._snapshot.errors import FormatError
 from ..._snapshot.report import Problem, SnapshotReport
-from ..._store.place import LOST, MissingObjectError, StoreError
-from ..._store.store import Store
+from ..._store.place import LOST, MissingObjectError, StoreError, ignoring
 from ..checks.backup import Backup, concluded
+from ..checks.batch import check_backups
 from ..checks.files import parse_backup_json
-from ..checks.reader import BackupReader
+from ..checks.overview import Overview, as_member, describe_account
+from ..checks.reader import Query, RepositoryReader
 from ..checks.records import DrillRecord, FullCheck, check_of, damaged_file, last_check, why_suspect
-from ..errors import InvalidBackupError, NewerBackupError
+from ..checks.summary import describe, describe_set, set_json, totals
+from ..errors import InvalidBackupError, NewerBackupError, NewerVersionError
 from ..local.directory import BACKUP_JSON, BASE_JSON, CHECKED, DATA_V1, DATA_V2, DRILLED, MANIFEST
-from ..local.set_file import parse
-from ..local.sets import BackupSet
+from ..local.set_file import SetFile
+from ..local.sets import LATEST, BackupSet
 from ..local.stream_directory import directory_of
+from ..local.vanished import vanished_json
 from ..manifest import FileDigest, Manifest
+from ..prune import Pin
 from ..repository import Stop
 from . import layout
-from .evidence import VERIFIED, Labels, sha256
+from .evidence import VERIFIED, sha256
 from .index import Files
-from .listing import StoredData
-from .marks import using
-from .outline import download, scratch_account
-from .results import SAVE_EVERY, Results
-from .sets import Source
+from .outline import download
+from .parallel import REQUESTS
+from .repository import StoreRepository
+from .results import SAVE_EVERY
+from .sets import Source, choose
 
 # Each check holds two parts of a download in memory.
 _PARALLEL = 2
-_MANIFESTS = 16
 _DIFFERS = "digest_differs"
 # The key is one for the set's data. So an object that it cannot open was exchanged.
 _DAMAGE = (*LOST, "wrong_key")
-#: Account, recipients, files and level.
-_Key = tuple[str, tuple[str, ...], Files, str]
+#: Recipients, files and level.
+_Key = tuple[tuple[str, ...], Files, str]
 
 
-class _Account:
-    """What a run reads once about an account."""
-
-    def __init__(self, store: Store, name: str) -> None:
-        self.name = name
-        holdings, self.labels = StoredData(store, name), Labels(store, name)
-        self.sizes = holdings.sizes
-        self.results = Results(self.labels, holdings)
-
-
-class StoreReader(BackupReader):
-    """The backups of the opened sets, by their addresses. Only `files` needs disk space.
+class StoreReader(RepositoryReader):
+    """Lists sets without a key. Only `files` needs disk space.
 
     Damage is in the results. A wrong key, an archived object and a failing store raise StoreError.
     """
 
-    def __init__(self, store: Store, *, write: bool) -> None:
-        super().__init__(write=write)
-        self._store = store
-        self._accounts: dict[str, _Account] = {}
-        self._sets: dict[str, tuple[Source, t.Mapping[str, Files]]] = {}
+    repository: StoreRepository
+
+    def __init__(self, repository: StoreRepository, query: Query, heads: t.Sequence[layout.SetHead]) -> None:
+        super().__init__(repository, query)
+        self._store, self._account = repository.store, repository.account
+        self._heads = heads[-1:] if query.newest_only else heads
+        self.opens = bool(query.data or query.set or query.before)
+        #: Why sets could not be opened, by their names.
+        self._trouble: dict[str, str] = {}
         # A backup is read once, also if several sets share it.
         self._done: dict[_Key, Backup] = {}
         self._reading: dict[_Key, threading.Lock] = {}
         self._recording, self._saved = threading.Lock(), time.monotonic()
-        self._remaining: dict[str, bool] = {}
-        self._scratch = ""
+        self._exists = functools.cache(self._set_exists)
+        #: The kind of the results that this run has recorded.
+        self._recorded = ""
 
-    def results(self, account: str) -> Results:
-        """The results of checks and drills in an account."""
-        return self._account(account).results
+    def backups(self) -> list[str]:
+        query, repository = self._query, self.repository
+        if not self.opens:
+            return []
+        repository.keys()  # An unusable key is refused also if these sets need none.
+        parts: dict[str, t.Sequence[str] | None] = dict.fromkeys(one.name for one in self._heads)
+        if query.before:
+            parts = {one.name: streams for one, streams in repository.select("", query.before)}
+        elif query.set:
+            # A continuous backup can have added a set since the listing.
+            parts = {
+                repository.source(self._heads[-1].name if query.set == LATEST else query.set, choose).about.name: None
+            }
+        found = []
+        for name, streams in parts.items():
+            try:
+                found += self._open(name, streams)
+            except StoreError as exc:
+                # In a check, a set that cannot be opened hides no other.
+                if not query.data or exc.error not in LOST:
+                    raise
+                if self._set_exists(name):
+                    self._trouble[name] = exc.message
+                    text = f"Backup set {name} of account {self._account} cannot be restored. {exc.message}"
+                    self.lost.append(Note("repository_damaged", text, cause="set_unusable"))
+        return found
 
-    def _account(self, name: str) -> _Account:
-        if name not in self._accounts:
-            self._accounts[name] = _Account(self._store, name)
-        return self._accounts[name]
-
-    def open(self, source: Source, *, data: bool) -> tuple[BackupSet, list[str]]:
-        """A set, and the addresses of its backups. `data`: they will be read. Raises StoreError, InvalidBackupError.
-
-        The first call for an account lists its data, so read the objects of all its sets before.
-        """
-        source.sizes = self._account(source.account).sizes
-        name, path = source.about.name, f"{self._store.place}/{source.account}/{source.about.name}"
-        if data:
+    def _open(self, name: str, streams: t.Sequence[str] | None = None) -> list[str]:
+        """The addresses of all or these backups in a set. Raises StoreError, InvalidBackupError."""
+        source = self.repository.source(name)
+        source.sizes = self._sizes
+        if self._query.data:
             source.require_data_key()
         try:
-            index = source.index()
+            opened = self.known[source.backup_set.path] = source.backup_set
         except StoreError as exc:
-            if data and exc.error in LOST:
+            if self._query.data and exc.error in LOST:
                 # The index of a point is no object of its own.
                 file = FileDigest("", 0, sha256(name)) if source.about.point else source.about.index
                 self._record(source, (file,), CHECKED, vars(FullCheck("", now(), False, (_DIFFERS,))), file)
             raise
-        self._sets[path] = source, index.streams
-        opened = BackupSet(name, path, parse(index.set_file.encode(), f"{path}.json"))
-        return opened, [directory_of(path, stream) for stream in sorted(index.streams)]
+        return [
+            directory_of(opened.path, one) for one in sorted(source.index().streams if streams is None else streams)
+        ]
+
+    @functools.cached_property
+    def _sizes(self) -> dict[str, int]:
+        return self.repository.holdings.sizes
+
+    def _set_exists(self, name: str) -> bool:
+        """Whether a set is still there, even if it is damaged."""
+        with contextlib.suppress(MissingObjectError):
+            with ignoring("backup_invalid"):
+                layout.read_set(self._store, self._account, name)
+            return True
+        return False
+
+    def sets(self) -> list[Json]:
+        pins, heads, newest = self._pins(), {one.name: one for one in self._heads}, self._heads[-1]
+        # Earlier points of a journal are listed only if they are pinned or opened.
+        points = {name for name in (*pins, *map(os.path.basename, self.known)) if name < newest.name}
+        for name in () if self._query.newest_only else points - heads.keys():
+            with contextlib.suppress(StoreError):  # a pin can outlive its set
+                content = layout.set_bytes(layout.read_set(self._store, self._account, name))
+                heads[name] = layout.parse_head(content, name, str(self._store.place))
+        found = []
+        for name, head in sorted(heads.items()):
+            listed = self._as_set(head)
+            entry = set_json(
+                account_of(self._account), self.known.get(listed.path) or listed, head is newest, pins.get(name)
+            )
+            if listed.path not in self.known:
+                del entry["account_id"], entry["consistent"]
+            entry.update(bytes=head.size, recipients=list(head.recipients), stream_names=list(head.names))
+            found.append({**entry, "damaged": True, "trouble": self._trouble[name]} if name in self._trouble else entry)
+        return found
+
+    def _pins(self) -> dict[str, Pin]:
+        """Restores depend on the list of sets, so it does without pins that cannot be read. A prune reports them."""
+        try:
+            return self.repository.pins()
+        except (StoreError, NewerVersionError) as exc:
+            if exc.error == "store_unreachable":
+                raise
+            return {}
+
+    def _as_set(self, head: layout.SetHead) -> BackupSet:
+        about = SetFile(account_of(self._account), head.finished_at, head.complete, {}, head.checked)
+        return BackupSet(head.name, f"{self.repository.address}/{head.name}", about)
+
+    def overview(self, page: Overview) -> Json:
+        """Only the newest set shows its streams, and counts for the size."""
+        repository, newest, about, cells = self.repository, self._heads[-1], None, {}
+        if repository.keys() or not newest.recipients:
+            checked = check_backups(dict.fromkeys(self._open(newest.name), self))
+            found = {os.path.basename(one.backup.path): describe(one.backup) for one in checked}
+            about = t.cast("SetFile", repository.source(newest.name).backup_set.about)
+            cells = {
+                one: as_member(found.get(one, {}), about.streams.get(one), about) for one in {*found, *about.streams}
+            }
+        sets = [
+            {**describe_set(self._as_set(one), one is newest), "size": one.size, "oldest": ""} for one in self._heads
+        ]
+        # The older sets are not opened, so the newest one shows the last check and drill of all.
+        verified = max(totals(list(cells.values()))["verified"], repository.results.last_passed(CHECKED))
+        sets[-1].update(verified=verified, drilled=repository.results.last_passed(DRILLED))
+        page.disk += newest.size
+        rows = {name: {newest.name: cell} for name, cell in cells.items()}
+        account = (about.account_name or about.account) if about else ""
+        return {
+            **describe_account(repository.address, account, sets, rows, newest.name),
+            "encrypted": about is None,
+            "stream_names": list(newest.names),
+            "vanished": vanished_json(about.vanished if about else {}),
+        }
 
     def _backup(self, path: str) -> tuple[Source, Files]:
-        source, streams = self._sets[os.path.dirname(path)]
-        return source, streams[os.path.basename(path)]
+        source = self.repository.source(path.split("/")[-2])
+        return source, source.index().streams[os.path.basename(path)]
 
     def threads(self, level: str) -> int:
-        return _MANIFESTS if level == "none" else _PARALLEL
+        return REQUESTS if level == "none" else _PARALLEL
 
     def size(self, path: str) -> int:
         return sum(file.size for file in self._backup(path)[1])
 
     def remains(self, path: str) -> bool:
-        own, (source, _files) = os.path.dirname(path), self._backup(path)
-        if own not in self._remaining:
-            self._remaining[own] = set_exists(self._store, source.account, source.about.name)
-        return self._remaining[own]
+        return self._exists(path.split("/")[-2])
 
     def check(self, path: str, level: str = "none", stop: Stop | None = None, moved: Moved = ignore) -> Backup:
         source, files = self._backup(path)
-        key = (source.account, source.about.recipients, files, level)
+        key = (source.about.recipients, files, level)
         with self._reading.setdefault(key, threading.Lock()):
             if key not in self._done:
                 backup = self._done[key] = _inspect(_Objects(source, files), path, level, stop, moved)
                 # A backup to a store reads no old data, so it also depends on quick checks to learn of damage.
                 if level == "full" or (level == "quick" and not backup.valid):
                     self._record_backup(backup, CHECKED, vars(check_of(backup)), damage=not backup.valid)
-        notes = self.results(source.account).notes(source, files)
+        with self._recording:
+            notes = self.repository.results.notes(source, files)
         return dataclasses.replace(self._done[key], path=path, notes=notes)
 
     @contextlib.contextmanager
-    def downloading(self, parent: str) -> t.Iterator[None]:
-        with contextlib.ExitStack() as stack:
-            for account in self._accounts if self._write else ():
-                stack.enter_context(using(self._store, account, required=False))
-            self._scratch = stack.enter_context(scratch_account(parent, "drill"))
+    def downloading(self) -> t.Iterator[None]:
+        with self.repository.staging(), self.repository.reading() if self._write else contextlib.nullcontext():
             yield
 
     @contextlib.contextmanager
     def files(self, path: str, stop: Stop) -> t.Iterator[str | None]:
-        (source, files), directory = self._backup(path), directory_of(self._scratch, os.path.basename(path))
+        (source, files), directory = self._backup(path), directory_of(self.repository.path, os.path.basename(path))
         try:
             download(source, directory, files, stop)
         except StoreError as exc:
@@ -177,8 +257,8 @@ class StoreReader(BackupReader):
     def _record(self, source: Source, files: Files, kind: str, note: Json, damaged: FileDigest | None) -> None:
         if not self._write:
             return
-        results = self.results(source.account)
         with self._recording:
+            results, self._recorded = self.repository.results, "drill" if kind == DRILLED else "check"
             results.add(source, files, kind, note, damaged)
             if time.monotonic() - self._saved > SAVE_EVERY:
                 self._saved = time.monotonic()
@@ -186,41 +266,26 @@ class StoreReader(BackupReader):
                     results.save()
 
     def flush(self) -> None:
-        for account in self._accounts.values() if self._write else ():
-            try:
-                with self._recording:
-                    account.results.save()
-                for path, (source, _streams) in self._sets.items():
-                    if source.account == account.name and self._is_verified(path):
-                        account.labels.write(f"{source.about.name}.{VERIFIED}")
-            except StoreError as exc:
-                text = f"{self._store.place}/{account.name}: cannot save the results, so later runs cannot use them."
-                cause = "drill" if self._scratch else "check"
-                self.warnings.append(Note("check_not_saved", f"{text} {exc.message}", cause=cause))
+        if not self._recorded:
+            return
+        try:
+            with self._recording:
+                self.repository.results.save()
+            for path in filter(self._is_verified, self.known):
+                self.repository.results.labels.write(f"{os.path.basename(path)}.{VERIFIED}")
+        except StoreError as exc:
+            text = f"{self.repository.address}: cannot save the results, so later runs cannot use them. {exc.message}"
+            self.warnings.append(Note("check_not_saved", text, cause=self._recorded))
 
     def _is_verified(self, path: str) -> bool:
         """Whether every backup of a set has passed a full check, and one of them in this run."""
-        source, streams = self._sets[path]
+        source = self.repository.source(os.path.basename(path))
         levels = {
-            directory_of(path, name): "full"
-            if (source.account, source.about.recipients, files, "full") in self._done
-            else "none"
-            for name, files in streams.items()
+            directory_of(path, name): "full" if (source.about.recipients, files, "full") in self._done else "none"
+            for name, files in source.index().streams.items()
         }
         checks = (last_check(self.check(*one)) for one in levels.items())
         return "full" in levels.values() and all(one and one.valid for one in checks)
-
-
-def set_exists(store: Store, account: str, name: str) -> bool:
-    """Whether a set is still there, even if it is damaged."""
-    try:
-        layout.read_set(store, account, name)
-    except MissingObjectError:
-        return False
-    except StoreError as exc:
-        if exc.error not in LOST:
-            raise
-    return True
 
 
 def _inspect(objects: _Objects, path: str, level: str, stop: Stop | None, moved: Moved) -> Backup:

@@ -72,11 +72,6 @@ def notes_of(path: str) -> list[LastCopy]:
     return [one for one in notes if one.newest]
 
 
-def copies_of(path: str) -> dict[str, str]:
-    """The places that are to get copies of an account's directory, each with its newest set."""
-    return {one.place: one.newest for one in notes_of(path) if not one.retired}
-
-
 def list_places(path: str, places: t.Container[str]) -> None:
     """Retire all other places. The rest of their notes stays, so that each can come back into the list."""
     for one in notes_of(path):

@@ -7,6 +7,7 @@
 from __future__ import annotations
 
 import contextlib
+import dataclasses
 import datetime
 import functools
 import itertools
@@ -15,14 +16,16 @@ import typing as t
 from concurrent.futures import ThreadPoolExecutor
 
 from ..._base.times import SECOND, format_time, now
+from ..._nats.errors import OptionsError
 from ..._store.place import MissingObjectError, StoreError
 from ..._store.store import Store, Stored
 from ..._store.versions import Locks
 from ..local import held
 from ..local.directory import DRILLED
+from ..local.retention import Keep
 from ..local.set_file import SetFile
 from ..local.sets import BackupSet
-from ..prune import Facts, Freed, Pin, Retention
+from ..prune import Facts, Freed, Pin, Pruned, Retention
 from ..records import Records
 from . import layout
 from .coding import suffix
@@ -82,6 +85,14 @@ class StoreRetention(Retention):
     def __init__(self, store: Store, account: str, records: Records, locks: t.Callable[[], Locks]) -> None:
         self._store, self._account, self._records = store, account, records
         self._locks = functools.lru_cache(maxsize=1)(locks)
+
+    def prune(self, keep: Keep, *, check: bool, copies: t.Mapping[str, str] | None = None) -> Pruned:
+        if copies:
+            raise OptionsError(
+                "copies applies only to a local repository, but path is a remote repository. Remove the copies option."
+            )
+        plan = super().prune(keep, check=check)
+        return dataclasses.replace(plan, freed=plan.freed or Freed())
 
     @contextlib.contextmanager
     def pruning(self, *, check: bool) -> t.Iterator[Facts]:

@@ -57,9 +57,8 @@ class StoreRepository(Repository):
         inherited: t.Callable[[], CopyOptions] = lambda: CopyOptions(recipients=(), parallel=1),
     ) -> None:
         self.store, self.account = store, account
-        self._temporary = contextlib.ExitStack()
         self._sources: dict[str, Source] = {}
-        self._keys = functools.lru_cache(maxsize=1)(keys)
+        self.keys = functools.lru_cache(maxsize=1)(keys)
         self._options, self._inherited = options, inherited
         self._turns: Turns | None = None
         self._safety: dict[tuple[str, str, str], StoredSafety] = {}
@@ -68,23 +67,17 @@ class StoreRepository(Repository):
             store,
             self.account,
             lambda: (*self._encryption.recipients, *self._encryption.metadata_recipients),
-            self._keys,
+            self.keys,
         )
         self.public_records = PublicRecords(store, self.account)
         self.retention = StoreRetention(store, self.account, self.records, lambda: Locks(store.place, login or Login()))
 
-    @functools.cached_property
-    def path(self) -> str:  # type: ignore[override]
-        """Only the runs that stage files create it."""
-        return self._temporary.enter_context(scratch_account(self.store.temp_path, self.account))
-
-    @functools.cached_property
-    def _outlines(self) -> Outlines:
-        return Outlines(self.store, self.path)
-
-    def close(self) -> None:
-        """Remove the staged files."""
-        self._temporary.close()
+    @contextlib.contextmanager
+    def staging(self) -> t.Iterator[StoreRepository]:
+        """Provide `path` during the block. Listings, verifications and copies do without it."""
+        with scratch_account(self.store.temp_path, self.account) as self.path:
+            self._outlines = Outlines(self.store, self.path)
+            yield self
 
     @functools.cached_property
     def holdings(self) -> StoredData:
@@ -111,11 +104,11 @@ class StoreRepository(Repository):
         if name in self._sources:
             return self._sources[name]
         about = read(self.store, self.account, name)
-        keys = self._keys() if about.recipients else []
+        keys = self.keys() if about.recipients else []
         return self._sources.setdefault(about.name, Source(self.store, self.account, about, keys))
 
     def select(self, wanted: str, before: str = "") -> list[Part]:
-        self._keys()  # An unusable key is refused also if these sets need none.
+        self.keys()  # An unusable key is refused also if these sets need none.
         if not before:
             source = self.source(wanted, choose)
             return [(source.backup_set, sorted(source.index().streams))]
@@ -189,7 +182,7 @@ class StoreRepository(Repository):
 
     def safety(self, root: str, account: str, stream: str) -> StoredSafety:
         if (root, account, stream) not in self._safety:
-            area = SafetyArea(self.store, self.account, self.path, lambda: self._encryption.recipients, self._keys)
+            area = SafetyArea(self.store, self.account, self.path, lambda: self._encryption.recipients, self.keys)
             found = StoredSafety(area, root, account, stream)
             if found.prefix in self._safety_prefixes:
                 found.load()
@@ -208,7 +201,7 @@ class StoreRepository(Repository):
         return using(self.store, self.account, required=False)
 
     def writer(self, *, check: bool, given_up: t.Sequence[str] = (), continuous: bool = False) -> SetWriter:
-        options, heir = dataclasses.replace(self._options or self._inherited(), check=check), Heir(self._keys, given_up)
+        options, heir = dataclasses.replace(self._options or self._inherited(), check=check), Heir(self.keys, given_up)
         if continuous:
             return JournalWriter(self._outlines, options, heir, self._turns or Turns(self.store, self.account, 0))
         return StoreWriter(self._outlines, options, heir)

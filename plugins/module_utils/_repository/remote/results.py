@@ -81,7 +81,7 @@ class Results:
     """
 
     def __init__(self, labels: Labels, holdings: StoredData, *, only_damage: bool = False) -> None:
-        self._labels, self._holdings, self._only_damage = labels, holdings, only_damage
+        self.labels, self._holdings, self._only_damage = labels, holdings, only_damage
         self._last: dict[tuple[str, str], Result] = {}
         self._damage: dict[str, list[Result]] = {}
         self._of_set: dict[str, list[Result]] = {}
@@ -98,7 +98,7 @@ class Results:
         """Without its record, a check is done again. `None`: a newer version wrote it, so it must stay."""
         with contextlib.suppress(ValueError):
             try:
-                found = [Result(**one) for one in (self._labels.read(name, _RESULTS) or {}).get("results", ())]
+                found = [Result(**one) for one in (self.labels.read(name, _RESULTS) or {}).get("results", ())]
             except NewerVersionError:
                 return None
             return [one for one in found if s.check(one.note, NOTES[one.kind])]
@@ -145,7 +145,7 @@ class Results:
         if self._unsaved:
             kind = _DAMAGE if any(one.file for one in self._unsaved) else _PASSED
             name = f"{time.strftime('%Y%m%dT%H%M%SZ', time.gmtime())}{kind}{secrets.token_hex(8)}"
-            self._labels.write(name, {"results": [one._asdict() for one in self._unsaved]})
+            self.labels.write(name, {"results": [one._asdict() for one in self._unsaved]})
             self._unsaved = []
 
     def _is_open(self, one: Result, about: StoredSet) -> bool:

@@ -15,10 +15,10 @@ from ..._base.lookup import is_dir, names_in
 from ..._base.notes import Note
 from ..._repository.errors import InvalidBackupError, PathError
 from ..._repository.local import set_file as setfile
-from ..._repository.local.damage import skipped_sets
+from ..._repository.local.damage import skipped_warnings
 from ..._repository.local.directory import looks_like_backup
 from ..._repository.local.held import Record
-from ..._repository.local.sets import LATEST, listed_sets
+from ..._repository.local.sets import LATEST
 from ..._repository.local.vanished import unconfirmed
 from ..._repository.manifest import Manifest, load_manifest
 from ..._repository.repository import Repository
@@ -60,7 +60,7 @@ def newest(repository: Repository, directory: str, streams: t.Sequence[str]) -> 
     listed = [name for name, one in whole.streams.items() if one.digest] if whole else []
     selector = Selector({*names_in(directory), *listed, *lost}, streams)
     older = {name: os.path.join(repository.path, one.set) for name, one in lost.items() if name in selector}
-    skipped = skipped_sets(listed_sets(repository.path), whole) if whole else ()
+    skipped = skipped_warnings(repository.skipped(whole.name), whole.name) if whole else ()
     return Newest(directory, selector, older, (*skipped, *selector.warnings("backup")))
 
 

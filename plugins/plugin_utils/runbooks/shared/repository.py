@@ -16,7 +16,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.text impor
 from ..report import Json
 from .facts import ClusterFacts
 from .modules import BACKUP_INFO, INFO, Ask, checked, ran
-from .results import Backup, Backups, BackupSet, OfAccount, Transfer
+from .results import Backup, Backups, BackupSet, Drill, OfAccount, Transfer
 from .variables import BaseVariables
 
 # Directories outside of finished sets.
@@ -58,14 +58,11 @@ def check_repository(verb: str, own: BaseVariables) -> None:
         )
 
 
-def damaged_newer_sets(info: Backups) -> list[str]:
-    """A phrase for each damaged set of one account that is newer than its newest finished one."""
-    sets = info.get("sets") or ()
-    newest = max((one["set"] for one in sets if one.get("newest")), default="")
+def damaged_newer_sets(result: Backups | Drill) -> list[str]:
+    """A phrase for each damaged set that a module has passed over for an older one."""
     return [
-        f"the newer backup set {one['set']} of account {one['account']} is unusable ({one['trouble'].rstrip('.')})"
-        for one in sets
-        if one.get("damaged") and one["set"] > newest
+        f"the newer backup set {one['set']} of account {one['account']} is unusable ({one['trouble']})"
+        for one in result.get("skipped_sets") or ()
     ]
 
 

@@ -346,6 +346,7 @@ class BackupSet(OfAccount, total=False):
 class Backups(Result, total=False):
     path: str
     sets: list[BackupSet]
+    skipped_sets: list[BackupSet]
     backups: list[Backup]
 
 
@@ -530,6 +531,7 @@ class Drill(Result, total=False):
     cleared: list[str]
     summary: DrillSummary
     streams: list[DrilledStream]
+    skipped_sets: list[BackupSet]
 
 
 class ConnectedServer(t.TypedDict, total=False):
