@@ -21,6 +21,21 @@ attributes:
     description: The module is idempotent. A second run with the same arguments makes no changes.
 """
 
+    #: The same with full support. A module states its exceptions.
+    FULL = r"""
+options: {}
+attributes:
+  check_mode:
+    support: full
+    description: Can run in C(check_mode) and predict the C(changed) status without modifying the target.
+  diff_mode:
+    support: full
+    description: In diff mode, returns details of what changed, or of what would change in C(check_mode).
+  idempotent:
+    support: full
+    description: The module is idempotent. A second run with the same arguments makes no changes.
+"""
+
     ACTIONGROUP = r"""
 options: {}
 attributes:

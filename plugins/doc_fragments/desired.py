@@ -68,3 +68,48 @@ options:
     default: 600.0
     version_added: 1.1.0
 """
+
+    BUCKET = r"""
+options:
+  bucket:
+    description: Name of the bucket. It may contain ASCII letters, digits, C(-) and C(_).
+    type: str
+    required: true
+    aliases: [name]
+  description:
+    description: Description of the bucket.
+    type: str
+  storage:
+    description: Storage type. Changing it on an existing bucket requires O(recreate=backup).
+    type: str
+    choices: [file, memory]
+  replicas:
+    description: Number of replicas, from 1 to 5.
+    type: int
+  placement:
+    description: Placement constraints for the bucket's replicas. An empty value removes them.
+    type: dict
+    suboptions:
+      cluster:
+        description: Name of the cluster.
+        type: str
+      tags:
+        description: Tags that each server must have.
+        type: list
+        elements: str
+  metadata:
+    description: User-defined key-value pairs. They replace all existing user-defined metadata.
+    type: dict
+attributes:
+  check_mode:
+    support: full
+    details:
+      - The module predicts the server's response without making changes.
+      - Check mode cannot determine whether the cluster can satisfy O(placement).
+  diff_mode:
+    support: full
+    details:
+      - The diff shows the changed options.
+  idempotent:
+    support: full
+"""

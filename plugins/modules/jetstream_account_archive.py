@@ -37,16 +37,6 @@ options:
         persistent disk.
     type: path
     required: true
-  streams:
-    description: Names or glob patterns of the streams to include. A stream listed by its exact name must exist.
-    type: list
-    elements: str
-    default: ["*"]
-  exclude:
-    description: Names or glob patterns of the streams to exclude.
-    type: list
-    elements: str
-    default: []
   interval:
     description:
       - Time from the start of one incremental backup to the start of the next, in seconds, from V(5) to V(3600).
@@ -90,6 +80,7 @@ options:
     type: str
     default: archive
 extends_documentation_fragment:
+  - natsops.jetstream.streams
   - natsops.jetstream.progress
   - natsops.jetstream.result
   - natsops.jetstream.warnings
@@ -98,11 +89,10 @@ extends_documentation_fragment:
   - natsops.jetstream.copies
   - natsops.jetstream.lock
   - natsops.jetstream.connection
-  - natsops.jetstream.attributes
+  - natsops.jetstream.attributes.full
   - natsops.jetstream.attributes.actiongroup
 attributes:
   check_mode:
-    support: full
     details:
       - The module inspects the streams once and writes nothing.
   diff_mode:
@@ -110,7 +100,6 @@ attributes:
     details:
       - Backups have no textual representation to compare.
   idempotent:
-    support: full
     details:
       - A run that finds no changes creates no backup set.
 seealso:

@@ -40,16 +40,6 @@ options:
       - O(store), O(recipients), O(identity_file), O(lock_days) and O(take_over) apply to object stores.
     type: path
     required: true
-  streams:
-    description: Names or glob patterns of the streams to include. A stream listed by its exact name must exist.
-    type: list
-    elements: str
-    default: ["*"]
-  exclude:
-    description: Names or glob patterns of the streams to exclude.
-    type: list
-    elements: str
-    default: []
   parallel:
     description:
       - Number of streams to transfer concurrently.
@@ -124,6 +114,7 @@ options:
   take_over:
     version_added: 1.1.0
 extends_documentation_fragment:
+  - natsops.jetstream.streams
   - natsops.jetstream.progress
   - natsops.jetstream.result
   - natsops.jetstream.warnings
@@ -134,11 +125,10 @@ extends_documentation_fragment:
   - natsops.jetstream.copies
   - natsops.jetstream.lock
   - natsops.jetstream.connection
-  - natsops.jetstream.attributes
+  - natsops.jetstream.attributes.full
   - natsops.jetstream.attributes.actiongroup
 attributes:
   check_mode:
-    support: full
     details:
       - The module writes nothing and takes no snapshot.
   diff_mode:
@@ -146,7 +136,6 @@ attributes:
     details:
       - Backups have no textual representation to compare.
   idempotent:
-    support: full
     details:
       - The module compares each stream's state with its backup. A stream that has received messages since then is
         backed up again.

@@ -38,19 +38,15 @@ extends_documentation_fragment:
   - natsops.jetstream.connection
   - natsops.jetstream.store
   - natsops.jetstream.identity
-  - natsops.jetstream.attributes
+  - natsops.jetstream.attributes.full
   - natsops.jetstream.attributes.actiongroup
 attributes:
   check_mode:
-    support: full
     details:
       - This module is read-only.
   diff_mode:
-    support: full
     details:
       - The diff compares the actual and declared configurations.
-  idempotent:
-    support: full
 """
 
 EXAMPLES = r"""

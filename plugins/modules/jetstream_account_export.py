@@ -39,26 +39,12 @@ options:
     default: account
   streams:
     description: Names or glob patterns of the streams to export. A stream listed by its exact name must exist.
-    type: list
-    elements: str
-    default: ["*"]
-  exclude:
-    description: Names or glob patterns of the streams to exclude.
-    type: list
-    elements: str
-    default: []
 extends_documentation_fragment:
+  - natsops.jetstream.streams
   - natsops.jetstream.result
   - natsops.jetstream.connection
-  - natsops.jetstream.attributes
+  - natsops.jetstream.attributes.full
   - natsops.jetstream.attributes.actiongroup
-attributes:
-  check_mode:
-    support: full
-  diff_mode:
-    support: full
-  idempotent:
-    support: full
 """
 
 EXAMPLES = r"""

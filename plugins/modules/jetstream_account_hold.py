@@ -73,11 +73,10 @@ extends_documentation_fragment:
   - natsops.jetstream.store
   - natsops.jetstream.identity
   - natsops.jetstream.connection
-  - natsops.jetstream.attributes
+  - natsops.jetstream.attributes.full
   - natsops.jetstream.attributes.actiongroup
 attributes:
   check_mode:
-    support: full
     details:
       - The module runs all read-only checks, but creates no probe stream. The result and a warning list each stream
         that would be deleted.
@@ -86,7 +85,6 @@ attributes:
   diff_mode:
     support: none
   idempotent:
-    support: full
     details:
       - A stream whose subjects have already been removed is left unchanged.
 seealso:

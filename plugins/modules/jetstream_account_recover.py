@@ -79,15 +79,12 @@ extends_documentation_fragment:
   - natsops.jetstream.store
   - natsops.jetstream.identity
   - natsops.jetstream.connection
-  - natsops.jetstream.attributes
+  - natsops.jetstream.attributes.full
   - natsops.jetstream.attributes.actiongroup
 attributes:
-  check_mode:
-    support: full
   diff_mode:
     support: none
   idempotent:
-    support: full
     details:
       - If the cluster recreated nothing, the module changes nothing.
 seealso:

@@ -30,14 +30,6 @@ options:
   streams:
     description: Names or glob patterns of the streams to restore. A stream listed by its exact name must be in the
       backup.
-    type: list
-    elements: str
-    default: ["*"]
-  exclude:
-    description: Names or glob patterns of the streams to exclude.
-    type: list
-    elements: str
-    default: []
   parallel:
     description:
       - Number of streams to restore concurrently. V(auto) uses the highest number that the servers can handle.
@@ -90,6 +82,7 @@ options:
   identity_command:
     version_added: 1.1.0
 extends_documentation_fragment:
+  - natsops.jetstream.streams
   - natsops.jetstream.progress
   - natsops.jetstream.result
   - natsops.jetstream.warnings
@@ -97,11 +90,10 @@ extends_documentation_fragment:
   - natsops.jetstream.store
   - natsops.jetstream.identity
   - natsops.jetstream.connection
-  - natsops.jetstream.attributes
+  - natsops.jetstream.attributes.full
   - natsops.jetstream.attributes.actiongroup
 attributes:
   check_mode:
-    support: full
     details:
       - The module verifies the backup and inspects the target without making changes.
       - It downloads data from an object store only to compare it with a live stream, to convert it, or for
@@ -109,11 +101,9 @@ attributes:
       - Check mode cannot determine whether any server satisfies the placement. That is tested only during the
         actual restore.
   diff_mode:
-    support: full
     details:
       - Shows the stream configuration before and after the restore.
   idempotent:
-    support: full
     details:
       - A stream that matches its backup is left unchanged.
       - A missing message is a difference unless something explains it, such as expiry, a stream limit or a later

@@ -98,7 +98,7 @@ options:
     elements: str
     default: []
 extends_documentation_fragment:
-  - natsops.jetstream.attributes
+  - natsops.jetstream.attributes.full
   - natsops.jetstream.copies
   - natsops.jetstream.identity
   - natsops.jetstream.progress
@@ -108,13 +108,11 @@ extends_documentation_fragment:
   - natsops.jetstream.warnings
 attributes:
   check_mode:
-    support: full
     details:
       - The module inspects the destination and uploads nothing.
   diff_mode:
     support: none
   idempotent:
-    support: full
     details:
       - The module is not idempotent with O(resend=true), which uploads data on every run.
 seealso:

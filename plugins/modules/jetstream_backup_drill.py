@@ -44,16 +44,6 @@ options:
       recorded.
     type: str
     version_added: 1.2.0
-  streams:
-    description: Names or glob patterns of the streams to include. A stream listed by its exact name must exist.
-    type: list
-    elements: str
-    default: ["*"]
-  exclude:
-    description: Names or glob patterns of the streams to exclude.
-    type: list
-    elements: str
-    default: []
   sample:
     description:
       - Number of backups to test, as a count (V(3)) or a proportion (V(25%) or V(0.25)). Defaults to all backups.
@@ -107,6 +97,7 @@ notes:
     temporary server, which is not reported as a difference.
   - Memory streams are restored to memory storage.
 extends_documentation_fragment:
+  - natsops.jetstream.streams
   - natsops.jetstream.identity
   - natsops.jetstream.store
   - natsops.jetstream.progress

@@ -47,33 +47,23 @@ options:
     type: str
   streams:
     description: Names or glob patterns of the streams to download.
-    type: list
-    elements: str
-    default: ["*"]
-  exclude:
-    description: Names or glob patterns of the streams to exclude.
-    type: list
-    elements: str
-    default: []
   parallel:
     description: Number of streams to download concurrently.
     type: int
     default: 4
 extends_documentation_fragment:
-  - natsops.jetstream.attributes
+  - natsops.jetstream.streams
+  - natsops.jetstream.attributes.full
   - natsops.jetstream.identity
   - natsops.jetstream.progress
   - natsops.jetstream.result
   - natsops.jetstream.store
 attributes:
   check_mode:
-    support: full
     details:
       - The module locates the backup set, reads its index and checks for enough free space. It writes nothing.
   diff_mode:
     support: none
-  idempotent:
-    support: full
 seealso:
   - module: natsops.jetstream.jetstream_backup_copy
   - module: natsops.jetstream.jetstream_account_restore

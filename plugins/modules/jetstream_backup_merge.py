@@ -34,14 +34,6 @@ options:
     required: true
   streams:
     description: Names or glob patterns of the streams to consolidate.
-    type: list
-    elements: str
-    default: ["*"]
-  exclude:
-    description: Names or glob patterns of the streams to exclude.
-    type: list
-    elements: str
-    default: []
   before:
     description:
       - Point in time that the result represents, such as V(2026-11-27T10:15:00.5Z).
@@ -58,18 +50,16 @@ options:
     choices: [auto, V1, V2]
     default: auto
 extends_documentation_fragment:
-  - natsops.jetstream.attributes
+  - natsops.jetstream.streams
+  - natsops.jetstream.attributes.full
   - natsops.jetstream.progress
   - natsops.jetstream.result
 attributes:
   check_mode:
-    support: full
     details:
       - The module reads and verifies the backups, but writes nothing.
   diff_mode:
     support: none
-  idempotent:
-    support: full
 seealso:
   - module: natsops.jetstream.jetstream_account_backup
   - module: natsops.jetstream.jetstream_account_restore

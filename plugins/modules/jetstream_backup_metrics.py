@@ -46,16 +46,12 @@ requirements:
 extends_documentation_fragment:
   - natsops.jetstream.identity
   - natsops.jetstream.store
-  - natsops.jetstream.attributes
+  - natsops.jetstream.attributes.full
 attributes:
   check_mode:
-    support: full
     details:
       - The module reads the same data as in a normal run, but writes nothing.
-  diff_mode:
-    support: full
   idempotent:
-    support: full
     details:
       - The file is written only if a metric has changed.
 seealso:

@@ -43,16 +43,9 @@ options:
     choices: [present, absent]
     default: present
 extends_documentation_fragment:
-  - natsops.jetstream.attributes
+  - natsops.jetstream.attributes.full
   - natsops.jetstream.store
   - natsops.jetstream.identity
-attributes:
-  check_mode:
-    support: full
-  diff_mode:
-    support: full
-  idempotent:
-    support: full
 seealso:
   - module: natsops.jetstream.jetstream_backup_prune
 """

@@ -79,19 +79,16 @@ options:
     type: str
 extends_documentation_fragment:
   - natsops.jetstream.progress
-  - natsops.jetstream.attributes
+  - natsops.jetstream.attributes.full
   - natsops.jetstream.store
 attributes:
   check_mode:
-    support: full
     details:
       - The module deletes nothing.
   diff_mode:
-    support: full
     details:
       - Shows a table with each backup set, the action taken and the deciding rule.
   idempotent:
-    support: full
     details:
       - A second run deletes nothing unless there are new backup sets.
 seealso:

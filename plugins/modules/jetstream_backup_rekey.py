@@ -50,19 +50,16 @@ options:
     type: int
     default: 4
 extends_documentation_fragment:
-  - natsops.jetstream.attributes
+  - natsops.jetstream.attributes.full
   - natsops.jetstream.identity
   - natsops.jetstream.progress
   - natsops.jetstream.store
 attributes:
   check_mode:
-    support: full
     details:
       - The module reads the backup sets and tests the private key without making changes.
   diff_mode:
     support: none
-  idempotent:
-    support: full
 seealso:
   - module: natsops.jetstream.jetstream_backup_copy
 """

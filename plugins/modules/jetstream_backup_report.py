@@ -50,18 +50,15 @@ extends_documentation_fragment:
   - natsops.jetstream.result
   - natsops.jetstream.identity
   - natsops.jetstream.store
-  - natsops.jetstream.attributes
+  - natsops.jetstream.attributes.full
 attributes:
   check_mode:
-    support: full
     details:
       - The module reads the same data as in a normal run, but writes nothing.
   diff_mode:
-    support: full
     details:
       - Shows the changes to the Markdown file.
   idempotent:
-    support: full
     details:
       - Files are written only if their content changes.
 seealso:

@@ -186,19 +186,15 @@ options:
 extends_documentation_fragment:
   - natsops.jetstream.progress
   - natsops.jetstream.connection
-  - natsops.jetstream.attributes
+  - natsops.jetstream.attributes.full
   - natsops.jetstream.attributes.actiongroup
 attributes:
   check_mode:
-    support: full
     details:
       - The module predicts the server's response without making changes.
   diff_mode:
-    support: full
     details:
       - The diff shows the changed fields in option format. For a recreated consumer, it also shows the start position.
-  idempotent:
-    support: full
 notes:
   - While a consumer is recreated, its clients may receive errors for a few milliseconds and must retry.
   - Before nats-server 2.14, the server cannot reposition a consumer. A recreated consumer then starts by sequence, and

@@ -31,15 +31,11 @@ options:
 extends_documentation_fragment:
   - natsops.jetstream.result
   - natsops.jetstream.connection
-  - natsops.jetstream.attributes
+  - natsops.jetstream.attributes.full
   - natsops.jetstream.attributes.actiongroup
 attributes:
-  check_mode:
-    support: full
   diff_mode:
     support: N/A
-  idempotent:
-    support: full
 """
 
 EXAMPLES = r"""

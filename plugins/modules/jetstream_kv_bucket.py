@@ -19,14 +19,6 @@ description:
   - Before making changes, the module checks that the server accepts the options, and counts the revisions that would be
     deleted.
 options:
-  bucket:
-    description: Name of the bucket. It may contain ASCII letters, digits, C(-) and C(_).
-    type: str
-    required: true
-    aliases: [name]
-  description:
-    description: Description of the bucket.
-    type: str
   history:
     description:
       - Number of revisions to keep per key, from 1 to 64. New buckets default to V(1).
@@ -48,24 +40,6 @@ options:
     description:
       - Maximum bucket size, such as V(10GiB), or V(-1) for no limit. A full bucket rejects new values.
     type: str
-  storage:
-    description: Storage type. Changing it on an existing bucket requires O(recreate=backup).
-    type: str
-    choices: [file, memory]
-  replicas:
-    description: Number of replicas, from 1 to 5.
-    type: int
-  placement:
-    description: Placement constraints for the bucket's replicas. An empty value removes them.
-    type: dict
-    suboptions:
-      cluster:
-        description: Name of the cluster.
-        type: str
-      tags:
-        description: Tags that each server must have.
-        type: list
-        elements: str
   compression:
     description: Whether to compress values on disk.
     type: bool
@@ -140,27 +114,13 @@ options:
       headers_only:
         description: Whether to republish only headers, without payloads.
         type: bool
-  metadata:
-    description: User-defined key-value pairs. They replace all existing user-defined metadata.
-    type: dict
 extends_documentation_fragment:
+  - natsops.jetstream.desired.bucket
   - natsops.jetstream.desired
   - natsops.jetstream.progress
   - natsops.jetstream.connection
   - natsops.jetstream.attributes
   - natsops.jetstream.attributes.actiongroup
-attributes:
-  check_mode:
-    support: full
-    details:
-      - The module predicts the server's response without making changes.
-      - Check mode cannot determine whether the cluster can satisfy O(placement).
-  diff_mode:
-    support: full
-    details:
-      - The diff shows the changed options.
-  idempotent:
-    support: full
 seealso:
   - module: natsops.jetstream.jetstream_object_bucket
   - module: natsops.jetstream.jetstream_stream

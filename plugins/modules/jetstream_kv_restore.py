@@ -106,22 +106,19 @@ extends_documentation_fragment:
   - natsops.jetstream.store
   - natsops.jetstream.identity
   - natsops.jetstream.connection
-  - natsops.jetstream.attributes
+  - natsops.jetstream.attributes.full
   - natsops.jetstream.attributes.actiongroup
 attributes:
   check_mode:
-    support: full
     details:
       - The module reads the backup and the bucket, but writes no keys.
       - Check mode cannot determine whether a nearly full bucket will accept a value, or whether the user has write
         permission.
   diff_mode:
-    support: full
     details:
       - Shows the revision, timestamp and size of each written key in RV(changes). Values appear only with
         O(show_values=true).
   idempotent:
-    support: full
     details:
       - A key that already has the target value and headers is not written.
 seealso:

@@ -39,15 +39,12 @@ options:
 extends_documentation_fragment:
   - natsops.jetstream.progress
   - natsops.jetstream.connection
-  - natsops.jetstream.attributes
+  - natsops.jetstream.attributes.full
   - natsops.jetstream.attributes.actiongroup
 attributes:
   check_mode:
-    support: full
     details:
       - Without O(preferred), the module cannot predict the new leader.
-  diff_mode:
-    support: full
   idempotent:
     support: partial
     details:

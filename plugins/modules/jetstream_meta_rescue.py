@@ -85,15 +85,10 @@ extends_documentation_fragment:
   - natsops.jetstream.connection
   - natsops.jetstream.store
   - natsops.jetstream.identity
-  - natsops.jetstream.attributes
+  - natsops.jetstream.attributes.full
   - natsops.jetstream.attributes.actiongroup
 attributes:
-  check_mode:
-    support: full
-  diff_mode:
-    support: full
   idempotent:
-    support: full
     details:
       - If the meta group has a leader, the module changes nothing.
 """

@@ -77,10 +77,9 @@ options:
     type: int
     default: 10
 extends_documentation_fragment:
-  - natsops.jetstream.attributes
+  - natsops.jetstream.attributes.full
 attributes:
   check_mode:
-    support: full
     details:
       - The module sends nothing.
   diff_mode:

@@ -96,15 +96,10 @@ extends_documentation_fragment:
   - natsops.jetstream.connection
   - natsops.jetstream.store
   - natsops.jetstream.identity
-  - natsops.jetstream.attributes
+  - natsops.jetstream.attributes.full
   - natsops.jetstream.attributes.actiongroup
 attributes:
-  check_mode:
-    support: full
-  diff_mode:
-    support: full
   idempotent:
-    support: full
     details:
       - If the server is not a member, the module changes nothing and lists the members in a warning.
 """

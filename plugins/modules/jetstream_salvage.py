@@ -78,14 +78,11 @@ extends_documentation_fragment:
   - natsops.jetstream.store
   - natsops.jetstream.identity
   - natsops.jetstream.result
-  - natsops.jetstream.attributes
+  - natsops.jetstream.attributes.full
 attributes:
-  check_mode:
-    support: full
   diff_mode:
     support: none
   idempotent:
-    support: full
     details:
       - Streams that have not changed since the last run are not backed up again.
 seealso:

@@ -57,17 +57,12 @@ extends_documentation_fragment:
   - natsops.jetstream.store
   - natsops.jetstream.store.safety
   - natsops.jetstream.identity
-  - natsops.jetstream.attributes
+  - natsops.jetstream.attributes.full
   - natsops.jetstream.attributes.actiongroup
 attributes:
   check_mode:
-    support: full
     details:
       - Check mode shows the plan without requiring O(confirm), and returns the expected value in RV(confirm).
-  diff_mode:
-    support: full
-  idempotent:
-    support: full
 """
 
 EXAMPLES = r"""

@@ -74,15 +74,8 @@ extends_documentation_fragment:
   - natsops.jetstream.connection
   - natsops.jetstream.store
   - natsops.jetstream.identity
-  - natsops.jetstream.attributes
+  - natsops.jetstream.attributes.full
   - natsops.jetstream.attributes.actiongroup
-attributes:
-  check_mode:
-    support: full
-  diff_mode:
-    support: full
-  idempotent:
-    support: full
 seealso:
   - module: natsops.jetstream.jetstream_site_sync
   - module: natsops.jetstream.jetstream_site_info

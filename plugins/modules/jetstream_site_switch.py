@@ -35,15 +35,8 @@ extends_documentation_fragment:
   - natsops.jetstream.store
   - natsops.jetstream.store.safety
   - natsops.jetstream.identity
-  - natsops.jetstream.attributes
+  - natsops.jetstream.attributes.full
   - natsops.jetstream.attributes.actiongroup
-attributes:
-  check_mode:
-    support: full
-  diff_mode:
-    support: full
-  idempotent:
-    support: full
 """
 
 EXAMPLES = r"""

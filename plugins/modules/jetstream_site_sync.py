@@ -36,11 +36,9 @@ extends_documentation_fragment:
   - natsops.jetstream.progress
   - natsops.jetstream.result
   - natsops.jetstream.connection
-  - natsops.jetstream.attributes
+  - natsops.jetstream.attributes.full
   - natsops.jetstream.attributes.actiongroup
 attributes:
-  check_mode:
-    support: full
   diff_mode:
     support: none
   idempotent:

@@ -233,20 +233,16 @@ extends_documentation_fragment:
   - natsops.jetstream.desired
   - natsops.jetstream.progress
   - natsops.jetstream.connection
-  - natsops.jetstream.attributes
+  - natsops.jetstream.attributes.full
   - natsops.jetstream.attributes.actiongroup
 attributes:
   check_mode:
-    support: full
     details:
       - The module predicts the server's response without making changes.
       - Check mode cannot determine whether the cluster can satisfy O(placement).
   diff_mode:
-    support: full
     details:
       - The diff shows the changed fields in option format.
-  idempotent:
-    support: full
 seealso:
   - module: natsops.jetstream.jetstream_stream_restore
 """

@@ -40,11 +40,10 @@ extends_documentation_fragment:
   - natsops.jetstream.connection
   - natsops.jetstream.store
   - natsops.jetstream.identity
-  - natsops.jetstream.attributes
+  - natsops.jetstream.attributes.full
   - natsops.jetstream.attributes.actiongroup
 attributes:
   check_mode:
-    support: full
     details:
       - The module writes nothing and takes no snapshot.
   diff_mode:
@@ -52,7 +51,6 @@ attributes:
     details:
       - Backups have no textual representation to compare.
   idempotent:
-    support: full
     details:
       - The module compares the stream's state with its backup. If the stream has received messages since then, it
         is backed up again.

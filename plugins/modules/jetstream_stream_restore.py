@@ -57,21 +57,18 @@ extends_documentation_fragment:
   - natsops.jetstream.store
   - natsops.jetstream.identity
   - natsops.jetstream.connection
-  - natsops.jetstream.attributes
+  - natsops.jetstream.attributes.full
   - natsops.jetstream.attributes.actiongroup
 attributes:
   check_mode:
-    support: full
     details:
       - The module verifies the backup and inspects the target without making changes.
       - Check mode cannot determine whether any server satisfies the placement. That is tested only during the
         actual restore.
   diff_mode:
-    support: full
     details:
       - Shows the stream configuration before and after the restore.
   idempotent:
-    support: full
     details:
       - A stream that matches its backup is left unchanged.
       - A missing message is a difference unless something explains it, such as expiry, a stream limit or a later

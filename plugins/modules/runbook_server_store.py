@@ -31,10 +31,9 @@ options:
     description: Index of the first file to read. If omitted, O(operation=read) returns only RV(fingerprint).
     type: int
 extends_documentation_fragment:
-  - natsops.jetstream.attributes
+  - natsops.jetstream.attributes.full
 attributes:
   check_mode:
-    support: full
     details:
       - Check mode validates the directory and the free space.
   diff_mode:

@@ -39,12 +39,11 @@ options:
     type: str
     version_added: 1.2.0
 extends_documentation_fragment:
-  - natsops.jetstream.attributes
+  - natsops.jetstream.attributes.full
   - natsops.jetstream.store
   - natsops.jetstream.identity
 attributes:
   check_mode:
-    support: full
     details:
       - Nothing is written in check mode.
   diff_mode:

@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import ast
+import importlib
 import re
 from pathlib import Path
 from typing import Any
@@ -26,7 +27,7 @@ each_playbook = pytest.mark.parametrize("playbook", PLAYBOOKS, ids=lambda path: 
 
 
 def documentation(module: Path) -> dict[str, Any]:
-    """Return DOCUMENTATION of a module or doc fragment's class of options."""
+    """Return DOCUMENTATION of a module."""
     for node in ast.walk(ast.parse(module.read_text(encoding="utf-8"))):
         if isinstance(node, ast.Assign) and ast.unparse(node.targets[0]) == "DOCUMENTATION":
             found: dict[str, Any] = yaml.safe_load(ast.literal_eval(node.value))
@@ -37,13 +38,15 @@ def documentation(module: Path) -> dict[str, Any]:
 def options(module: str) -> set[str]:
     """Return the names of all options of a module, those of its fragments included."""
     about = documentation(ROOT / "plugins" / "modules" / f"{module}.py")
-    names = set(about.get("options") or {})
+    found = about.get("options") or {}
     for fragment in about.get("extends_documentation_fragment", []):
-        name = fragment.removeprefix("natsops.jetstream.").partition(".")[0]
-        names |= set(documentation(ROOT / "plugins" / "doc_fragments" / f"{name}.py").get("options") or {})
-    for option in (about.get("options") or {}).values():
-        names |= set(option.get("aliases", []))
-    return names
+        name, _dot, part = fragment.removeprefix("natsops.jetstream.").partition(".")
+        shared = importlib.import_module(f"ansible_collections.natsops.jetstream.plugins.doc_fragments.{name}")
+        found = {
+            **yaml.safe_load(getattr(shared.ModuleDocFragment, part.upper() or "DOCUMENTATION")).get("options", {}),
+            **found,
+        }
+    return set(found).union(*(option.get("aliases", []) for option in found.values()))
 
 
 def blocks(page: Path, language: str) -> list[str]:
