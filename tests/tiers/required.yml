@@ -25,6 +25,10 @@ quick:
   - integration/releases/test_stored.py::test_merge_notes
   - integration/releases/test_stored.py::test_accepted_losses
   - integration/restore/test_early_releases.py::test_kept_snapshots_with_an_early_index
+  - integration/releases/test_declarations.py
+  # Retention after a partial restore.
+  - integration/backup/test_partial_recovery.py::test_a_partial_restore_releases_no_set[recreate-new_host-backup-part-plain]
+  - integration/backup/test_partial_recovery.py::test_a_partial_restore_releases_no_set[create-diskless_host-backup-part-retention]
   # Both kinds of repository.
   - integration/backup/test_repository_contract.py::test_a_backup_is_unchanged_incremental_or_full[directory]
   - integration/backup/test_repository_contract.py::test_a_backup_is_unchanged_incremental_or_full[encrypted]
@@ -88,6 +92,8 @@ quick:
   - integration/restore/test_deferred_digest.py::test_a_live_stream_is_not_touched[merge-purge]
 
 ci:
+  - integration/releases/test_store_logins.py::test_a_restore_takes_the_key_that_can_read[environment]
+  - integration/runbooks/test_planned_sets.py::test_a_backup_between_plan_and_confirmation[restore-]
   - integration/archive/test_into_stores.py::test_beside_a_merge_and_a_restore
   - integration/archive/test_open_readers.py::test_a_restored_stream_with_the_same_sequences
   - integration/archive/test_open_readers.py::test_an_interval_costs_one_request[2.15.3]
