@@ -62,8 +62,13 @@ def test_a_night_and_two_losses(make_server: MakeServer, tmp_path: Path) -> None
     oracle.ask(server, "STREAM.DELETE.A")
     assert launch(controller, "restore with approval", approve=False) == "plan approval!"
     assert "A" not in oracle.stream_names(server)
-    # The backup before the approval lacks the stream.
-    ran = launch(controller, "restore with approval", meanwhile=lambda: controller.run("NATS backup"))
+
+    def back_up_an_empty_stream() -> None:
+        oracle.ask(server, "STREAM.CREATE.A", {"name": "A"})
+        assert not controller.run("NATS backup").code
+        oracle.ask(server, "STREAM.DELETE.A")
+
+    ran = launch(controller, "restore with approval", meanwhile=back_up_an_empty_stream)
     assert ran == "plan approval safety_backup restore verify"
     same(content(server), wanted)
     assert not controller.run("NATS backup").code
