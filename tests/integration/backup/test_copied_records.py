@@ -6,18 +6,20 @@
 
 from __future__ import annotations
 
+import itertools
 import json
 import shutil
 import tempfile
 
 import pyrage
 import pytest
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.selection import Shard
 
 from integration import rounds
 from integration.backup.test_retention_contract import rot
 from integration.expect import works
 from integration.restore.test_merge import Scene
-from servers.ansible import CHECKOUT
+from servers.ansible import CHECKOUT, run_module
 from servers.binaries import nats_server
 from servers.object_store import ObjectStore
 
@@ -54,6 +56,18 @@ class Site(Scene):
         rounds.create_consumers(self.endpoint, "S", ["W"])
         self.send(1, word="new")
         self.drain("W")
+
+    def recover_after(self, copy):
+        """Lose the jobs, copy that state, and back up their merge. Returns the set with the merged stream."""
+        copy()
+        self.lose()
+        self.night()
+        copy()
+        works("jetstream_account_restore", self.args(**self.local, set=self.first))
+        return self.night()
+
+    def prune_copies(self):
+        return works("jetstream_backup_prune", {"path": self.remote["path"], "keep_last": 1})["removed"]
 
     def jobs_after_merge(self, where, **more):
         """How many jobs the worker gets after a merge on a host that has no safety backup of earlier ones."""
@@ -166,3 +180,32 @@ def test_a_copied_verification_clears_no_damage(site):
         assert works("jetstream_backup_info", {**where, "set": site.first, "verify": "full"})["valid"] == valid
     site.copy()
     assert not works("jetstream_backup_info", {**site.remote, "set": site.first})["valid"]
+
+
+def test_a_protected_set_stays_until_the_recovery_is_copied(site):
+    recovered = site.recover_after(site.copy)
+    snapshot = next(site.home.glob(f"repository/APP/{recovered}/S/stream.*"))
+    rot(snapshot)
+    failed = run_module("jetstream_backup_copy", {**site.local, "dest": site.dest, "recipients": site.recipients})
+    assert failed["error"] == "backup_invalid"
+    assert site.prune_copies() == []
+    rot(snapshot)  # flips the bit back
+    site.copy()
+    assert site.first in site.prune_copies()
+
+
+def test_a_protected_set_stays_until_all_shards_have_published_the_recovery(site):
+    other = str(shutil.copytree(site.local["path"], site.home / "other" / "APP", symlinks=True))
+    hosts = sorted("ab", key=lambda host: not Shard(host, ("a", "b")).has("S"))
+    runs = map(str, itertools.count())
+
+    def copy(paths=(site.local["path"], other)):
+        run = next(runs)
+        for host, path in zip(hosts, paths):
+            site.copy(path=path, shard_host=host, shard_hosts=hosts, shard_run=run)
+
+    site.recover_after(copy)
+    copy([site.local["path"]])
+    assert site.prune_copies() == []
+    copy()
+    assert site.first in site.prune_copies()

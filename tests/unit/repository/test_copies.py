@@ -218,11 +218,12 @@ def pin(path: Path) -> None:
 
 
 def test_a_new_host_keeps_the_notes_of_the_lost_one(account: Path, store: Store, tmp_path: Path) -> None:
-    """It has fetched the set, but not the pin. Only a pin that it has set itself can it take away."""
+    """It has the set, but not the pin. Only a pin that it has set itself can it take away."""
     pin(write_set(account, FIRST, {"ORDERS": b"data"}))
     copy(account, store)
     new = tmp_path / "new/APP"
     fetch(store, new)
+    (new / f"{FIRST}.pin").unlink()  # as after a fetch by 1.2.0
     write_set(new, SECOND, {"ORDERS": b"more"})
     copy(new, store)
     assert evidence.read_evidence(store, "APP").pinned == {FIRST: ""}

@@ -99,7 +99,7 @@ def test_what_a_host_needs_stays_at_the_place(store: Store, tmp_path: Path) -> N
         "20260106T020007Z": Mentions("newest set"),
     }
     # For the metrics, and for a run that cannot reach the place.
-    assert last_copy.copies_of(str(tmp_path / "a/APP")) == {str(store.place): "20260105T020007Z"}
+    assert last_copy.newest_copy(str(tmp_path / "a/APP"), str(store.place)) == "20260105T020007Z"
 
 
 def test_who_may_share_a_place(store: Store, tmp_path: Path) -> None:

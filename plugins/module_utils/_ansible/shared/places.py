@@ -17,7 +17,7 @@ from ..._repository.remote.layout import SetHead, StoredSet
 from ..._repository.remote.sets import newest_readable, set_heads
 from ..._store.age import identities_of, one_key_each, recipients_of
 from ..._store.opening import fallback_logins, open_store
-from ..._store.place import Login, MissingObjectError, Place, StoreError
+from ..._store.place import Login, MissingObjectError, Place, StoreError, ignoring
 from ..._store.store import Store
 from ..._store.versions import Locks, Past
 
@@ -97,12 +97,9 @@ def newest_set(store: Store, account: str = "") -> StoredSet | None:
 
 def salvage_prefixes(store: Store, account: str) -> set[str]:
     """Where the sets with an account's salvaged streams are."""
-    try:
+    parts = []
+    with ignoring("store_denied"):  # a user can be confined to one account
         parts = [one.key.split("/") for one in store.list(SALVAGED)]
-    except StoreError as exc:
-        if exc.error != "store_denied":  # a user can be confined to one account
-            raise
-        return set()
     return {"/".join(one[:3]) for one in parts if one[2:4] == [account, "sets"]}
 
 

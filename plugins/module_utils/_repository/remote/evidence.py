@@ -157,6 +157,7 @@ def all_evidence(store: Store, account: str, there: t.Sequence[str], needs: t.Se
 
     The sets of such a host have other names. The data of one is in the first set at the place that is not older, unless
     another host did not send its part then. So the set before stays too.
+    A host ends a protection when it sends its part, so the `needs` of the newest set count until all parts are there.
     """
     found = read_evidence(store, account, needs)
     needed, pinned = [*found.needed], dict(found.pinned)
@@ -165,7 +166,7 @@ def all_evidence(store: Store, account: str, there: t.Sequence[str], needs: t.Se
         if name != _NAME:
             continue
         part = read_evidence(store, folder)
-        needed += [holder for each in part.needed for holder in _holders(each, there)]
+        needed += [holder for each in (*part.needed, *needs) for holder in _holders(each, there)]
         for each, until in part.pinned.items():
             for holder in _holders(each, there):
                 pinned[holder] = max(pinned.get(holder, until), until, key=lambda end: Pin("", end).end)
@@ -212,6 +213,8 @@ def save_evidence(path: str, store: Store, account: str, there: t.Collection[str
     facts = facts_of(whole, damage=False)
     pins = {name: pin.until for name, pin in facts.pins.items() if pin.holds(now)}
     needed, said = {*facts.needed(whole), *facts.held}, last_copy(path, place)
+    if there and whole[-1].name not in there:
+        needed.update(said.needed)  # The set that ends their protection has not arrived yet.
     if pins:
         _reinstate(store, account.partition("/")[0], pins)
     unpinned = names.intersection(said.pinned)

@@ -27,21 +27,20 @@ import re
 import secrets
 import typing as t
 import zlib
-from concurrent.futures import ThreadPoolExecutor
 
 from ..._base import shapes as s
 from ..._nats.model import Json
-from ..._store.place import MissingObjectError, StoreError
+from ..._store.place import MissingObjectError, StoreError, ignoring
 from ..._store.store import Store
 from .. import formats
 from ..local.sets import is_set_name, parse_moment, set_name
 from .coding import damaged, lacks
+from .parallel import read_each
 
 FORMAT = 2
 SEGMENT = 256
 ID = r"\d{8}T\d{6}Z-[0-9a-f]{8}"
 MARKER = re.compile(rf"({ID})\.journal")
-_PARALLEL = 16
 _FENCE = b"fence\n"
 _NAME = s.matching(r"\d{8}T\d{6}Z", "a backup set name")
 _HEAD = s.record(
@@ -203,11 +202,8 @@ class Journal:
     def intact(self, numbers: t.Iterable[int]) -> t.Iterator[Entry]:
         """These entries, without fences and damaged ones."""
         for number in numbers:
-            try:
+            with ignoring("backup_invalid"):
                 yield self.entry(number)
-            except StoreError as exc:
-                if exc.error != "backup_invalid":
-                    raise
 
     def backwards(self) -> t.Iterator[Entry]:
         """The intact entries at the end, the last one first. Damage to one reaches no further than its segment."""
@@ -219,8 +215,7 @@ class Journal:
         def has_index(number: int) -> bool:
             return any(one.public.get("crc32") == zlib.crc32(one.content) for one in self.intact([number]))
 
-        with ThreadPoolExecutor(_PARALLEL) as pool:
-            return all(pool.map(has_index, numbers))
+        return all(read_each(has_index, numbers).values())
 
     def last_where(self, holds: t.Callable[[Json], bool]) -> Entry | None:
         """Bisect for the last intact entry of which something `holds`. Most callers want the very last one."""

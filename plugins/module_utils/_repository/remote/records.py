@@ -14,7 +14,7 @@ import typing as t
 
 from ..._base.paths import CLUSTER_RECORDS
 from ..._store.age import decrypted
-from ..._store.place import MissingObjectError, StoreError
+from ..._store.place import MissingObjectError, StoreError, ignoring
 from ..._store.store import Store
 from ..records import Records
 from .coding import sealed, suffix
@@ -149,11 +149,8 @@ def rekey_records(
     rekey(account)
     # Safety backups have no metadata recipients, and the cluster state must keep its own.
     if "/" not in account:
-        try:
+        with ignoring("store_denied"):  # a user can be confined to one account
             rekey(CLUSTER_RECORDS)
-        except StoreError as exc:
-            if exc.error != "store_denied":  # a user can be confined to one account
-                raise
     return len(done), failures
 
 

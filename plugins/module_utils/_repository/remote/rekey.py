@@ -17,7 +17,7 @@ import typing as t
 
 from ..._snapshot.ranges import Ranges
 from ..._store.age import recipients_of
-from ..._store.place import StoreError
+from ..._store.place import StoreError, ignoring
 from ..._store.store import Store
 from ..repository import never
 from . import layout
@@ -159,11 +159,8 @@ def _copy_entries(source: Source, new: layout.StoredSet, old: Journal, parallel:
 
 
 def _require_key(source: Source, recipients: t.Sequence[str]) -> None:
-    try:
+    with ignoring("backup_invalid"):  # that is reported with its set
         source.index()
-    except StoreError as exc:
-        if exc.error != "backup_invalid":  # that is reported with its set
-            raise
     if not layout.same_recipients(source.about.recipients, recipients):
         source.require_data_key()
 

@@ -97,14 +97,15 @@ class ShardUpload(Upload):
                 keep_sets(store, notes, add=(each.name for each in last))
             needed = save_evidence(self._path, store, notes, ()).needed
             remember(self._path, self._place, sending=[*([before.name] if before else []), one.name])
-            text = layout.set_bytes(self._send(about, readers, holdings, resumes=resumes)).decode()
+            about = self._send(about, readers, holdings, resumes=resumes)
+            # A set that is released stays as long as it is the newest, or among the needs of the newest.
+            needs = tuple(sorted(set(needed).difference(self._release(notes, needed, one, self._shard))))
+            text = layout.set_bytes(dataclasses.replace(about, needs=needs)).decode()
             mark.renew()
             part = json.dumps(stamped({"run": self._run, "name": one.name, "set": text})).encode()
             store.put(f"{notes}.json", [part], len(part))
             self.waits_for = _publish(store, account, self._shard, self._run, self._options)
         self.there = self._target.set_names()
-        # A set that is released stays as long as it is the newest.
-        self._release(notes, needed, one, self._shard)
         remember_newest(self._path, self._place, max(self.there, default=""))
         return [one.name]
 
@@ -168,13 +169,16 @@ def _publish(store: Store, account: str, shard: Shard, run: str, options: CopyOp
         tags=tuple(tags.values()),
         more=tuple(one.index for one in others),
         hosts=tuple(shard.hosts),
+        needs=tuple(sorted({name for one in parts.values() for name in one.needs})),
         merging=tuple(sorted({name for one in parts.values() for name in one.merging})),
     )
     names = layout.set_names(store, account)
     # The indexes of the newest set can be damaged, and no host has them any more.
     last = readable_set(store, account, names[-1]) if names and not options.resend else None
     if last and _stands_for(last, whole, holdings, options.locks):
-        whole = last
+        whole = dataclasses.replace(last, needs=whole.needs, merging=whole.merging)
+        if whole != last:
+            publish(store, account, whole, replace=True)
     else:
         if names and whole.name <= names[-1]:
             whole = dataclasses.replace(whole, name=set_name(datetime.datetime.now(datetime.timezone.utc), names))

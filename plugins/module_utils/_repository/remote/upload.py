@@ -118,11 +118,12 @@ class Upload(Transfer):
         """`save_evidence` has sent them, because a prune must know them before it sees a newer set."""
         return set(self._said.pinned) != set(pins if self._check else last_copy(self._path, self._place).pinned)
 
-    def _release(self, notes: str, needed: t.Iterable[str], own: BackupSet, shard: Shard | None = None) -> None:
-        """End the protection of the inherited sets that `own` replaces. `notes`: the prefix of the evidence."""
+    def _release(self, notes: str, needed: t.Iterable[str], own: BackupSet, shard: Shard | None = None) -> list[str]:
+        """Release and return the inherited sets that `own` replaces. `notes`: the prefix of the evidence."""
         others = set(needed).intersection(self.there) - set(last_copy(self._path, self._place).needed)
         if free := self._heir.released(self._path, self._store, self._account, others, own, shard):
             keep_sets(self._store, notes, remove=free)
+        return free
 
 
 class SetUpload(Upload):
