@@ -11,6 +11,7 @@ import os
 import re
 import subprocess
 import sys
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
@@ -221,6 +222,64 @@ def test_files_are_opened_in_one_way() -> None:
 def test_one_file_does_it(pattern: str, owner: str) -> None:
     files = [path for path in MODULE_UTILS.rglob("*.py") if re.search(pattern, path.read_text())]
     assert [path.relative_to(MODULE_UTILS).as_posix() for path in files] == [owner]
+
+
+def functions_with(pattern: str) -> set[str]:
+    """The functions in `plugins` whose code has a matching name or string. Code outside of any counts too."""
+
+    def walk(node: ast.AST, function: str) -> Iterator[str]:
+        if isinstance(node, ast.Expr) and isinstance(node.value, ast.Constant):
+            return
+        texts = [getattr(node, field, None) for field in ("id", "attr", "value")]
+        texts += [node.name] if isinstance(node, ast.alias) and node.asname else []
+        if any(isinstance(text, str) and re.search(pattern, text) for text in texts):
+            yield function
+        inner = node.name if isinstance(node, (ast.FunctionDef, ast.AsyncFunctionDef)) else ""
+        for child in ast.iter_child_nodes(node):
+            yield from walk(child, function or inner)
+
+    sources = {path: path.read_text(encoding="utf-8") for path in MODULE_UTILS.parent.rglob("*.py")}
+    return {
+        f"{path.parent.name}/{path.stem}.{function}"
+        for path, text in sources.items()
+        if re.search(r"STREAM|delete_", text) and path.parent.name not in ("modules", "doc_fragments")
+        for function in walk(ast.parse(text), "")
+    }
+
+
+@pytest.mark.parametrize(
+    ("pattern", "allowed"),
+    [
+        pytest.param(
+            r"STREAM\.(DELETE|$)",
+            # Only the first two send it. The others check permissions, or handle other requests.
+            "_nats/api.delete_stream recover/dead_leader.delete_unanswered"
+            " preflight/permissions.require_rights preflight/relax.may_create preflight/strays._come_and_go"
+            " _nats/api._send",
+            id="subject",
+        ),
+        pytest.param(
+            r"^delete_(stream|key_value|object_store)$",
+            "live/delete.delete_if_there live/delete.delete_probe",
+            id="api",
+        ),
+        pytest.param(
+            r"^delete_if_there$",
+            # A user's stream; what has the marker of a restore; a stream on the private server of a drill.
+            "_restore/safety_backup.delete live/delete.delete_leftover live/delete.clear_hidden_stream"
+            " live/delete.remove_failed_restore _sandbox/drill._restore",
+            id="live stream",
+        ),
+        pytest.param(
+            r"^delete_unanswered$",
+            "recover/dead_leader.replace_unanswered preflight/strays._come_and_go",
+            id="stream without a server",
+        ),
+    ],
+)
+def test_nothing_else_deletes_a_stream(pattern: str, allowed: str) -> None:
+    """To delete a user's stream, call `ReplacedStream.delete`. Do not extend these lists."""
+    assert functions_with(pattern) == set(allowed.split())
 
 
 def test_package_files_are_empty() -> None:

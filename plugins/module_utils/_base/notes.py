@@ -66,6 +66,7 @@ Notice = t.Literal[
     "consumer_idle",
     "data_lost",
     "declaration_ignored",
+    "fence_unproven",
     "finding",
     "keys_hidden",
     "leader_differs",

@@ -264,11 +264,6 @@ class Line:
         """Whether an update of this field of a stream is refused, although later release lines take it."""
         return self.version < _UPDATED_SINCE.get(field, (0, 0, 0))
 
-    @property
-    def ack_timeout(self) -> float:
-        """Seconds without an acknowledgement after which the server aborts a snapshot."""
-        return 5.0 if self._has((2, 12, 5), (2, 14, 0)) else 2.0
-
     def parallel_restores(self, clustered: bool) -> int:
         """Return how many restores may run at the same time.
 

@@ -62,14 +62,20 @@ def covers(wide: str, narrow: str) -> bool:
 
 def may_publish(permissions: Json, subject: str) -> bool:
     """Whether permissions, as a server reports them, allow to publish to a subject without wildcards."""
-    allow, deny = _patterns(permissions, "allow"), _patterns(permissions, "deny")
+    allow, deny = _patterns(permissions.get("publish"))
     return (not allow or any(matches(subject, one) for one in allow)) and not any(matches(subject, one) for one in deny)
 
 
-def _patterns(permissions: Json, kind: str) -> list[str]:
-    publish = permissions.get("publish")
-    found: t.Any = publish.get(kind) if isinstance(publish, dict) else None
-    return [one for one in found if isinstance(one, str)] if isinstance(found, list) else []
+def may_subscribe(permissions: Json, subject: str) -> bool:
+    """Whether they allow to receive all messages of a subject, which can have the wildcard `*`."""
+    allow, deny = _patterns(permissions.get("subscribe"))
+    return any(matches(subject, one) for one in allow or [">"]) and not any(overlaps(subject, one) for one in deny)
+
+
+def _patterns(rules: t.Any) -> t.Iterator[list[str]]:
+    for kind in ("allow", "deny"):
+        found = rules.get(kind) if isinstance(rules, dict) else None
+        yield [one for one in found if isinstance(one, str)] if isinstance(found, list) else []
 
 
 def filters_of(config: t.Mapping[str, t.Any]) -> tuple[str, ...]:

@@ -44,6 +44,11 @@ def open_config(config: Json) -> Json:
     return HOLD.lift(config, subjects=subjects) if isinstance(subjects, list) else unfenced(config)
 
 
+def accepts_publishers(config: Json) -> bool:
+    """Whether applications can publish to a stream: it has subjects other than that of a fence, and is not sealed."""
+    return not config.get("sealed") and any(not one.startswith("$NATSOPS.") for one in config.get("subjects") or ())
+
+
 def application_config(config: Json) -> Json:
     """`unfenced`, and without the merge note of earlier releases. Their backups can have both."""
     return unfenced(without_note(config, MERGED) if has_note(config, MERGED) else config)

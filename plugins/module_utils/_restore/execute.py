@@ -9,7 +9,6 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import dataclasses
-import time
 
 from .._base.notes import Note
 from .._base.progress import meter
@@ -27,9 +26,9 @@ from .delivery import Delivery
 from .errors import OccupiedError
 from .finalize import finish_stream, notes_on_loss
 from .job import RestoreJob
-from .live.delete import clear_hidden_stream, delete_old, remove_failed_restore
+from .live.delete import clear_hidden_stream, delete_leftover, remove_failed_restore
 from .live.marker import RestoreLock, marker_of
-from .model import Action, Phase, Plan
+from .model import Action, Choice, Phase, Plan
 from .origins.ahead import notes_on_lead
 from .origins.empty_mirrors import align_empty_mirrors, watch_empty_mirrors
 from .origins.followers import (
@@ -94,7 +93,8 @@ class Execution:
         """Do everything that applications do not notice, such as most of the safety backup."""
         js, job, plan = self._js, self._job, self.plan
         # The reservation of a killed run stays until the stream is back.
-        job.replaced.reservation.made |= plan.name in job.target.reserved
+        if plan.name in job.target.reserved:
+            job.replaced.reservation.adopt()
         chained = plan.config.get("sources") and plan.name in job.target.sourced
         later = copying_from(plan.name, job.target.coming) - job.target.changed if chained else set()
         self._delivery = Delivery(js, plan.backup, plan.config, self._held.enter_context(contextlib.ExitStack()), later)
@@ -103,7 +103,6 @@ class Execution:
             return
         await self._delivery.prepare(await self._fates(), job.options.temp_path, sources=job.options.places_sources)
         if plan.existing is not None:
-            job.replaced.reservation.allowed = job.target.may_reserve
             await wait_until_deletable(js, plan.existing.config, job.target.changed)
             if not plan.leftover:
                 await self._old.back_up(js, plan.existing, plan.existing_consumers)
@@ -111,32 +110,26 @@ class Execution:
         if not plan.leftover and self._old.first is None:
             await self._try_out()
 
-    async def fence(self) -> None:
-        """Keep publishers out of the old stream. A leftover has none, and only its subjects are reserved."""
-        self.phase = Phase.FENCE
-        if not self.plan.leftover:
-            await self._old.fence(self._js)
-        elif self._old.active:
-            await self._old.reservation.make(self._js, self.plan.config, self.plan.config, needs_leader=False)
-
-    async def complete_safety_backup(self) -> None:
-        """Add the messages that arrived before the fence."""
-        self.phase = Phase.SAFETY_BACKUP
-        if not self.plan.leftover:
-            await self._old.complete(self._js, self.plan.config)
-        old, last = self.plan.existing, self._old.last
-        if self.plan.rollback is not None and old is not None and last is not None and last.bytes > old.bytes:
-            grown = dataclasses.replace(old, state=last.state)
-            await plan_rollback(self._js, self._job, grown, self.plan.existing_consumers)
-
     async def delete(self) -> None:
-        """Delete the old stream."""
+        """Delete the old stream. A leftover has no publishers, so only its subjects are reserved."""
+        js, old, config, may_reserve = self._js, self._old, self.plan.config, self._job.target.may_reserve
         self.phase = Phase.DELETE
-        await delete_old(self._js, self.plan)
-        self._old.note_deleted()
+        if self.plan.leftover and self.plan.existing is not None:
+            if old.active and may_reserve:
+                await old.reservation.make(js, config, config, needs_leader=False)
+            await delete_leftover(js, self.plan.existing)
+        else:
+            await old.delete(js, config, self._before_deletion, may_reserve=may_reserve)
         proven = [one.requests.peak for one in (self.choice, self.plan.rollback) if one is not None and one.proven]
-        held = capacity_for(self._js, self._job, self.plan.existing).held(self.plan.config)
-        self._job.replaced.proven_space = max(self._job.replaced.proven_space, held, *proven)
+        self._job.replaced.note_space(capacity_for(js, self._job, self.plan.existing).held(config), *proven)
+
+    async def _before_deletion(self, fenced: StreamInfo) -> Choice | None:
+        """The planned rollback, which is checked again if the stream has grown since."""
+        old = self.plan.existing
+        if self.plan.rollback is None or old is None or fenced.bytes <= old.bytes:
+            return self.plan.rollback
+        grown = dataclasses.replace(old, state=fenced.state)
+        return await plan_rollback(self._js, self._job, grown, self.plan.existing_consumers)
 
     async def send(self) -> None:
         """Send the snapshot. After a refusal by the server, it can be called again."""
@@ -179,7 +172,7 @@ class Execution:
         finished = await finish_stream(
             js, delivery.backup, self._arrived, plan.config, wanted, job.options.settle_timeout
         )
-        job.replaced.opened_at = time.monotonic()
+        job.replaced.note_opening()
         await delivery.resume_consumers(self._arrived)
         self._info = finished.info
         self._warnings += [*self._notes_on_identity(), *delivery.notes, *finished.warnings]
@@ -219,10 +212,8 @@ class Execution:
 
     async def undo_phase(self, failure: BaseException) -> None:
         """Undo the phase that has failed. A deleted stream stays deleted: see `rollback.py`."""
-        if Phase.FENCE <= self.phase <= Phase.DELETE:
-            await asyncio.shield(self._old.lift_fence(self._js))
         # Without a connection, the server still waits for data. The next attempt removes the rest.
-        elif self.phase is Phase.SEND and self.announced and not isinstance(failure, ConnectionLostError):
+        if self.phase is Phase.SEND and self.announced and not isinstance(failure, ConnectionLostError):
             await asyncio.shield(remove_failed_restore(self._js, self.plan.name, self._lock))
 
     @property
@@ -318,7 +309,7 @@ class Execution:
         if config.get("subjects") and config["subjects"] != held_subjects(name):
             await job.replaced.reservation.end(js)  # it would be in the way of this restore too
         try:
-            self.announced = job.replaced.sent = True
+            self.announced = True
             return await js.restore(name, request, timeout=max(30.0, js.connection.options.request_timeout))
         except MisdirectedError:
             raise

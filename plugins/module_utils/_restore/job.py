@@ -13,7 +13,7 @@ import typing as t
 
 from .._nats.model import StreamInfo
 from .._repository.checks.backup import Backup
-from .model import RestoreOptions, Target
+from .model import Choice, RestoreOptions, Target
 
 if t.TYPE_CHECKING:
     from .origins.followers import Follower
@@ -41,6 +41,8 @@ class RestoreJob:
     follower: t.Callable[[Follower], Follower] | None = None
     #: The job puts an old stream back. Nothing comes after it, so it tries again after any error.
     rolls_back: bool = False
+    #: The requests that the preflight chose for this rollback. A run that resumes a killed one has none.
+    planned: Choice | None = None
 
     @property
     def name(self) -> str:

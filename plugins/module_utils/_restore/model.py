@@ -75,6 +75,8 @@ class RestoreOptions:
     unseen_followers: bool = True
     #: Streams will source from it, although none does yet.
     is_origin: bool = False
+    #: The last sequence that the caller has seen. A stream with later messages is not deleted, unless it is a mirror.
+    replace_up_to: int | None = None
     #: Has the backup, and keeps merge logs and safety backups. Without it, all of them are in local directories.
     repository: Repository | None = None
     #: The module's options for an object store, which a printed command needs too.
@@ -169,10 +171,7 @@ class Phase(enum.IntEnum):
     """The phases of a restore, in their order. `run.py` goes through them."""
 
     RECOVER = enum.auto()
-    PLAN = enum.auto()
     PREPARE = enum.auto()
-    FENCE = enum.auto()
-    SAFETY_BACKUP = enum.auto()
     DELETE = enum.auto()
     SEND = enum.auto()
     FINALIZE = enum.auto()

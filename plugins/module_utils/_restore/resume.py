@@ -15,7 +15,7 @@ from .._nats.model import StreamInfo
 from .._nats.unfinished import merging_set, with_own_subjects
 from .errors import OccupiedError
 from .job import RestoreJob
-from .live.delete import delete_if_there
+from .live.delete import delete_probe
 from .live.fence import give_subjects_back
 from .live.marker import RestoreLock, marker_of, require_other_run_ended
 from .live.reservation import Reservation
@@ -40,7 +40,7 @@ async def recover(js: JetStream, job: RestoreJob, reservation: Reservation, lock
     for probe in [one.name for one in streams.items if one.name in probes and marker_of(one)]:
         job = dataclasses.replace(job, target=job.target.with_stream(probe, None))
         if not job.check:
-            await delete_if_there(js, probe)
+            await delete_probe(js, probe)
     if job.check:
         return job.with_live(info)
     if info is not None and not marker_of(info):
@@ -48,7 +48,7 @@ async def recover(js: JetStream, job: RestoreJob, reservation: Reservation, lock
         if merges or reservation.made or name in job.target.reserved or _interrupted(info):
             await lock()
         if name in job.target.reserved:
-            reservation.made = True
+            reservation.adopt()
             others = {one: notes for one, notes in job.target.reserved.items() if one != name}
             job = dataclasses.replace(job, target=dataclasses.replace(job.target, reserved=others))
         await reservation.end(js)

@@ -25,7 +25,7 @@ from .model import Choice, Phase
 from .preflight.relax import relax_after
 from .preflight.requests import can_rewrite, is_returning
 from .preflight.server_space import is_single
-from .preflight.sizing import SIZED
+from .preflight.sizing import resized
 
 # Attempts after lost connections, against others who change the stream, and at one transfer.
 _CONNECTIONS, _RACES, _SENDS = 3, 4, 4
@@ -140,9 +140,7 @@ class Retries:
         else:
             smaller = [way for way in choice.fallbacks if way.peak < now.peak]
         if smaller:
-            sized = {key: value for key, value in smaller[0].restore.items() if key in SIZED}
-            restore = {**{key: value for key, value in now.restore.items() if key not in SIZED}, **sized}
-            execution.choice = Choice(dataclasses.replace(smaller[0], restore=restore), tuple(smaller[1:]))
+            execution.choice = Choice(resized(now, smaller[0]), tuple(smaller[1:]))
             return Phase.SEND
         if unplaced:
             raise exc

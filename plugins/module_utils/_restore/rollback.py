@@ -8,27 +8,31 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import dataclasses
+import typing as t
 
 from .._base.paths import is_address
 from .._base.text import count
 from .._base.threads import in_thread
-from .._nats.api import JetStream
 from .._nats.errors import ApiError, NatsError
-from .._nats.model import Json, StreamInfo
+from .._nats.metadata import MARKER, with_note
+from .._nats.model import ConsumerInfo, Json, StreamInfo
+from .._nats.unfinished import REPLACING, being_restored
 from .._repository.checks.backup import inspect
 from .._repository.errors import BackupError, RestoreError, VerificationError
 from .._repository.local import safety
+from .._repository.manifest import ConsumerRecord
 from .._repository.results import RestoreResult
 from .._snapshot.errors import FormatError
 from .job import RestoreJob, Slot
-from .live.delete import delete_if_there
-from .live.marker import marker_of
+from .live.configuration import before_sealing
+from .live.marker import RestoreLock, marker_of
 from .model import RestoreOptions
 from .origins.conclusion import conclude
 from .origins.hubs import with_hubs
 from .plan import look_at_target
 from .run import Run
-from .safety_backup import ReplacedStream
+from .safety_backup import ReplacedStream, discard
 
 #: What exists after a replacement, in results as `now`.
 OLD, PUT_BACK, NEW, EMPTY, MISSING, PARTIAL, OTHER, UNKNOWN = (
@@ -36,15 +40,53 @@ OLD, PUT_BACK, NEW, EMPTY, MISSING, PARTIAL, OTHER, UNKNOWN = (
 )
 
 
-async def roll_back(replaced: ReplacedStream, failure: BaseException, slot: Slot) -> Exception:
-    """Put the old stream back if possible; returns the error to raise."""
-    return await _FailedReplacement(replaced, failure, slot).put_back()
+@contextlib.asynccontextmanager
+async def rolling_back(stream: t.Callable[[], ReplacedStream], slot: Slot | None = None) -> t.AsyncIterator[None]:
+    """Around a replacement: after a failure, put the `stream` back if possible. In any case, end its reservation."""
+    try:
+        yield
+    except (NatsError, FormatError, OSError, asyncio.CancelledError) as exc:
+        if isinstance(exc, _ReportedError) or not (stream().gone or stream().old):
+            raise
+        ended = asyncio.ensure_future(_FailedReplacement(stream(), exc, slot or asyncio.Lock()).put_back())
+        # After a first signal, the old stream is still put back. A second signal ends that too.
+        error = await asyncio.shield(ended)
+        if stream().backup is None and not (error.changed or stream().held):
+            raise  # there is nothing to add, and the caller may retry after some errors
+        raise error from exc
+    finally:
+        await asyncio.shield(_end_reservation(stream()))
 
 
-async def end_reservation(replaced: ReplacedStream) -> None:
-    """Free the subjects that were reserved for the stream."""
+async def _end_reservation(replaced: ReplacedStream) -> None:
     with contextlib.suppress(NatsError):  # the next restore of the stream ends it
         await replaced.reservation.end(replaced.session.js)
+
+
+async def create_empty(
+    replaced: ReplacedStream, config: Json, consumers: t.Iterable[ConsumerInfo | ConsumerRecord]
+) -> None:
+    """Create a stream without messages in place of a deleted one. It opens last, as a restored one does."""
+    js, name, unsealed = replaced.session.js, replaced.stream, {**config, "sealed": False}
+    clients = [one for one in consumers if not (one.config.get("sourcing") or one.config.get("direct"))]
+    first = REPLACING.close(unsealed) if config.get("subjects") else unsealed
+    if clients and replaced.saved:
+        first = with_note(first, MARKER, RestoreLock(js, name).marker)  # so that a later run starts over
+    try:
+        await js.create_stream(first)
+    except ApiError:
+        # The reservation can take the last of a quota, and some versions check `republish` against the subjects.
+        await replaced.reservation.end(js)
+        await js.create_stream(first := unsealed)
+    for consumer in clients:
+        await js.create_consumer(name, {**consumer.config, "name": consumer.name})
+    await replaced.reservation.end(js)
+    if first != unsealed or config.get("sealed"):
+        await js.update_stream(before_sealing(config))
+
+
+class _ReportedError(RestoreError):
+    """The rollback has run, and this error says what exists."""
 
 
 class _FailedReplacement:
@@ -56,19 +98,20 @@ class _FailedReplacement:
         self._slot = slot
         self._name = replaced.stream
         self._why_not = ""
+        self._found: StreamInfo | None = None
         self._restored: RestoreResult | None = None
 
-    async def put_back(self) -> Exception:
+    async def put_back(self) -> RestoreError:
         """Put the old stream back if possible; returns the error to raise."""
         try:
             now = await self._now() if self._replaced.deleting or self._replaced.gone else OLD
             if now == OLD and self._replaced.held:
-                await self._replaced.session.run(self._lift)
+                await self._replaced.session.run(self._replaced.lift_fence)
         except (NatsError, OSError) as exc:
             now, self._why_not = UNKNOWN, str(exc)
         if now in (MISSING, EMPTY, PARTIAL):
             now = await self._put_back(now)
-        await end_reservation(self._replaced)
+        await _end_reservation(self._replaced)
         return self._error(now)
 
     async def _find(self) -> StreamInfo | None:
@@ -77,6 +120,7 @@ class _FailedReplacement:
     async def _now(self) -> str:
         """What exists now. A new stream that differs from its backup, and that nobody has used, counts as a part."""
         found, replaced = await self._find(), self._replaced
+        self._found = found
         if found is None:
             return MISSING
         # On a single server, a stream from a V1 snapshot has the old creation time. So also check that it was not
@@ -85,20 +129,21 @@ class _FailedReplacement:
             return OLD
         if marker_of(found):
             return NEW if replaced.arrived and not isinstance(self._failure, VerificationError) else PARTIAL
-        if not replaced.arrived:
-            return OTHER if found.state.messages or found.state.consumer_count else EMPTY
+        if not replaced.arrived or replaced.backup is None:
+            used = found.state.messages or (found.state.consumer_count and not being_restored(found.config))
+            return OTHER if used else EMPTY
         unused = found.state.last_seq <= replaced.backup.up_to
         return PARTIAL if isinstance(self._failure, VerificationError) and unused else NEW
 
-    async def _lift(self, js: JetStream) -> None:
-        if self._replaced.old is not None and await self._replaced.release(js, self._replaced.old):
-            self._replaced.held = False
+    @property
+    def _empty_original(self) -> StreamInfo | None:
+        """The old stream, if it never had a message. It needs no restore."""
+        old = self._replaced.old
+        return old if old and old.config and not (self._replaced.lost.get("last_seq") or old.last_seq) else None
 
     async def _put_back(self, now: str) -> str:
         replaced = self._replaced
-        if not replaced.path and not (
-            replaced.old is not None and replaced.old.config and not replaced.old.state.last_seq
-        ):
+        if not replaced.path and self._empty_original is None:
             return now
         try:
             await self._restore_old()
@@ -112,20 +157,15 @@ class _FailedReplacement:
             return UNKNOWN
         return MISSING if found is None else EMPTY if not found.state.last_seq else PARTIAL
 
-    async def _create_empty(self, js: JetStream, old: StreamInfo) -> None:
-        await self._replaced.reservation.end(js)
-        await js.create_stream(old.config)
-        for consumer in self._replaced.consumers:
-            await js.create_consumer(self._name, {**consumer.config, "name": consumer.name})
-
     async def _restore_old(self) -> None:
-        replaced, session, empty_one = self._replaced, self._replaced.session, self._replaced.old
+        replaced, session, found = self._replaced, self._replaced.session, self._found
+        empty_one = self._empty_original
         await in_thread(lambda _stop: replaced.directory.fetch(replaced.path))
-        if replaced.arrived:
-            # The new stream differs from its backup, and nobody has written to it.
-            await session.run(lambda js: delete_if_there(js, self._name))
-        if not replaced.path and empty_one is not None:
-            await session.run(lambda js: self._create_empty(js, empty_one))
+        if found is not None and (replaced.arrived or empty_one):
+            await session.run(lambda _js: discard(session, found, found.last_seq))
+        if empty_one is not None:
+            await session.run(lambda _js: create_empty(replaced, empty_one.config, replaced.consumers))
+            await replaced.note_end(session.js, safety.PUT_BACK)
             return
         old = await in_thread(lambda stop: inspect(replaced.path, "quick", stop))
         options = RestoreOptions(
@@ -139,13 +179,14 @@ class _FailedReplacement:
         target = await with_hubs(session.js, await session.run(look_at_target))
         # An application can have created the stream again, or can do so now.
         empty = ReplacedStream(session, old, options, replaced)
-        empty.notes = []
-        job = RestoreJob(old, options, target, empty, slot=self._slot, rolls_back=True)
+        job = RestoreJob(old, options, target, empty, slot=self._slot, rolls_back=True, planned=replaced.rollback)
         self._restored = await Run(session.js, job).restore()
         await replaced.note_end(session.js, safety.PUT_BACK)
+        own = tuple(one for one in self._restored.warnings if one not in replaced.notes)
+        self._restored = dataclasses.replace(self._restored, warnings=own)
         (self._restored,) = await conclude(session, target, [self._restored], options.settle_timeout, check=False)
 
-    def _error(self, now: str) -> Exception:
+    def _error(self, now: str) -> RestoreError:
         replaced, failure = self._replaced, self._failure
         cancelled = isinstance(failure, asyncio.CancelledError)
         message = "Interrupted by a signal." if cancelled else getattr(failure, "message", str(failure))
@@ -167,9 +208,11 @@ class _FailedReplacement:
         if now != OLD:
             values["lost"] = {"messages": 0, "consumers": []} if now == PUT_BACK or replaced.merges else replaced.lost
             message = f"{message} {self._sentence(now)}"
+        if getattr(failure, "error", "") == "fence_lifted":
+            values.pop("lost", None)  # nobody can count them
         if self._restored is not None and self._restored.warnings:
             values["put_back_warnings"] = list(self._restored.warnings)
-        error = RestoreError(
+        error = _ReportedError(
             message,
             error="interrupted" if cancelled else getattr(failure, "error", "unexpected"),
             err_code=failure.err_code if isinstance(failure, (ApiError, BackupError)) else None,
@@ -201,7 +244,7 @@ class _FailedReplacement:
             "incomplete. The original was deleted",
             OTHER: f"Stream {self._name} was deleted, and another client then created a stream with the same name",
             UNKNOWN: f"Stream {self._name} was deleted, and no server responded to confirm whether its replacement "
-            f"exists{' (it may be partially restored)' if replaced.sent else ''}",
+            "exists (it may be partially restored)",
         }
         why = f" Could not roll back: {self._why_not}" if self._why_not and now != NEW else ""
         if not replaced.path:
@@ -210,9 +253,10 @@ class _FailedReplacement:
         where, host = f"Its safety backup is {address}", "" if is_address(address) else " on this host"
         if replaced.merges:
             return f"{states[now]}.{why} The original stream had {held}. {where}. Run again{host} to restore it."
-        replace = now not in (MISSING, UNKNOWN)
+        # A replacement would delete the messages of the other client.
+        on_conflict = "merge" if now == OTHER else "" if now in (MISSING, UNKNOWN) else "replace"
         login = replaced.session.js.connection.options
         command = safety.restore_command(
-            address, login, replace=replace, storage=replaced.storage_back(), opens=replaced.options.opens
+            address, login, on_conflict=on_conflict, storage=replaced.storage_back(), opens=replaced.options.opens
         )
         return f"{states[now]}.{why} The original stream had {held}. {where}. Restore it with: {command}"

@@ -63,8 +63,6 @@ class Run:
                         execution = await self._begin(plan)
                         await execution.prepare()
                         if plan.deletes:
-                            await execution.fence()
-                            await execution.complete_safety_backup()
                             await execution.delete()
                     if plan.sends:
                         await execution.send()

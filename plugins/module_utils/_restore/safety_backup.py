@@ -2,17 +2,21 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Backs up a live stream before a restore replaces it, up to its last acknowledged message.
+"""The only way to delete a user's stream: fence it, back it up, prove that the fence held, and delete it.
 
-The first backup is made while publishers go on. Then the stream's subjects are taken away, so that nobody gets an
-acknowledgement for a message that would be lost. If messages arrived meanwhile, the stream is backed up again. Only
-then may it be deleted. A reservation keeps applications from creating it again. If there is none, a stream
-that they create meanwhile is replaced in the same way, with a safety backup of its own.
+The first backup is made while publishers go on. Then the fence removes the stream's subjects, so that nobody gets an
+acknowledgement for a message that would be lost. If the stream has changed meanwhile, it is backed up again.
+
+STREAM.DELETE takes no condition, and an application's STREAM.UPDATE lifts the fence. So a reservation makes the server
+reject that update, and a STREAM.CREATE after the deletion. Without one, the server's advisories reveal a late update,
+and a stream that is created meanwhile is replaced in the same way, with a safety backup of its own.
 """
 
 from __future__ import annotations
 
+import asyncio
 import contextlib
+import dataclasses
 import os
 import typing as t
 
@@ -20,69 +24,74 @@ from .._backup.options import BackupOptions
 from .._backup.preflight import lacks_snapshots
 from .._backup.stream import backup_stream
 from .._base.notes import Note
-from .._base.text import count
+from .._base.text import count, listing
 from .._base.threads import in_thread, to_its_end
 from .._base.waiting import Deadline
 from .._nats.api import JetStream
-from .._nats.errors import ConnectionLostError, NatsError
+from .._nats.errors import ApiError, ConnectionLostError, NatsError, PermissionDeniedError
 from .._nats.model import ConsumerInfo, Json, StreamInfo, StreamState
 from .._nats.session import Session
+from .._nats.unfinished import accepts_publishers, unfenced
 from .._repository.checks import compare
 from .._repository.checks.backup import Backup, inspect
 from .._repository.errors import BackupError, ConflictError, RestoreError
 from .._repository.local import safety
 from .._snapshot.errors import FormatError
-from .live.fence import give_subjects_back, take_subjects, wait_until_quiet
-from .live.reservation import Reservation
-from .model import RestoreOptions
-from .recover.recreated import held_subjects
+from .live.delete import delete_if_there
+from .live.fence import give_subjects_back, take_subjects, updates_until_deleted, wait_until_quiet
+from .live.reservation import DISPOSABLE, Reservation, subjects_at_stake
+from .model import Choice, RestoreOptions
+from .origins.positions import queue_origins
+from .verify.counts import adds_itself
 
 _LOOKS = 3
 # Seconds to take the subjects away again and again, if an application gives them back.
 _INSIST = 30.0
+# Seconds for which a fence without a reservation must hold, once an application has lifted it.
+_PROBATION = 2.0
 _HEADROOM = 16 * 1024 * 1024
+#: Gets the fenced stream, and may raise to keep it. Returns the requests for its rollback, if it has planned any.
+Check = t.Callable[[StreamInfo], t.Awaitable[t.Optional[Choice]]]
 
 
 class ReplacedStream:
-    """The live stream that this run replaces, and how far the replacement is. It outlives the loss of a connection.
+    """The live stream that this run deletes, and how far its replacement is. It outlives the loss of a connection.
 
-    `path`: the safety backup, empty without one. `deleting`: the deletion was requested. `gone`: this run or an
-    earlier one deleted the stream. `sent`: the restore of the new stream began. `arrived`: all its data was sent.
-    `held`: the old stream may still be without its subjects. `first`: the stream that this run deleted before
-    somebody created this one. `opened_at`: when the new stream got its subjects, on the monotonic clock.
+    Other code only reads its attributes. `backup`: what is restored in its place, if anything. `first`: the stream that
+    this run deleted before somebody created this one.
     """
 
     #: The new stream has the messages of the old one too.
     merges = False
-    #: The value of `MERGING_SET` for the fence.
-    merging_set = ""
 
     def __init__(
-        self, session: Session, backup: Backup, options: RestoreOptions, first: ReplacedStream | None = None
+        self, session: Session, backup: Backup | None, options: RestoreOptions, first: ReplacedStream | None = None
     ) -> None:
-        self.first = first
-        self.session = session
-        self.backup = backup
-        self.options = options
-        self.stream = options.stream or backup.stream
+        self.first, self.session, self.backup, self.options = first, session, backup, options
+        self.stream = options.stream or t.cast("Backup", backup).stream
         self.directory = options.safety(session.account, self.stream)
-        self.path = ""
         self.old: StreamInfo | None = None
         self.consumers: tuple[ConsumerInfo, ...] = ()
+        self.saved: Backup | None = None
+        self.rollback: Choice | None = None
         self.lost: Json = {}
         self.notes: list[Note] = first.notes if first else []
         self.reservation: Reservation = first.reservation if first else Reservation(self.stream)
-        self.deleting = self.gone = self.arrived = self.sent = self.held = False
-        self.opened_at = 0.0
         #: Bytes that the servers have for this stream once the old one is gone, as far as the plan could prove it.
         self.proven_space: int = first.proven_space if first else 0
-        #: The old stream behind the fence.
-        self.last: StreamInfo | None = None
-        #: The old stream when the fence began, and whether it lost its subjects.
-        self._closing: StreamInfo | None = None
-        self._fenced = False
-        self._up_to = -1
-        self._exact = False
+        #: The old stream may be without its subjects.
+        self.held = False
+        #: Its deletion was requested; this run or an earlier one deleted it; all data of the new stream was sent.
+        self.deleting = self.gone = self.arrived = False
+
+    @property
+    def path(self) -> str:
+        """The safety backup; empty without one."""
+        return self.saved.path if self.saved else ""
+
+    @property
+    def _verb(self) -> str:
+        return "merge" if self.merges else "replace" if self.backup else "delete"
 
     @property
     def active(self) -> bool:
@@ -99,6 +108,10 @@ class ReplacedStream:
         """The stream to delete now. After a failure, the first one is put back, never one that came meanwhile."""
         return ReplacedStream(self.session, self.backup, self.options, self) if self.deleting and self.gone else self
 
+    def continue_with(self, backup: Backup, options: RestoreOptions) -> None:
+        """Name the replacement, if that is made from the safety backup."""
+        self.backup, self.options = backup, options
+
     def _wanted(self, info: StreamInfo) -> bool:
         """Whether the stream needs a safety backup. A merge also needs the consumers of one without messages."""
         return self.merges or (self.options.safety_backup and info.state.last_seq > 0)
@@ -113,7 +126,7 @@ class ReplacedStream:
 
     def cost(self, js: JetStream, info: StreamInfo) -> Json:
         """Where the safety backup will be, and how large. Writes nothing. Raises BackupError if it is impossible."""
-        if not self._wanted(info):
+        if self.backup is None or not self._wanted(info):
             return {}
         size = info.state.bytes
         try:
@@ -130,103 +143,234 @@ class ReplacedStream:
         }
 
     def _not_replaced(self, exc: Exception) -> BackupError:
-        return safety.not_replaced(self.stream, exc, merges=self.merges)
+        without = (
+            " With safety_backup: false, the stream is replaced without a backup, and its messages are lost if the "
+            "restore fails."
+        )
+        return BackupError(
+            f"stream {self.stream} was not {self._verb}d, because its safety backup failed: "
+            f"{getattr(exc, 'message', exc)} The stream is unchanged. Fix the cause, then run again."
+            f"{without if self.backup and not self.merges else ''}",
+            error=getattr(exc, "error", "backup_failed"),
+            err_code=getattr(exc, "err_code", None),
+            values={**getattr(exc, "values", {}), "now": "old stream"},
+        )
 
-    async def back_up(self, js: JetStream, info: StreamInfo, consumers: tuple[ConsumerInfo, ...]) -> None:
-        """Back up the live stream while publishers go on. Raises BackupError; the stream is then untouched."""
-        self.old, self.consumers = info, consumers
+    def _refusal(self, why: str, remedy: str, error: str = "stream_busy") -> RestoreError:
+        return RestoreError(
+            f"Cannot {self._verb} stream {self.stream}: {why}. The stream is unchanged. {remedy}, then run again.",
+            error=error,
+            values={"now": "old stream"},
+        )
+
+    async def back_up(self, js: JetStream, info: StreamInfo, consumers: tuple[ConsumerInfo, ...] | None = None) -> None:
+        """Name the stream to delete, and back it up if the options say so. Publishers go on. Raises BackupError."""
+        self.old, self.consumers = info, await _consumers(js, info) if consumers is None else consumers
         self.cost(js, info)
         if self._wanted(info):
-            await self._back_up(info)
+            await self.save(info)
 
-    async def _back_up(self, info: StreamInfo) -> None:
-        """Make a safety backup, unless the newest one is still current."""
+    async def save(self, info: StreamInfo) -> Backup:
+        """Make a safety backup, whatever the options say. Raises BackupError; the stream is then untouched."""
         try:
             await to_its_end(lambda _stop: self.directory.prepare())
-            found = await in_thread(lambda _stop: self._current(info))
-            if found is None:
-                path = self.directory.new()
-                options = BackupOptions(config=(self.old or info).config, reads_memory=True)
-                result = await backup_stream(self.session, self.stream, path, options, check=False)
-                self.notes += [note for note in result.warnings if note not in self.notes]
-                found = await in_thread(lambda stop: inspect(path, "digest", stop))
-                found.require_valid()
-                await to_its_end(lambda _stop: self.directory.save(path))
+            self.saved = await self._take(info)
         except ConnectionLostError:
             raise
         except (NatsError, FormatError, OSError) as exc:
             raise self._not_replaced(exc) from exc
-        self.path, self._up_to, self._exact = found.path, found.state.last_seq, found.exact
+        return self.saved
 
-    def _current(self, info: StreamInfo) -> Backup | None:
-        """The newest safety backup of an earlier run, if the stream has not changed since."""
-        for path in [one for one in self.directory.paths() if os.path.dirname(one) == self.directory.directory][-1:]:
-            found = inspect(path, "digest")
-            if found.valid and found.manifest and compare.unchanged_since(found.manifest, info, self.consumers):
-                return found
-        return None
+    async def _take(self, info: StreamInfo) -> Backup:
+        """A new safety backup, unless the newest one is still current."""
+        found = None if self.saved else await in_thread(lambda _stop: self._newest())
+        if found is not None and self._is_current(found, info):
+            return found
+        path, options = self.directory.new(), BackupOptions(config=(self.old or info).config, reads_memory=True)
+        result = await backup_stream(self.session, self.stream, path, options, check=False)
+        self.notes += [note for note in result.warnings if note not in self.notes]
+        found = await in_thread(lambda stop: inspect(path, "digest", stop))
+        found.require_valid()
+        await to_its_end(lambda _stop: self.directory.save(path))
+        return found
 
-    async def fence(self, js: JetStream) -> None:
-        """Take the subjects of the old stream away. If another stream has its name by now, the deletion refuses."""
-        now = await js.find_stream(self.stream)
-        self._closing = now if now is not None and self.old is not None and now.is_same(self.old) else None
-        self._fenced = False
-        if self._closing is not None:
-            self._fenced = await take_subjects(js, self._closing, self.merging_set)
+    def _newest(self) -> Backup | None:
+        paths = [one for one in self.directory.paths() if os.path.dirname(one) == self.directory.directory]
+        return inspect(paths[-1], "digest") if paths else None
 
-    async def complete(self, js: JetStream, new: Json) -> None:
-        """After the fence: reserve the subjects for the configuration `new`, and back up the last messages."""
-        if self._closing is not None:
-            await self._last_look(js, new, fenced=self._fenced)
-            self._name_messages()
-            self.deleting = True
+    def _is_current(self, saved: Backup, info: StreamInfo) -> bool:
+        own, manifest = dataclasses.replace(info, config=unfenced(info.config)), saved.manifest
+        return bool(saved.valid and saved.exact and manifest and compare.unchanged_since(manifest, own, self.consumers))
 
-    def note_deleted(self) -> None:
-        self.gone |= self._closing is not None
+    async def catch_up(self, js: JetStream, info: StreamInfo) -> bool:
+        """Bring the messages and the consumers of the safety backup up to date. Returns false if they were."""
+        self.consumers = await _consumers(js, info)
+        if self.saved is not None and self._is_current(self.saved, info):
+            return False
+        await self.save(info)
+        return True
+
+    async def delete(self, js: JetStream, new: Json | None, check: Check | None = None, *, may_reserve: bool) -> None:
+        """After `back_up`: fence the stream, complete its safety backup, prove that the fence held, and delete it.
+
+        `new`: the configuration of its replacement. `may_reserve`: the account has room for a reservation.
+        If this raises and the stream still exists, it has its subjects again. Otherwise see `rollback.py`.
+        """
+        old = t.cast("StreamInfo", self.old)
+        if self.backup is None and not (new and self.saved):
+            self.reservation.notes = {DISPOSABLE: "yes"}
+        try:
+            fenced = await self._complete_backup(js, new or old.config, may_reserve=may_reserve)
+            if fenced is None:
+                return
+            self.rollback = await check(fenced) if check else None
+            await self._note(js, safety.MERGING if self.merges else safety.DELETING if new else safety.DELETED)
+            async with self._watched(js, fenced, new or {}):
+                now = await self._find(js)
+                if now is not None and not self.options.discards:
+                    self._require_fence_held(fenced, now)
+                self.deleting = True
+                if now is not None:
+                    await delete_if_there(js, self.stream, now)
+                self.gone, self.held = True, False
+                self._name_messages()
+        except BaseException as exc:
+            await asyncio.shield(self.lift_fence(js))
+            # Only a refusal proves that a request has not deleted the stream. Otherwise the next run needs the note.
+            if not self.deleting or isinstance(exc, (ApiError, PermissionDeniedError)):
+                await self.note_end(js, safety.KEPT)
+            raise
+
+    async def _find(self, js: JetStream, *, quiet: bool = False) -> StreamInfo | None:
+        """The old stream, with `quiet` once no more messages arrive. Raises ConflictError for another of its name."""
+        now = await wait_until_quiet(js, self.stream, fenced=quiet)
+        if now is not None and not now.is_same(t.cast("StreamInfo", self.old)):
+            raise ConflictError(
+                f"Cannot {self._verb} stream {self.stream}: another client deleted and recreated it during this run. "
+                "The new stream is unchanged. Inspect it, then run again.",
+                error=None if self.backup else "changed_meanwhile",
+            )
+        return now
+
+    async def _fence(self, js: JetStream, new: Json, *, may_reserve: bool) -> StreamInfo | None:
+        """Block publishers, and return the stream when it is quiet. It is still open if the server refuses the fence.
+
+        Until the reservation holds, an application that updates its streams can lift the fence.
+        """
+        now, deadline, lifted = await self._find(js), Deadline(_INSIST), False
+        while now is not None:
+            refused = False
+            if accepts_publishers(now.config):
+                self.held = True
+                refused = not await take_subjects(js, now, self._merging_set())
+            if may_reserve:
+                await self.reservation.make(js, now.config, new)
+            if self.reservation.made or ((now := await self._find(js)) and not accepts_publishers(now.config)):
+                await asyncio.sleep(_PROBATION if lifted and not self.reservation.made else 0)
+                now = await self._find(js, quiet=self.held)
+            optional = self.options.discards and not may_reserve
+            if now is None or refused or optional or not accepts_publishers(now.config):
+                break
+            if not deadline.left:
+                raise self._reopened()
+            lifted = True
+        return now
+
+    def _merging_set(self) -> str:
+        """The value of `MERGING_SET` for the fence."""
+        return ""
+
+    def _reopened(self) -> RestoreError:
+        return self._refusal(
+            "another client keeps restoring its subjects, so acknowledged writes could be lost",
+            "Stop the application or controller that updates it",
+        )
+
+    async def _complete_backup(self, js: JetStream, new: Json, *, may_reserve: bool) -> StreamInfo | None:
+        """Fence the stream, and back it up until it stops growing. Returns the fenced stream; `None` if it is gone."""
+        for look in range(_LOOKS):
+            info = await self._fence(js, new, may_reserve=may_reserve)
+            if info is None:
+                return None
+            self._require_consent(info)
+            self.lost = {"messages": info.state.messages, "last_seq": info.last_seq}
+            self.lost["consumers"] = [consumer.name for consumer in self.consumers]
+            # Consumers can go on forever. After the first catch-up, they get some messages again.
+            complete = look and self.saved and info.last_seq <= self.saved.state.last_seq
+            if complete or not self._wanted(info) or not await self.catch_up(js, info):
+                return info
+        await self._require_origins_keep(js, t.cast("StreamInfo", info))
+        return info
+
+    def _require_consent(self, info: StreamInfo) -> None:
+        """Raise if the stream has received messages that the options do not allow to delete."""
+        if self.options.on_conflict == "replace_empty" and info.last_seq:
+            raise ConflictError(
+                f"Stream {self.stream} is no longer empty: it received messages up to sequence {info.last_seq} during "
+                "this run. The stream is unchanged. To keep these messages, set on_conflict to merge. To replace the "
+                "stream anyway, set on_conflict to replace.",
+                values={"now": "old stream"},
+            )
+        seen = None if self.first or info.config.get("mirror") else self.options.replace_up_to
+        if seen is not None and info.last_seq > seen:
+            why = f"it received messages after sequence {seen} during this run"
+            raise self._refusal(why, "Stop its publishers", "changed_meanwhile")
+
+    async def _require_origins_keep(self, js: JetStream, info: StreamInfo) -> None:
+        """The stream outgrows its safety backups. Only warn if the missing messages can be copied again."""
+        if accepts_publishers(info.config):
+            why = "its safety backup cannot keep up, and the server rejected the update that blocks publishers"
+            raise self._refusal(why, "Stop its publishers")
+        if queues := await queue_origins(js, info.config):
+            why = f"its safety backup cannot keep up with the messages that it takes from queue {listing(queues)}"
+            raise self._refusal(why, "Stop the publishers of that queue")
+        last = t.cast("Backup", self.saved).state.last_seq
+        text = (
+            f"stream {self.stream} continued mirroring or sourcing until it was deleted. Messages after sequence "
+            f"{last} are not in safety backup {self.directory.address(self.path)}, but the origin streams have them."
+        )
+        if adds_itself(info.config):
+            self.notes.append(Note("safety_backup_behind", text, stream=self.stream, sequences=(last + 1, None)))
+
+    def _require_fence_held(self, fenced: StreamInfo, now: StreamInfo) -> None:
+        """Right before the deletion: raise unless the checks and the safety backup cover every published message."""
+        if accepts_publishers(now.config) and not accepts_publishers(fenced.config):
+            raise self._reopened()
+        # Origins still have what a copy lacks, and schedules run again.
+        only_copies = adds_itself(now.config) and not accepts_publishers(now.config)
+        if now.last_seq > (self.saved.state.last_seq if self.saved else fenced.last_seq) and not only_copies:
+            raise self._refusal("it still receives messages", "Stop its publishers")
+
+    @contextlib.asynccontextmanager
+    async def _watched(self, js: JetStream, fenced: StreamInfo, new: Json) -> t.AsyncIterator[None]:
+        """Around the last check and the deletion: report if publishers could get in between the two."""
+        # A stream that was created in spite of the reservation has other subjects.
+        locked = (self.reservation.made and self.first is None) or fenced.config.get("sealed")
+        if locked or self.options.discards or not subjects_at_stake(fenced.config, new):
+            yield
+            return
+        losses = js.connection.losses
+        async with updates_until_deleted(js, self.stream) as updates:
+            yield
+        risk = f"Any message that it acknowledged after sequence {fenced.last_seq} is lost."
+        if updates:
+            raise RestoreError(
+                f"Another client updated stream {self.stream} just before its deletion, which unblocks publishers. "
+                f"{risk} Republish such messages. Stop that client, or raise max_streams, before you run again.",
+                error="fence_lifted",
+            )
+        if updates is None or accepts_publishers(fenced.config) or losses != js.connection.losses:
+            text = f"stream {self.stream}: cannot prove that publishers stayed blocked until its deletion. {risk}"
+            self.notes.append(Note("fence_unproven", text, stream=self.stream, sequences=(fenced.last_seq + 1, None)))
 
     async def lift_fence(self, js: JetStream) -> None:
-        """After a failure: give the old stream its subjects back, if it still exists."""
-        if self._fenced and self._closing is not None:
-            self.held = not await self.release(js, self._closing)
-
-    async def _closed(self, js: JetStream, new: Json, *, fenced: bool) -> StreamInfo | None:
-        """Reserve the subjects, and return the stream when no more messages arrive. Raises RestoreError.
-
-        Until the reservation holds, an application that updates its streams can give the subjects back.
-        """
-        old, deadline = t.cast("StreamInfo", self.old), Deadline(_INSIST)
-
-        def opened(info: StreamInfo | None) -> bool:
-            if not fenced or info is None or not info.is_same(old):
-                return False
-            return info.config.get("subjects") != held_subjects(self.stream)
-
-        while True:
-            await self.reservation.make(js, old.config, new)
-            now = None if self.reservation.made or not fenced else await js.find_stream(self.stream)
-            if not opened(now):
-                now = await wait_until_quiet(js, self.stream, fenced=fenced)
-            if now is None or not opened(now):
-                return now
-            if not deadline.left:
-                raise RestoreError(
-                    f"Cannot replace stream {self.stream}: another client keeps restoring its subjects, so "
-                    "acknowledged writes could be lost. The stream is unchanged. Stop the application or controller "
-                    "that updates it, then run again.",
-                    error="stream_busy",
-                    values={"now": "old stream"},
-                )
-            await take_subjects(js, now, self.merging_set)
-
-    async def release(self, js: JetStream, info: StreamInfo) -> bool:
-        """Give the old stream its subjects back, if it still exists. Returns false if that failed."""
-        try:
-            now = await js.find_stream(self.stream)
-            if now is not None and now.is_same(info):
-                await self.reservation.end(js)
-        except NatsError:
-            return False
-        return await give_subjects_back(js, info)
+        """Give the old stream its subjects back, if it still exists. If that fails, `held` stays set."""
+        if self.held and self.old is not None:
+            with contextlib.suppress(NatsError):
+                now = await js.find_stream(self.stream)
+                if now is not None and now.is_same(self.old):
+                    await self.reservation.end(js)
+                self.held = not await give_subjects_back(js, self.old)
 
     def _name_messages(self) -> None:
         """The result is about the first stream. So a warning names the messages of one that came meanwhile."""
@@ -245,49 +389,6 @@ class ReplacedStream:
             )
         )
 
-    async def _last_look(self, js: JetStream, new: Json, *, fenced: bool) -> None:
-        for look in range(_LOOKS):
-            info = await self._closed(js, new, fenced=fenced)
-            if info is None:
-                return
-            self.last = info
-            self.lost = {"messages": info.state.messages, "last_seq": info.state.last_seq}
-            self.lost["consumers"] = [consumer.name for consumer in self.consumers]
-            if self.options.on_conflict == "replace_empty" and info.state.last_seq:
-                raise ConflictError(
-                    f"Stream {self.stream} is no longer empty: it received messages up to sequence "
-                    f"{info.state.last_seq} during this run. The stream is unchanged. To keep these messages, set "
-                    "on_conflict to merge. To replace the stream anyway, set on_conflict to replace.",
-                    values={"now": "old stream"},
-                )
-            if not self._wanted(info):
-                return
-            if info.state.last_seq <= self._up_to and (self._exact or look):
-                await self._note(js, safety.DELETING)
-                return
-            await self._back_up(info)
-        if not (self.old and self.old.config.get("subjects")):
-            # A mirror copies as long as its origins exist, and the origins still have these messages.
-            self.notes.append(
-                Note(
-                    "safety_backup_behind",
-                    f"stream {self.stream} continued mirroring or sourcing while it was being replaced. Messages "
-                    f"after sequence {self._up_to} are not in safety backup {self.path}, but the origin streams have "
-                    "them.",
-                    stream=self.stream,
-                    sequences=(self._up_to + 1, None),
-                )
-            )
-            await self._note(js, safety.DELETING)
-            return
-        raise RestoreError(
-            f"Cannot replace stream {self.stream}: the safety backup cannot keep up with new messages, and the server "
-            "rejected the update that blocks publishers. The stream is unchanged. Stop its publishers, then run "
-            "again.",
-            error="stream_busy",
-            values={"now": "old stream"},
-        )
-
     async def _note(self, js: JetStream, phase: str) -> None:
         if self.path and self.old is not None and self.first is None:
             created, cluster = self.old.created, self._cluster(js)
@@ -297,36 +398,44 @@ class ReplacedStream:
         """All data of the new stream was sent."""
         self.arrived = True
 
+    def note_opening(self) -> None:
+        """The new stream has got its subjects."""
+
+    def note_space(self, *proven: int) -> None:
+        """The servers have each of these numbers of bytes for the stream."""
+        self.proven_space = max(self.proven_space, *proven)
+
     async def note_end(self, js: JetStream, phase: str) -> None:
         """Write down how the replacement ended. If that fails, the next run finds out by itself."""
         with contextlib.suppress(BackupError):
             await self._note(js, phase)
 
-    def _unfinished(self, js: JetStream) -> safety.Note | None:
-        asks = self.active and self.first is None and not self.merges
+    def unfinished(self, js: JetStream) -> safety.Note | None:
+        """The note of a run that was killed after it requested the deletion."""
+        asks = (self.active or self.backup is None) and self.first is None and not self.merges
         return self.directory.unfinished(self._cluster(js)) if asks else None
 
     async def close_note_if_kept(self, js: JetStream, existing: StreamInfo | None) -> None:
         """Write down that a run which was about to delete this stream has not done so."""
-        note = self._unfinished(js) if existing is not None and not self.deleted_by_this_run(existing) else None
+        note = self.unfinished(js) if existing is not None and not self.deleted_by_this_run(existing) else None
         if note is not None and existing is not None and existing.created == note.created:
             with contextlib.suppress(BackupError):
                 await to_its_end(lambda _stop: self.directory.end(note, safety.KEPT))
 
     def find_unfinished(self, js: JetStream, existing: StreamInfo | None) -> bool:
         """Whether an earlier run deleted the old stream and did not finish. Then take over its safety backup."""
-        note = self._unfinished(js)
+        note = self.unfinished(js)
         if note is None or (existing is not None and existing.created == note.created):
             return False
+        self.saved, self.gone = inspect(note.path, "none"), True
         # A note in an object store has no names.
-        consumers = [one.name for one in inspect(note.path, "none").consumers]
-        self.path, self.gone, self.lost = note.path, True, {"consumers": consumers, **note.lost}
+        self.lost = {"consumers": [one.name for one in self.saved.consumers], **note.lost}
         self.old = StreamInfo({}, StreamState(), note.created) if self.old is None else self.old
         return True
 
     def forget(self) -> None:
         """Forget the safety backup of an earlier run. This run makes its own."""
-        self.path, self.gone, self.old, self.lost, self._up_to = "", False, None, {}, -1
+        self.saved, self.gone, self.old, self.lost = None, False, None, {}
 
     def storage_back(self) -> str | None:
         """The option `storage` that the safety backup needs: before 2.15, servers restore nothing into memory."""
@@ -345,3 +454,14 @@ class ReplacedStream:
             "bytes": found.size
             or max((one.size for one in (found.manifest.files if found.manifest else ())), default=0),
         }
+
+
+async def _consumers(js: JetStream, info: StreamInfo) -> tuple[ConsumerInfo, ...]:
+    return (await js.consumers(info.name)).items if info.state.consumer_count else ()
+
+
+async def discard(session: Session, info: StreamInfo, up_to: int | None = None) -> None:
+    """Delete a stream whose messages exist elsewhere, without a safety backup. `up_to`: see `replace_up_to`."""
+    old = ReplacedStream(session, None, RestoreOptions(stream=info.name, replace_up_to=up_to))
+    await old.back_up(session.js, info, ())
+    await old.delete(session.js, None, may_reserve=False)

@@ -14,14 +14,13 @@ import os
 from .._base.notes import Note
 from .._base.text import count
 from .._base.threads import in_thread, to_its_end
-from .._nats.errors import NatsError, WorkError
+from .._nats.errors import WorkError
 from .._nats.session import Session
 from .._repository.checks.backup import Backup, inspect
 from .._repository.errors import RestoreError
 from .._repository.local import safety
 from .._repository.local.open_data import require_digest
 from .._repository.results import RestoreResult
-from .._snapshot.errors import FormatError
 from .job import RestoreJob, Slot
 from .merge import log
 from .merge.resume import interrupted_backup, unfinished_merges
@@ -30,7 +29,7 @@ from .origins.conclusion import conclude
 from .origins.hubs import with_hubs
 from .plan import look_at_target
 from .preflight.orphans import orphans_at_risk, refusal_for
-from .rollback import end_reservation, roll_back
+from .rollback import rolling_back
 from .run import Run
 from .safety_backup import ReplacedStream
 
@@ -43,13 +42,16 @@ async def restore_stream(
     check: bool = False,
     slot: Slot | None = None,
     target: Target | None = None,
+    deleted: ReplacedStream | None = None,
 ) -> RestoreResult:
     """Restore a backup, or with `check` say what would happen. The streams of an account share `slot` and `target`.
 
+    `deleted`: the stream that the caller has deleted for this restore.
     Raises on failure. If a stream was to be replaced, the error's `values` have `now`, `lost` and `safety_backup`.
     """
     directory = await in_thread(lambda _stop: options.safety(session.account, options.stream or backup.stream))
-    replaced, turn = ReplacedStream(session, backup, options), slot or asyncio.Lock()
+    replaced, turn = deleted or ReplacedStream(session, backup, options), slot or asyncio.Lock()
+    replaced.continue_with(backup, options)
     account: Target = await session.run(look_at_target) if target is None else target
     if target is None and options.origins:
         account = await with_hubs(session.js, account)
@@ -118,16 +120,10 @@ def _is_new_cluster(job: RestoreJob) -> bool:
 
 async def _restore(session: Session, job: RestoreJob) -> RestoreResult:
     run = Run(session.js, job)
-    try:
+    if job.check:
         return await run.restore()
-    except (NatsError, FormatError, OSError, asyncio.CancelledError) as exc:
-        if job.check or not (run.replaced.gone or run.replaced.old):
-            raise
-        ended = asyncio.ensure_future(roll_back(run.replaced, exc, job.slot))
-        # After a first signal, the old stream is still put back. A second signal ends that too.
-        raise await asyncio.shield(ended) from exc
-    finally:
-        await asyncio.shield(end_reservation(run.replaced))
+    async with rolling_back(lambda: run.replaced, job.slot):
+        return await run.restore()
 
 
 def _note_on(stream: str, left: safety.Note) -> Note:

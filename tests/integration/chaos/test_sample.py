@@ -35,7 +35,7 @@ FOUND = """
 switch sites.promote.by_update:STREAM.UPDATE.answer#1 reset
 switch restore.consumers.create_at:CONSUMER.DURABLE.CREATE#1 timeout
 rejoin backup.receive.request:STREAM.SNAPSHOT.answer#1 wrong
-replace restore.trial.delete:STREAM.DELETE#1 timeout
+replace restore.delete.delete_probe:STREAM.DELETE#1 timeout
 recreate_stream restore.delete.delete_if_there:STREAM.DELETE.answer#1 timeout
 restore_chain restore.selective.scratch:open#1 ENOSPC
 fetch repository.set_file.store:fsync#2 kill
@@ -45,7 +45,7 @@ SLOW = """
 undo restore.configuration.update:STREAM.UPDATE#1 kill
 undo_recreated restore.configuration.update:STREAM.UPDATE.answer#1 kill
 undo_recreated restore.delete.delete_if_there:STREAM.DELETE#1 reset
-apply restore.trial.delete:STREAM.DELETE#1 kill
+apply restore.delete.delete_probe:STREAM.DELETE#1 kill
 hold_elsewhere restore.trial.create:STREAM.CREATE#1 timeout
 hold_elsewhere restore.trial.try_consumer:CONSUMER.DURABLE.CREATE#1 stop
 recover_elsewhere restore.dead_leader.delete_unanswered:STREAM.DELETE#1 kill

@@ -23,7 +23,7 @@ KILLS = {
     "fenced": "take_subjects:STREAM.UPDATE.answer#1",
     "reserved": "make:STREAM.CREATE.answer#1",
     "deleted": "delete_if_there:STREAM.DELETE.answer#1",
-    "sent": "end:STREAM.DELETE#1",
+    "sent": "delete_probe:STREAM.DELETE#2",
 }
 
 

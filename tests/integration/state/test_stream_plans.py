@@ -17,19 +17,16 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._declared.apply.
     Rules,
     StreamPlan,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._declared.apply.recreate import back_up_and_delete
 from ansible_collections.natsops.jetstream.plugins.module_utils._declared.apply.stream import apply_stream, plan_stream
 from ansible_collections.natsops.jetstream.plugins.module_utils._declared.declaration import parsed
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.api import JetStream
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors import NatsError
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.fields import STREAM_FIELDS
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.known_fields import unsupported_stream_fields
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.options import make_options
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.session import Session
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.safety import DELETING
 from ansible_collections.natsops.jetstream.plugins.module_utils._restore.live.marker import RestoreLock
 from ansible_collections.natsops.jetstream.plugins.module_utils._restore.safety_root import SafetyRoot
 
+from chaos.driver import kill_at
 from integration.state.reader import Reader
 from integration.state.samples import STREAM, Sample, filled
 from integration.tail.kit import opened
@@ -241,8 +238,8 @@ async def test_a_killed_recreation_is_continued(
     await reader.stream("KILLED", deny_delete=True, description="kept")
     await reader.publish("KILLED.a", 6)
     messages = oracle.dump(server, "KILLED")
-    async with Session(make_options(server.connection())) as session:
-        await back_up_and_delete(session, await js.stream_info("KILLED"), SafetyRoot(str(tmp_path / "kept")), DELETING)
+    options = {"name": "KILLED", "deny_delete": False, "recreate": "backup", "backup_path": str(tmp_path / "kept")}
+    kill_at("stream", {**server.connection(), **options}, "delete_if_there:STREAM.DELETE.answer#1")
     if partly:
         marker = {"natsops.restore": RestoreLock(js, "KILLED").marker}
         await reader.stream("KILLED", subjects=["$NATSOPS.HELD.KILLED"], metadata=marker)

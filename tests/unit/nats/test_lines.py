@@ -28,15 +28,15 @@ def test_versions(text: str, version: tuple[int, int, int]) -> None:
     ("line", "facts"),
     [
         ("2.10.29", {"writes_v2": False, "memory_snapshots": False, "source_identity": False, "strict_json": False,
-                     "ack_timeout": 2.0, "snapshot_can_desync": True}),
+                     "snapshot_can_desync": True}),
         ("2.11.5", {"restore_fails_healthz": True}),
         ("2.11.6", {"restore_fails_healthz": False}),
-        ("2.11.17", {"strict_json": False, "ack_timeout": 2.0, "snapshot_can_desync": False}),
-        ("2.12.2", {"strict_json": True, "ack_timeout": 2.0, "snapshot_can_desync": True}),
-        ("2.12.15", {"writes_v2": False, "ack_timeout": 5.0, "snapshot_can_desync": False}),
-        ("2.14.9", {"writes_v2": False, "memory_snapshots": False, "ack_timeout": 5.0}),
+        ("2.11.17", {"strict_json": False, "snapshot_can_desync": False}),
+        ("2.12.2", {"strict_json": True, "snapshot_can_desync": True}),
+        ("2.12.15", {"writes_v2": False, "snapshot_can_desync": False}),
+        ("2.14.9", {"writes_v2": False, "memory_snapshots": False}),
         ("2.15.2", {"writes_v2": True, "memory_snapshots": True, "source_identity": True}),
-        ("2.16.0", {"writes_v2": True, "ack_timeout": 5.0, "snapshot_can_desync": False}),
+        ("2.16.0", {"writes_v2": True, "snapshot_can_desync": False}),
     ],
 )  # fmt: skip
 def test_what_a_line_can_do(line: str, facts: dict[str, Any]) -> None:

@@ -65,7 +65,7 @@ def test_a_disk_without_room_is_refused(tmp_path: Path) -> None:
 
 def test_the_way_back_connects_as_the_run_did_and_has_no_secret() -> None:
     options = Options(("tls://h:1",), "u", "hidden", validate_certs=False, tls_first=True, inbox_prefix="_MINE")
-    command, _bracket, rest = safety.restore_command("/it's here", options, replace=True).partition(" (")
+    command, _bracket, rest = safety.restore_command("/it's here", options, on_conflict="replace").partition(" (")
     assert json.loads(shlex.split(command)[-1]) == {
         "path": "/it's here",
         "servers": ["tls://h:1"],
@@ -76,4 +76,4 @@ def test_the_way_back_connects_as_the_run_did_and_has_no_secret() -> None:
         "on_conflict": "replace",
     }
     assert rest == Mentions("password", "token")
-    assert safety.restore_command("/p", Options(), replace=False).endswith("""'{"path": "/p", "servers": []}'""")
+    assert safety.restore_command("/p", Options(), on_conflict="").endswith("""'{"path": "/p", "servers": []}'""")

@@ -15,10 +15,12 @@ from ..._base.progress import meter
 from ..._nats.api import JetStream
 from ..._nats.errors import ConnectionLostError, NatsError, OptionsError, RequestTimeoutError
 from ..._nats.listing import AT_ONCE
+from ..._nats.metadata import has_note
 from ..._nats.model import Json, StreamInfo, StreamState
 from ..._nats.normal import normal_stream
 from ..._nats.session import Session
 from ..._repository.errors import BackupError
+from ..._restore.live.reservation import DISPOSABLE, end_reservation, reserved_for
 from ..._restore.origins.sources import origins
 from ..account import DeclaredAccount, DeclaredStream
 from ..buckets import in_bucket_words
@@ -51,6 +53,8 @@ class AccountPlan:
     refusals: tuple[BackupError | OptionsError, ...]
     extra: tuple[str, ...]
     pruned: bool
+    #: Streams that a killed run has deleted for good, and whose subjects are still reserved.
+    reserved: tuple[str, ...] = ()
 
     @property
     def units(self) -> list[Unit]:
@@ -73,6 +77,8 @@ class _Planner:
         self._extra: list[str] = []
         self._configs: dict[str, Json] = {}
         self._slots = asyncio.Semaphore(AT_ONCE)
+        disposable = {reserved_for(one) for one in live.others if has_note(one.config, DISPOSABLE)}
+        self._disposable = disposable - {"", *(one.name for one in live.others)}
 
     async def plan(self) -> AccountPlan:
         wanted = {name: config for name, one in self._declared.streams.items() if (config := self._wanted(one))}
@@ -88,7 +94,8 @@ class _Planner:
         for level in (*early, *levels, *late):
             units = await asyncio.gather(*(self._unit(js, name) for name in level))
             found.append(tuple(unit for unit in units if unit is not None))
-        return AccountPlan(tuple(found), tuple(self._refusals), tuple(sorted(self._extra)), self._prune)
+        reserved = tuple(self._disposable - self._live.streams.keys())
+        return AccountPlan(tuple(found), tuple(self._refusals), tuple(sorted(self._extra)), self._prune, reserved)
 
     def _wanted(self, entry: DeclaredStream) -> Json | None:
         """The configuration that a stream will have. `None` if the declaration is impossible."""
@@ -100,7 +107,7 @@ class _Planner:
             return None
 
     def _planned(self, wanted: t.Mapping[str, Json], kept: t.Iterable[str]) -> dict[str, StreamInfo]:
-        found = {info.name: info for info in self._live.others}
+        found = {info.name: info for info in self._live.others if reserved_for(info) not in self._disposable}
         found.update({name: self._live.streams[name].info for name in kept})
         for name, config in wanted.items():
             there = self._live.streams.get(name)
@@ -192,6 +199,8 @@ async def carry_out(session: Session, plan: AccountPlan) -> list[Done]:
         async with slots:
             return await _Work(session.js, unit).run(failed)
 
+    for name in plan.reserved:
+        await end_reservation(session.js, name, only_disposable=True)
     for level in plan.levels:
         found += [done for results in await asyncio.gather(*map(one, level)) for done in results]
     return found
@@ -238,7 +247,10 @@ class _Work:
     async def _do(self, part: _Part) -> Applied:
         try:
             return await part(False)
-        except (ConnectionLostError, RequestTimeoutError):
+        except NatsError as exc:
+            # After a rollback, the error has its reason as its cause.
+            if not any(isinstance(one, (ConnectionLostError, RequestTimeoutError)) for one in (exc, exc.__cause__)):
+                raise
             await self._js.resume()
             # Perhaps only the answer was lost, or a group was without a leader. So look again.
             return await part(True)

@@ -6,46 +6,39 @@
 
 from __future__ import annotations
 
-import asyncio
 import contextlib
 import dataclasses
 import os
-import typing as t
 
-from ..._backup.options import BackupOptions
 from ..._backup.preflight import check_memory
-from ..._backup.stream import backup_stream
 from ..._base.lookup import is_dir
 from ..._base.text import count, listing
-from ..._base.threads import in_thread
 from ..._base.times import ZERO, parse_ns
 from ..._nats.api import JetStream
-from ..._nats.errors import ApiError, ConnectionLostError, NatsError, PermissionDeniedError
+from ..._nats.errors import ApiError, PermissionDeniedError
 from ..._nats.metadata import with_notes
-from ..._nats.model import ConsumerInfo, Json, Listing, StreamInfo, StreamState
+from ..._nats.model import Json, Listing, StreamInfo, StreamState
 from ..._nats.normal import Change, normal_consumer
 from ..._nats.session import Session
 from ..._nats.subscriptions import TO_CHANGE_STREAMS
-from ..._nats.unfinished import with_own_subjects
-from ..._repository.checks import compare
-from ..._repository.checks.backup import Backup, inspect
+from ..._nats.unfinished import accepts_publishers, unfenced
+from ..._repository.checks.backup import Backup
 from ..._repository.errors import BackupError
 from ..._repository.local import safety
-from ..._repository.local.safety import SafetyDirectory
-from ..._repository.results import RestoreResult
-from ..._restore.live.delete import delete_if_there
-from ..._restore.live.fence import give_subjects_back, take_subjects, wait_until_quiet
-from ..._restore.live.marker import RestoreLock
-from ..._restore.live.reservation import Reservation, has_room, reserved_for
-from ..._restore.model import RestoreOptions
+from ..._restore.live.delete import delete_leftover
+from ..._restore.live.marker import RestoreLock, marker_of
+from ..._restore.live.reservation import end_reservation
+from ..._restore.model import Choice, RestoreOptions, Target
 from ..._restore.plan import look_at_target
 from ..._restore.preflight import checks
 from ..._restore.preflight.capacity import Capacity, NoSpaceError
 from ..._restore.preflight.permissions import require_rights
+from ..._restore.preflight.sizing import Consumers
 from ..._restore.preflight.trial import ask_once, try_with_probe
+from ..._restore.rollback import create_empty, rolling_back
+from ..._restore.safety_backup import ReplacedStream
 from ..._restore.safety_root import SafetyRoot, fetched
 from ..._restore.stream import restore_stream
-from ..._snapshot.errors import FormatError
 from ..declaration import request
 from .consumer_checks import check_consumer
 from .model import Applied, ApplyError, Loss, Rules, StreamPlan
@@ -53,9 +46,6 @@ from .stream_checks import refused, require_whole
 
 #: Fields that servers accept only together.
 _TOGETHER = frozenset(("discard", "discard_new_per_subject", "max_msgs_per_subject"))
-_LOOKS = 3
-#: The stream was deleted for good. No later run has to bring it back.
-DELETED = "deleted"
 
 
 # ------------------------------------------------------------
@@ -69,10 +59,9 @@ async def unfinished(js: JetStream, name: str, root: SafetyRoot) -> Backup | Non
     """The backup of a stream that a killed run deleted and did not create again."""
     if root.repository is None and not is_dir(root.path or safety.default_root()):
         return None  # most accounts need no further request
-    account = str((await js.user_info()).get("account", ""))
-    directory, cluster = await safety_directory(js, account, name, root)
-    note = directory.unfinished(cluster)
-    return await fetched(directory, note.path, "digest") if note else None
+    old = await root.replaced(await Session.over(js), RestoreOptions(name))
+    note = old.unfinished(js)
+    return await fetched(old.directory, note.path, "digest") if note else None
 
 
 async def brings_back(js: JetStream, state: StreamState, wanted: Json, changes: tuple[Change, ...]) -> bool:
@@ -129,15 +118,20 @@ async def check_recreation(
                 config = {**normal_consumer(consumer.config), "name": consumer.name}
                 await check_consumer(js, queue, config, partitions=True)
     await ask_once(js, request(wanted), live)
-    # The messages must fit the quotas with the old configuration too, for a rollback.
-    capacity = Capacity(js, await look_at_target(js), live)
-    for config in (live.config, *([] if changes is None else [_laid_over(live.config, wanted, changes)])):
-        try:
-            await capacity.way_back(live, consumers, config)
-        except NoSpaceError as exc:
-            text = f"cannot recreate it, because the restore would fail: {exc.refusal.reason}."
-            remedy = f"Raise {exc.refusal.shortage} for the duration of this run."
-            raise refused(live.name, f"{text} {remedy}", error=exc.error) from exc
+    restored = None if changes is None else _laid_over(live.config, wanted, changes)
+    await _plan_rollback(Capacity(js, await look_at_target(js), live), live, consumers, restored)
+
+
+async def _plan_rollback(capacity: Capacity, live: StreamInfo, consumers: Consumers, restored: Json | None) -> Choice:
+    """How the stream would be rolled back. Raises ApplyError unless that fits the quotas, and `restored` does too."""
+    try:
+        if restored is not None:
+            await capacity.way_back(live, consumers, restored)
+        return await capacity.way_back(live, consumers, live.config)
+    except NoSpaceError as exc:
+        text = f"cannot recreate it, because the restore would fail: {exc.refusal.reason}."
+        remedy = f"Raise {exc.refusal.shortage} for the duration of this run."
+        raise refused(live.name, f"{text} {remedy}", error=exc.error) from exc
 
 
 async def recreate(js: JetStream, plan: StreamPlan, rules: Rules) -> Applied:
@@ -147,55 +141,66 @@ async def recreate(js: JetStream, plan: StreamPlan, rules: Rules) -> Applied:
     """
     if plan.wanted is None:
         raise ApplyError(f"stream {plan.name}: cannot recreate a stream that is declared absent.")
-    if plan.live is not None and not plan.live.state.last_seq:
-        await _replace_empty(js, plan.live, request(plan.wanted))
-        return Applied(None)
-    session = await Session.over(js)
-    if plan.live is None:
-        backup = await in_thread(lambda stop: inspect(plan.resumes, "digest", stop))
-        backup.require_valid()
-    else:
-        async with RestoreLock(js, plan.name):
-            backup = await _delete(session, plan.live, plan.wanted, rules.safety)
-    if not plan.brings_back:
-        await _begin_empty(session, backup, plan.wanted, rules)
-        return Applied(None, backup.path)
-    result = await _restore(session, backup, rules, _laid_over(backup.config, plan.wanted, plan.changes))
-    # This run deleted the old stream, or has said already that an earlier one did.
+    session, live = await Session.over(js), plan.live
+    # The plan has not checked that messages could return to a stream that had none.
+    empty = live is not None and not live.last_seq
+    options = RestoreOptions(plan.name, safety_backup=True, replace_up_to=0 if empty else None)
+    old = await rules.safety.replaced(session, options)
+    if live is None and not old.find_unfinished(js, None):
+        raise refused(plan.name, "another run has restored it meanwhile. Run this again.", error="changed_meanwhile")
+    async with rolling_back(lambda: old):
+        if live is not None:
+            async with RestoreLock(js, plan.name):
+                await _delete(old, live, plan.wanted, plan)
+        saved = old.saved
+        if saved is None or not plan.brings_back:
+            await _begin_empty(old, request(plan.wanted))
+            return Applied(None, old.directory.address(old.path), tuple(old.notes))
+        config = _laid_over(saved.config, plan.wanted, plan.changes)
+        options = dataclasses.replace(old.options, on_conflict="replace_empty", config=config)
+        result = await restore_stream(session, saved, options, deleted=old)
+    # The plan has said already that an earlier run deleted the stream.
     notes = tuple(note for note in result.warnings if note.kind != "resumed")
-    return Applied(None, backup.path, notes)
+    return Applied(None, old.directory.address(saved.path), notes)
 
 
-async def _restore(session: Session, backup: Backup, rules: Rules, config: Json) -> RestoreResult:
-    """Restore the deleted stream. If that fails, it comes back as it was."""
-    options = RestoreOptions(
-        stream=backup.stream,
-        on_conflict="replace_empty",
-        config=config,
-        safety_path=rules.safety.path,
-        repository=rules.safety.repository,
-    )
-    return await restore_stream(session, backup, options)
-
-
-async def _begin_empty(session: Session, backup: Backup, wanted: Json, rules: Rules) -> None:
-    """Create the new stream without the messages of the old one. If that fails, the old one comes back."""
-    js = session.js
-    try:
-        await js.create_stream(request(wanted))
-    except BaseException:
-        await asyncio.shield(_restore(session, backup, rules, {}))
-        raise
-    await end_reservation(js, backup.stream)
-    directory, cluster = await safety_directory(js, session.account, backup.stream, rules.safety)
-    await asyncio.to_thread(directory.note, backup.path, safety.REPLACED, "", cluster, {})
-
-
-async def _delete(session: Session, live: StreamInfo, wanted: Json, root: SafetyRoot) -> Backup:
+async def _delete(old: ReplacedStream, live: StreamInfo, wanted: Json, plan: StreamPlan) -> None:
     """Let the server try an empty stream with the new configuration, then delete the old one."""
-    await end_reservation(session.js, live.name)  # that of a killed run can have the name of the trial stream
-    await try_with_probe(session.js, (), request(wanted), live)
-    return await back_up_and_delete(session, live, root, safety.DELETING)
+    js, target = old.session.js, Target({}, Listing(()))
+    await end_reservation(js, live.name)  # that of a killed run can have the name of the trial stream
+    await try_with_probe(js, (), request(wanted), live)
+    await old.back_up(js, live)
+    if old.saved is None:
+        # Only a killed run needs this backup, and an empty stream requires no permission or directory for one.
+        with contextlib.suppress(BackupError):
+            await old.save(live)
+    with contextlib.suppress(*(() if live.last_seq else (PermissionDeniedError,))):
+        target = await look_at_target(js)
+
+    async def fits(fenced: StreamInfo) -> Choice:
+        now = dataclasses.replace(live, state=fenced.state)
+        restored = _laid_over(live.config, wanted, plan.changes) if plan.brings_back else None
+        return await _plan_rollback(Capacity(js, target, now), now, old.consumers, restored)
+
+    await old.delete(js, live.config, fits if live.last_seq else None, may_reserve=target.may_reserve)
+    if not old.gone:
+        text = "another client deleted it during this run. Nothing was changed. Run this again."
+        raise refused(live.name, text, error="changed_meanwhile")
+
+
+async def _begin_empty(old: ReplacedStream, config: Json) -> None:
+    """Create the new stream without messages. If the old one never had any, its consumers come along."""
+    js = old.session.js
+    consumers: Consumers = (
+        () if old.lost.get("last_seq") else old.consumers or (old.saved.consumers if old.saved else ())
+    )
+    async with RestoreLock(js, old.stream):
+        if not old.deleting:
+            old.reservation.adopt()
+        if (found := await js.find_stream(old.stream)) is not None and marker_of(found):
+            await delete_leftover(js, found)
+        await create_empty(old, {**config, "sealed": False}, consumers)
+    await old.note_end(js, safety.REPLACED)
 
 
 def _laid_over(old: Json, wanted: Json, changes: tuple[Change, ...]) -> Json:
@@ -208,35 +213,8 @@ def _laid_over(old: Json, wanted: Json, changes: tuple[Change, ...]) -> Json:
     return {**dict.fromkeys(old), **with_notes(request(wanted), old), **kept, "name": wanted["name"]}
 
 
-async def _replace_empty(js: JetStream, live: StreamInfo, config: Json) -> None:
-    """Create a stream again that never had a message, with its consumers."""
-    consumers = (await js.consumers(live.name)).items if live.state.consumer_count else ()
-    await try_with_probe(js, (), config, live)
-    async with RestoreLock(js, live.name):
-        now = await js.find_stream(live.name)
-        if now is None or now.created != live.created or now.state.last_seq:
-            text = "another client modified it during this run. Nothing was changed. Run this again."
-            raise ApplyError(f"stream {live.name}: {text}", error="changed_meanwhile")
-        await js.delete_stream(live.name)
-        try:
-            await js.create_stream(config)
-        except BaseException:
-            await asyncio.shield(js.create_stream(live.config))
-            raise
-        finally:
-            for consumer in consumers:
-                if not consumer.config.get("sourcing") and not consumer.config.get("direct"):
-                    await js.create_consumer(live.name, {**consumer.config, "name": consumer.name})
-
-
 # ------------------------------------------------------------
 # Deletes a stream: what speaks against it, and a backup that has everything up to the last acknowledged message.
-
-
-async def safety_directory(js: JetStream, account: str, name: str, root: SafetyRoot) -> tuple[SafetyDirectory, str]:
-    """Where the backups of a stream go before it is deleted, and the name of its cluster there."""
-    info = js.connection.info
-    return await root.directory(account, name), str(info.get("cluster") or info.get("server_name") or "")
 
 
 def check_safety_root(root: SafetyRoot) -> None:
@@ -285,139 +263,20 @@ async def _copies(js: JetStream, name: str) -> list[str]:
     ]
 
 
-async def remove_stream(js: JetStream, live: StreamInfo, rules: Rules) -> str:
-    """Delete the stream, after a backup if the rules name a path. Returns the path of that backup."""
-    async with RestoreLock(js, live.name):
-        if with_own_subjects(live.config) is not None:
+async def remove_stream(js: JetStream, live: StreamInfo, rules: Rules) -> Applied:
+    """Delete the stream, after a backup if the rules name a path."""
+    options = RestoreOptions(live.name, "replace" if rules.force else "fail", safety_backup=rules.saves_deleted)
+    old = await rules.safety.replaced(await Session.over(js), options)
+
+    async def unused(fenced: StreamInfo) -> None:
+        _need_empty(fenced)
+
+    async with rolling_back(lambda: old), RestoreLock(js, live.name):
+        if not accepts_publishers(live.config):
             await end_reservation(js, live.name)
-        if rules.saves_deleted and live.state.last_seq:
-            return (await back_up_and_delete(await Session.over(js), live, rules.safety, DELETED)).path
-        async with _without_publishers(js, live) as fenced:
-            now = await wait_until_quiet(js, live.name, fenced=fenced)
-            if now is not None:
-                now = _same(live, now)
-                if not rules.force:
-                    _need_empty(now)
-                await delete_if_there(js, live.name)
-    return ""
-
-
-def _same(live: StreamInfo, now: StreamInfo | None) -> StreamInfo:
-    """The stream as it is `now`. Raises ApplyError if it is another one than `live`."""
-    if now is None or now.created != live.created:
-        text = "another client deleted or recreated it during this run. Nothing was changed. Run this again."
-        raise refused(live.name, text, error="changed_meanwhile")
-    return now
-
-
-async def end_reservation(js: JetStream, name: str) -> None:
-    """Free the subjects of a stream, if a run has reserved them."""
-    reservation = Reservation(name)
-    with contextlib.suppress(PermissionDeniedError):
-        found = await js.find_stream(reservation.name)
-        reservation.made = found is not None and reserved_for(found) == name
-    await reservation.end(js)
-
-
-async def _reserve(js: JetStream, live: StreamInfo) -> None:
-    """Keep applications from creating the stream before its restore. That takes the reservation over, and ends it."""
-    names = [one.name for one in (await js.streams()).items]
-    reservation = Reservation(live.name)
-    reservation.allowed = has_room(await js.call("INFO", what="JetStream account info"), names, [live.name])
-    await reservation.make(js, live.config, live.config)
-
-
-@contextlib.asynccontextmanager
-async def _without_publishers(js: JetStream, live: StreamInfo, *, reserve: bool = False) -> t.AsyncIterator[bool]:
-    """While the block runs, the stream takes no messages. Yields false if the server did not allow that.
-
-    If the block fails, the stream gets its subjects back.
-    """
-
-    async def give_back() -> None:
-        with contextlib.suppress(NatsError):
-            if reserve and await js.find_stream(live.name):
-                await end_reservation(js, live.name)
-        await give_subjects_back(js, live)
-
-    fenced = await take_subjects(js, live)
-    try:
-        if fenced and reserve:
-            await _reserve(js, live)
-        yield fenced
-    except BaseException:
-        if fenced:
-            await asyncio.shield(give_back())
-        raise
-
-
-async def back_up_and_delete(session: Session, live: StreamInfo, root: SafetyRoot, phase: str) -> Backup:
-    """Back the stream up, first while publishers go on, and again without them if it changed. Then delete it.
-
-    `phase`: what is noted beside the backup before the deletion. Raises BackupError, ApplyError; then the stream is
-    as it was. After an error of the connection, it can be deleted.
-    """
-    js = session.js
-    directory, cluster = await safety_directory(js, session.account, live.name, root)
-    backup = await _back_up(session, live, directory)
-    async with _without_publishers(js, live, reserve=phase == safety.DELETING) as fenced:
-        for look in range(_LOOKS):
-            now = _with_own_config(_same(live, await wait_until_quiet(js, live.name, fenced=fenced)))
-            consumers: Listing[ConsumerInfo] = await js.consumers(live.name)
-            if _holds(backup, now, consumers.items, strict=not look):
-                break
-            if look + 1 < _LOOKS:
-                backup = await _back_up(session, now, directory)
-            elif not fenced and live.config.get("subjects"):
-                text = "messages arrive faster than they can be backed up. Stop the publishers, then run this again."
-                raise refused(live.name, text, error="stream_busy")
-            # Otherwise it copies from its origins, which still have these messages.
-        lost: Json = {"messages": now.state.messages, "last_seq": now.last_seq}
-        lost["consumers"] = [consumer.name for consumer in consumers.items]
-        await asyncio.to_thread(directory.note, backup.path, phase, live.created, cluster, lost)
-        try:
-            await delete_if_there(js, live.name)
-        except (ApiError, PermissionDeniedError):
-            # Only a refusal proves that the stream is still there. Otherwise the next run needs the note.
-            with contextlib.suppress(BackupError):
-                await asyncio.to_thread(directory.note, backup.path, safety.KEPT, live.created, cluster, lost)
-            raise
-    if phase == DELETED:
-        directory.release()
-    return backup
-
-
-def _holds(backup: Backup, now: StreamInfo, consumers: t.Sequence[ConsumerInfo], *, strict: bool) -> bool:
-    """Whether the backup has all messages of the stream, and if `strict` also the positions of its consumers.
-
-    Consumers that go on get some messages again.
-    """
-    if not strict:
-        return now.state.last_seq <= backup.state.last_seq
-    return backup.exact and backup.manifest is not None and compare.unchanged_since(backup.manifest, now, consumers)
-
-
-def _with_own_config(info: StreamInfo) -> StreamInfo:
-    own = with_own_subjects(info.config)
-    return info if own is None else dataclasses.replace(info, config=own)
-
-
-async def _back_up(session: Session, live: StreamInfo, directory: SafetyDirectory) -> Backup:
-    """A verified backup of the stream. Raises ApplyError; the stream is then untouched."""
-    try:
-        await asyncio.to_thread(directory.prepare)
-        path = directory.new()
-        await backup_stream(session, live.name, path, BackupOptions(config=live.config), check=False)
-        found = await in_thread(lambda stop: inspect(path, "digest", stop))
-        found.require_valid()
-        await asyncio.to_thread(directory.save, path)
-    except ConnectionLostError:
-        raise
-    except (NatsError, FormatError, OSError) as exc:
-        message = getattr(exc, "message", str(exc))
-        raise ApplyError(
-            f"stream {live.name} was not deleted, because its safety backup failed: {message} The stream is unchanged.",
-            error=getattr(exc, "error", "backup_failed"),
-            err_code=getattr(exc, "err_code", None),
-        ) from exc
-    return found
+        own = dataclasses.replace(live, config=unfenced(live.config))
+        await old.back_up(js, own, None if rules.saves_deleted else ())
+        await old.delete(js, None, None if rules.force else unused, may_reserve=not options.discards)
+    await old.reservation.end(js)  # a failure must not pass silently, because no restore follows
+    old.directory.release()
+    return Applied(None, old.directory.address(old.path), tuple(old.notes))

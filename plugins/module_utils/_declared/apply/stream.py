@@ -17,7 +17,7 @@ from ..._base.text import count, listing
 from ..._base.times import parse_ns
 from ..._base.waiting import until
 from ..._nats.api import JetStream
-from ..._nats.errors import PermissionDeniedError, RequestTimeoutError, TooLargeError
+from ..._nats.errors import ApiError, PermissionDeniedError, RequestTimeoutError, TooLargeError
 from ..._nats.fields import STREAM_FIELDS
 from ..._nats.listing import subject_pages
 from ..._nats.metadata import SETTLING, has_note, with_note, with_notes, without_note
@@ -31,13 +31,14 @@ from ..._repository.manifest import source_key
 from ..._restore.live.fence import give_subjects_back
 from ..._restore.live.marker import RestoreLock, marker_of
 from ..._restore.live.position import last_before
+from ..._restore.live.reservation import end_reservation
 from ..declaration import request, with_live_starts
 from ..desired import Comparison, compare_stream
 from ..limits import compared
 from .claims import Claim, Release
 from .consumer_checks import claims_after, unclaimed
 from .model import UNKNOWN, Applied, ApplyError, Loss, Rules, StreamPlan, Unknown, lost_json, require_consent
-from .recreate import brings_back, check_recreation, check_removal, end_reservation, recreate, remove_stream, unfinished
+from .recreate import brings_back, check_recreation, check_removal, recreate, remove_stream, unfinished
 from .replicas import MOVING, wait_for_stream
 from .stream_checks import body, check_stream, refused, require_mirror_stays, require_whole
 
@@ -181,8 +182,10 @@ async def apply_stream(js: JetStream, plan: StreamPlan, rules: Rules) -> StreamI
 async def carry_out_stream(js: JetStream, plan: StreamPlan, rules: Rules) -> Applied:
     """`apply_stream`, with the backup that was made and the warnings of a restore."""
     if plan.wanted is None:
-        gone = plan.live if plan.action == "delete" else None
-        return Applied(None, await remove_stream(js, gone, rules) if gone else "")
+        if plan.live is not None:
+            return await remove_stream(js, plan.live, rules)
+        await end_reservation(js, plan.name, only_disposable=True)
+        return Applied(None)
     if plan.action == "none":
         return Applied(plan.live)
     if plan.action == "update" and plan.live is not None:
@@ -193,14 +196,23 @@ async def carry_out_stream(js: JetStream, plan: StreamPlan, rules: Rules) -> App
         done = await recreate(js, await _with_starts_of_now(js, plan, plan.wanted), rules)
         info = await js.stream_info(plan.name)
     else:
-        if plan.resumes:
-            await end_reservation(js, plan.name)
-        info = await js.create_stream({**body(js, request(plan.wanted)), **_SEALED})
+        info = await _create(js, plan, {**body(js, request(plan.wanted)), **_SEALED})
     if _differ(js, info, plan.wanted):
         info = await _update(js, info, plan.wanted)
     if plan.action == "recreate" and js.clustered:
         await wait_for_stream(js, info, rules.wait_timeout)
     return dataclasses.replace(done, info=info)
+
+
+async def _create(js: JetStream, plan: StreamPlan, config: Json) -> StreamInfo:
+    if not plan.resumes:
+        try:
+            return await js.create_stream(config)
+        except ApiError as exc:
+            if exc.error != "subject_overlap":
+                raise
+    await end_reservation(js, plan.name, only_disposable=not plan.resumes)
+    return await js.create_stream(config)
 
 
 async def _with_starts_of_now(js: JetStream, plan: StreamPlan, wanted: Json) -> StreamPlan:

@@ -29,7 +29,7 @@ from ..._base.lookup import entries, exists, is_dir, names_in
 from ..._base.shapes import stamped
 from ..._base.times import format_ns
 from ..._nats.model import Json
-from ..errors import BackupError, LockedError, PathError
+from ..errors import LockedError, PathError
 from ..formats import require_known
 from .directory import check_directory_path, clear_interrupted, interrupted_below, looks_like_backup, os_errors
 from .sets import holds_sets, listed_sets, newest
@@ -39,7 +39,9 @@ _SYSTEM = "/var/lib/natsops/safety"
 _PUBLIC = ("endpoint", "region", "path_style", "ca_cert", "profile", "credentials")
 #: How far a replacement came.
 TAKEN, DELETING, REPLACED, PUT_BACK, KEPT = "taken", "deleting", "replaced", "put back", "kept"
-#: The same for a merge: the stream may be deleted, and all data of the merged one was sent.
+#: The stream was deleted for good. No later run has to restore it.
+DELETED = "deleted"
+#: How far a merge came: the stream may be deleted, and all data of the merged one was sent.
 MERGING, ARRIVED = "merging", "arrived"
 
 
@@ -226,22 +228,6 @@ class SafetyDirectory:
             return None
 
 
-def not_replaced(stream: str, exc: Exception, *, merges: bool = False) -> BackupError:
-    """The error if the safety backup cannot be made, so the stream is not replaced or merged."""
-    message = getattr(exc, "message", str(exc))
-    without = (
-        " With safety_backup: false, the stream is replaced without a backup, and its messages are lost if the "
-        "restore fails."
-    )
-    return BackupError(
-        f"stream {stream} was not {'merged' if merges else 'replaced'}, because its safety backup failed: {message} "
-        f"The stream is unchanged. Fix the cause, then run again.{'' if merges else without}",
-        error=getattr(exc, "error", "backup_failed"),
-        err_code=getattr(exc, "err_code", None),
-        values={**getattr(exc, "values", {}), "now": "old stream"},
-    )
-
-
 def check_room(place: SafetyDirectory, need: int) -> None:
     """Refuse if the disk has less than `need` free bytes. Raises PathError."""
     lacking = lacking_room(place.directory, need)
@@ -250,7 +236,7 @@ def check_room(place: SafetyDirectory, need: int) -> None:
 
 
 def restore_command(
-    path: str, options: t.Any, *, replace: bool, storage: str | None = None, opens: Json | None = None
+    path: str, options: t.Any, *, on_conflict: str, storage: str | None = None, opens: Json | None = None
 ) -> str:
     """The command that restores a safety backup, without secrets. `opens`: the options for an object store."""
     shown = ("credentials", "nkey_seed", "ca_cert", "client_cert", "client_key", "domain", "api_prefix", "user")
@@ -262,8 +248,8 @@ def restore_command(
         args["tls_first"] = options.tls_first
     if options.inbox_prefix != "_INBOX":
         args["inbox_prefix"] = options.inbox_prefix
-    if replace:
-        args["on_conflict"] = "replace"
+    if on_conflict:
+        args["on_conflict"] = on_conflict
     if storage:
         args["storage"] = storage
     secrets = ["the password or token"] if options.password or options.token or options.user_jwt else []

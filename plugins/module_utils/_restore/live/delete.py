@@ -2,23 +2,42 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Deletes a stream that is about to be replaced, and removes what a failed restore left."""
+"""Sends STREAM.DELETE, and removes the streams that this collection has created: probes and failed restores.
+
+Only `ReplacedStream.delete` may delete a user's stream. `tests/unit/test_contract.py` lists who calls what.
+"""
 
 from __future__ import annotations
 
+from ..._base.paths import is_probe
 from ..._base.waiting import Deadline
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, NatsError, PermissionDeniedError, RequestTimeoutError
-from ..._nats.model import Json
+from ..._nats.model import Json, StreamInfo
 from ..._repository.errors import ConflictError, LockedError
-from ..model import Plan
+from ..errors import OccupiedError
 from .marker import RestoreLock, marker_of, seconds_until_dropped
 
 _CLEAN_UP = 20.0
 
 
-async def delete_if_there(js: JetStream, name: str) -> None:
-    """Delete a stream, if it exists."""
+async def delete_if_there(js: JetStream, name: str, seen: StreamInfo | None = None) -> None:
+    """Delete a stream without any safeguard. With `seen`, a timeout is an error only if that stream still exists."""
+    try:
+        await js.delete_stream(name)
+    except ApiError as exc:
+        if exc.error != "stream_not_found":
+            raise
+    except RequestTimeoutError:
+        # A cluster may not answer if somebody creates the stream again at once.
+        if seen is None or ((now := await js.find_stream(name)) is not None and now.is_same(seen)):
+            raise
+
+
+async def delete_probe(js: JetStream, name: str) -> None:
+    """Delete a trial stream or a reservation, if it exists."""
+    if not is_probe(name):
+        raise ValueError(f"{name} is not a probe stream")
     try:
         await js.delete_stream(name)
     except ApiError as exc:
@@ -26,23 +45,14 @@ async def delete_if_there(js: JetStream, name: str) -> None:
             raise
 
 
-async def delete_old(js: JetStream, plan: Plan) -> None:
-    """Delete the stream that the plan has seen, and no other one of its name. Raises ConflictError."""
-    now = await js.find_stream(plan.name)
+async def delete_leftover(js: JetStream, leftover: StreamInfo) -> None:
+    """Delete what an interrupted restore left. Raises OccupiedError if another client has taken it over."""
+    now = await js.find_stream(leftover.name)
     if now is None:
         return
-    if plan.existing is None or not now.is_same(plan.existing):
-        raise ConflictError(
-            f"Cannot replace stream {plan.name}: another client deleted and recreated it during this run. The new "
-            "stream is unchanged. Inspect it, then run again."
-        )
-    try:
-        await delete_if_there(js, plan.name)
-    except RequestTimeoutError:
-        # A cluster may not answer if somebody creates the stream again at once.
-        then = await js.find_stream(plan.name)
-        if then is not None and then.is_same(now):
-            raise
+    if not (marker_of(now) and now.is_same(leftover)):
+        raise OccupiedError(f"Another client changed stream {now.name}.")
+    await delete_if_there(js, now.name, now)
 
 
 async def clear_hidden_stream(js: JetStream, config: Json, presence: RestoreLock, *, replace: bool) -> None:

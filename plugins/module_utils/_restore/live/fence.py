@@ -13,24 +13,26 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import json
+import typing as t
 
-from ..._base.waiting import Deadline
+from ..._base.waiting import Deadline, within
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, NatsError, PermissionDeniedError, RequestTimeoutError
 from ..._nats.metadata import with_note
-from ..._nats.model import StreamInfo
-from ..._nats.unfinished import HOLD, MERGING_SET, REPLACING, with_own_subjects
+from ..._nats.model import Json, StreamInfo
+from ..._nats.subjects import may_subscribe
+from ..._nats.unfinished import MERGING_SET, REPLACING, with_own_subjects
 
 _PATIENCE = 5.0
 _ATTEMPTS = 5
+# Seconds to wait for the advisory of a deletion. A stream that stops can drop it.
+_LAST_ADVISORY = 1.0
 
 
 async def take_subjects(js: JetStream, info: StreamInfo, merging_set: str = "") -> bool:
-    """Take the subjects away. Returns false if the stream has none of its own, or if the server refuses."""
-    config = info.config
-    if not config.get("subjects") or config.get("sealed") or HOLD.key in (config.get("metadata") or {}):
-        return False
-    fenced = REPLACING.close(config)
+    """Request the fence. Returns false after a refusal. Only the stream's configuration shows whether it is fenced."""
+    fenced = REPLACING.close(info.config)
     fenced = with_note(fenced, MERGING_SET, merging_set) if merging_set else fenced
     try:
         if js.clustered and not (info.cluster or {}).get("leader"):
@@ -38,13 +40,10 @@ async def take_subjects(js: JetStream, info: StreamInfo, merging_set: str = "") 
             # missing replica.
             with contextlib.suppress(RequestTimeoutError):
                 await js.update_stream(fenced)
+                return True
         await js.update_stream(fenced)
     except (ApiError, PermissionDeniedError):
         return False
-    except BaseException:
-        # The server may have done it although its answer was lost.
-        await asyncio.shield(give_subjects_back(js, info))
-        raise
     return True
 
 
@@ -73,3 +72,31 @@ async def wait_until_quiet(js: JetStream, name: str, *, fenced: bool) -> StreamI
             return now
         info = now
     return info
+
+
+@contextlib.asynccontextmanager
+async def updates_until_deleted(js: JetStream, name: str) -> t.AsyncIterator[list[Json] | None]:
+    """Collect the advisories of updates to a stream that the block deletes; `None` if this user cannot receive them."""
+    subject, updates, deleted = f"$JS.EVENT.ADVISORY.STREAM.*.{name}", list[Json](), asyncio.Event()
+    if js.imported or not (js.knows_user and may_subscribe(js.permissions, subject)):
+        yield None
+        return
+
+    async def received(message: t.Any) -> None:
+        with contextlib.suppress(ValueError, AttributeError):
+            advisory = json.loads(message.data)
+            # The other site has a stream of the same name.
+            if advisory.get("domain", "") == js.domain and not deleted.is_set():
+                if advisory.get("action") == "modify":
+                    updates.append(advisory)
+                elif advisory.get("action") == "delete":
+                    deleted.set()
+
+    subscription = await js.connection.subscribe(subject, received)
+    try:
+        yield updates
+        # A stream sends its advisories in order.
+        with contextlib.suppress(asyncio.TimeoutError):
+            await within(deleted.wait(), _LAST_ADVISORY)
+    finally:
+        await js.connection.unsubscribe(subscription)

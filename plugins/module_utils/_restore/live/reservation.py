@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Keeps applications from creating a stream again between its deletion and its restore.
+"""Keeps applications from lifting the fence of a stream, and from recreating it before its restore.
 
 No request reserves the name of a stream. But servers refuse to create or update a stream whose subjects overlap with
 those of another one. So an empty stream takes a part of the subjects for that time. The restore is not refused, since
@@ -11,19 +11,24 @@ it comes without the stream's own subjects.
 
 from __future__ import annotations
 
+import contextlib
 import typing as t
 
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, PermissionDeniedError, RequestTimeoutError
+from ..._nats.fence import unfenced_config
+from ..._nats.metadata import has_note
 from ..._nats.model import Json, StreamInfo
 from ..._nats.pages import read_names
-from ..._nats.unfinished import RESERVED
-from ..preflight.relax import probe_name
+from ..._nats.unfinished import RESERVED, open_config
+from ..preflight.relax import may_create, probe_name
 from ..preflight.trial import require_leader
-from ..recover.recreated import released_config
+from .delete import delete_probe
 
 _TOKEN = "natsops-reserved"  # noqa: S105  a token of a subject
 _WANTS_MAX_BYTES = 10113
+#: Metadata of a reservation whose stream no later run has to restore.
+DISPOSABLE = "natsops.disposable"
 # So many streams are replaced at once, at least and at most.
 _FEWEST, _MOST = 4, 32
 
@@ -34,6 +39,11 @@ def reserved_subjects(subjects: t.Iterable[str]) -> list[str]:
     own = [one for one in subjects if not one.startswith("$NATSOPS.")]
     samples = [".".join(_TOKEN if token in ("*", ">") else token for token in one.split(".")) for one in own]
     return list(dict.fromkeys([sample for sample, one in zip(samples, own) if sample != one] or own))
+
+
+def subjects_at_stake(old: Json, new: Json) -> list[str]:
+    """The subjects that an application would declare. Those of a mirror that is being promoted are in `new`."""
+    return list(unfenced_config(open_config(old)).get("subjects") or new.get("subjects") or ())
 
 
 def reserved_for(info: StreamInfo) -> str:
@@ -52,14 +62,13 @@ def has_room(account: Json, present: t.Iterable[str], coming: t.Collection[str])
 class Reservation:
     """The reservation for one stream.
 
-    `made`: it may exist, and this run has to end it. `allowed`: the account has room for it. `notes`: more metadata.
+    `made`: it may exist, and this run has to end it. `notes`: more metadata.
     """
 
     def __init__(self, stream: str) -> None:
         self._stream = stream
         self.name = probe_name(stream)
         self.made = False
-        self.allowed = True
         self._size = 0
         self.notes: Json = {}
 
@@ -68,13 +77,17 @@ class Reservation:
         """Whether it also takes space. That is one byte, in an account that requires `max_bytes`."""
         return self.made and self._size > 0
 
+    def adopt(self) -> None:
+        """Take over the reservation of a killed run."""
+        self.made = True
+
     async def make(self, js: JetStream, old: Json, new: Json, *, needs_leader: bool = True) -> None:
         """Reserve the subjects of the configuration `old`, where `new` would be placed. Ignores a refusal.
 
         `needs_leader`: raise RestoreError if it gets no leader, so that the old stream is not deleted.
         """
-        subjects = reserved_subjects((released_config(old) or old).get("subjects") or ())
-        if self.made or not self.allowed or not subjects:
+        subjects = reserved_subjects(subjects_at_stake(old, new))
+        if self.made or not subjects or not may_create(js, self.name):
             return
         config = {key: new[key] for key in ("storage", "num_replicas", "placement") if new.get(key)}
         # It acknowledges nothing, so no publisher relies on it.
@@ -100,11 +113,16 @@ class Reservation:
         if not self.made:
             return
         try:
-            await js.connection.repeated(lambda: js.delete_stream(self.name))
-        except ApiError as exc:
-            if exc.error != "stream_not_found":
-                raise
+            await js.connection.repeated(lambda: delete_probe(js, self.name))
         except RequestTimeoutError:
             if self.name in await read_names(js, "STREAM.NAMES", "streams", "stream names"):
                 raise
         self.made = False
+
+
+async def end_reservation(js: JetStream, name: str, *, only_disposable: bool = False) -> None:
+    """Free the subjects of a stream, if a killed run has reserved them."""
+    with contextlib.suppress(PermissionDeniedError):
+        found = await js.find_stream(probe_name(name))
+        if found and reserved_for(found) == name and (has_note(found.config, DISPOSABLE) or not only_disposable):
+            await delete_probe(js, found.name)

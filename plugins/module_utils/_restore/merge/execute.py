@@ -13,7 +13,6 @@ from __future__ import annotations
 import contextlib
 import dataclasses
 import functools
-import os
 import time
 import typing as t
 
@@ -43,7 +42,6 @@ from .history import Kind
 from .live import MergedStream
 from .output import Output
 from .plan import Live, MergePlan, held_now
-from .resume import set_of
 from .stored import Stored, reading
 
 # With more new messages, the safety backup gets them before publishers are held.
@@ -96,13 +94,10 @@ class MergeExecution(_Merging):
         self._existing: StreamInfo = t.cast("StreamInfo", plan.existing)
         self._result = RestoreResult(plan.name, "", "")
         self.sending: RestoreJob | None = None
-        if backup_set := set_of(job.backup):
-            self.live.merging_set = f"{os.path.basename(backup_set)} {format_ns(time.time_ns())}"
 
     async def prepare(self) -> None:
         """Write the merged snapshot, as far as that is possible while publishers go on."""
         js, job, plan, live = self._js, self._job, self.plan, self.live
-        live.reservation.allowed = job.target.may_reserve
         await wait_until_deletable(js, plan.config, job.target.changed)
         # From the start to the end, so that no stream is held while it waits for its turn.
         await self._held.enter_async_context(job.slot)
@@ -117,11 +112,10 @@ class MergeExecution(_Merging):
         info = await live.now(js)
         if info.last_seq > self._merge.live.last_seq + _MANY and await live.catch_up(js, info):
             await self._write()
-        live.closed_at = time.monotonic()
 
-    async def complete_safety_backup(self) -> None:
-        """Also ends the merged snapshot, and notes that a later run has to put the live messages back."""
-        await super().complete_safety_backup()
+    async def _before_deletion(self, fenced: StreamInfo) -> Choice | None:
+        """Also ends the merged snapshot."""
+        rollback = await super()._before_deletion(fenced)
         await self._complete()
         sending = self._restore_job()
         self.plan = dataclasses.replace(self.plan, backup=sending.backup)
@@ -130,10 +124,9 @@ class MergeExecution(_Merging):
         skipped = len(self.plan.choice.ways) - len(self.choice.ways)
         first, *later = again.ways[0 if again.proven else min(skipped, len(again.fallbacks)) :]
         self.choice = Choice(first, tuple(later), again.proven)
-        await self.live.require_saved(self._js)
-        self.live.record = self._merge.record(log.target(self._js, self._job))
-        await self.live.note_deletion(self._js, sending)
+        self.live.note_merge(sending, self._merge.record(log.target(self._js, self._job)))
         self.sending = self._job = sending
+        return rollback
 
     async def delete(self) -> None:
         await super().delete()

@@ -10,13 +10,12 @@ import dataclasses
 
 from ..._base.notes import Note
 from ..._nats.api import JetStream
-from ..._nats.model import is_queue
 from ..._repository.errors import RestoreError
 from ..._repository.manifest import name_hash, reported_sources
 from ..._snapshot.states import time_ns
 from ..job import RestoreJob
-from ..origins.followers import SOME, UNSEEN, Follower, followers_of
-from ..origins.positions import api_of
+from ..origins.followers import SOME, Follower, followers_of
+from ..origins.positions import queue_origins
 from ..origins.sources import entries
 from .history import Kind
 from .plan import MergePlan
@@ -56,7 +55,7 @@ async def require_possible(js: JetStream, job: RestoreJob, plan: MergePlan) -> N
             f"recreate the mirror, or {beside}.",
             error="stream_is_mirror",
         )
-    queues = [] if job.options.allow_data_loss else await _queue_origins(js, plan)
+    queues = [] if job.options.allow_data_loss else await queue_origins(js, plan.config)
     if queues:
         raise RestoreError(
             f"Cannot merge stream {name}: it copies from {', '.join(queues)}, where messages are removed once copied. "
@@ -65,18 +64,6 @@ async def require_possible(js: JetStream, job: RestoreJob, plan: MergePlan) -> N
             error="would_lose_messages",
             values={"merge": summary(plan), "now": "old stream"},
         )
-
-
-async def _queue_origins(js: JetStream, plan: MergePlan) -> list[str]:
-    found = []
-    for entry in entries(plan.config):
-        try:
-            origin = await api_of(js, entry).find_stream(str(entry.get("name")))
-        except UNSEEN:
-            continue
-        if origin is not None and is_queue(origin.config):
-            found.append(origin.name)
-    return found
 
 
 def renumbered(plan: MergePlan, follower: Follower) -> Follower:

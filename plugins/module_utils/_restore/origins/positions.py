@@ -19,7 +19,7 @@ import typing as t
 from ..._nats.account_limits import replicas_of
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, PermissionDeniedError, TooLargeError
-from ..._nats.model import Json, StreamInfo, StreamState
+from ..._nats.model import Json, StreamInfo, StreamState, is_queue
 from ..._nats.subjects import filters_of
 from ..._repository.checks.backup import Backup
 from ..._repository.manifest import SourceRecord, name_hash, source_key
@@ -29,6 +29,7 @@ from ..._snapshot.sources import Copied, parse_source, source_header, with_posit
 from ..._snapshot.states import COARSE_NS, time_ns
 from ..._snapshot.v2.reader import Message
 from .followers import UNSEEN, reads_here
+from .sources import entries
 from .wait import wait_for_data
 
 if t.TYPE_CHECKING:
@@ -146,6 +147,19 @@ async def find_positions(js: JetStream, backup: Backup, config: Json, traces: Tr
         if key in had or key in traces.kept or key in records:
             positions.append(await _position(js, backup, source, traces, records.get(key)))
     return positions
+
+
+async def queue_origins(js: JetStream, config: Json) -> list[str]:
+    """The visible origins of a stream that delete a message once the stream has copied it."""
+    found = []
+    for entry in entries(config):
+        try:
+            origin = await api_of(js, entry).find_stream(str(entry.get("name")))
+        except UNSEEN:
+            continue
+        if origin is not None and is_queue(origin.config):
+            found.append(origin.name)
+    return found
 
 
 def api_of(js: JetStream, source: Json) -> JetStream:

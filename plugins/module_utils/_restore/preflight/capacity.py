@@ -106,7 +106,7 @@ class Capacity:
                 if fits is None:
                     unproven = unproven or choice
                 else:
-                    refusals.append((way.peak, self._server_refusal(way)))
+                    refusals.append((way.peak, self._server_refusal(way.final, self._more(way), way.peak)))
         if unproven is not None:
             return unproven
         raise NoSpaceError(name, min(refusals, key=lambda one: one[0])[1])
@@ -121,6 +121,19 @@ class Capacity:
             for form, one in forms
         ]
         return await self.choose(Load(snapshots, old.state, consumers, returns=True))
+
+    async def refusal_of_mirror(self, config: Json, size: int) -> Refusal | None:
+        """Why a mirror that will copy `size` bytes cannot take the place of the existing stream; `None` if it can."""
+        allow, grows = self.allowance(config), self._existing is None or size > self._existing.bytes
+        refusal = allow.refusal(Need(None, 0)) or (allow.overflow(Need(None, size)) if grows else None)
+        # Data may use what other streams have reserved.
+        listed = [one for one in self._target.streams.items if in_memory(one.config) == in_memory(config)]
+        used = size + sum(one.bytes for one in listed if one.name != config["name"])
+        data = used - sum(reserved_by(one.config) for one in listed) if grows and is_single(self._js) else 0
+        more = max(reserved_by(config) - self.held(config), data)
+        if refusal is None and await can_reserve(self._js, config, more, self._existing) is False:
+            return self._server_refusal(config, more)
+        return refusal
 
     def _offline(self, name: str) -> int:
         return len({*self._target.streams.missing, *self._target.streams.offline} - {name})
@@ -199,18 +212,18 @@ class Capacity:
             used += unlisted_bytes(config, target.account, target.streams.items)
         return max(way.peak + after, used) - now - self.held(config)
 
-    def _server_refusal(self, way: Requests) -> Refusal:
-        memory, single = in_memory(way.final), is_single(self._js)
+    def _server_refusal(self, config: Json, more: int, peak: int = 0) -> Refusal:
+        memory, single = in_memory(config), is_single(self._js)
         limit = "max_memory_store" if memory else "max_file_store"
         refusal = Refusal(
-            f"it needs to reserve another {count(self._more(way), 'byte')}, but the server has too little free space",
+            f"it needs to reserve another {count(more, 'byte')}, but the server has too little free space",
             f"Raise {limit}, free up space, or lower max_bytes",
             "insufficient_resources" if single else "no_suitable_peers",
             NO_PEERS if not single else 10028 if memory else 10047,
             in_config=True,
             shortage=limit,
         )
-        return for_snapshot(refusal, limit) if way.peak > reserved_by(way.final) else refusal
+        return for_snapshot(refusal, limit) if peak > reserved_by(config) else refusal
 
 
 async def all_fit(js: JetStream, target: Target, streams: t.Sequence[StreamInfo], *, check: bool) -> bool | None:

@@ -25,7 +25,7 @@ from ..selective import accepts_v2
 from .capacity import Capacity, Load, NoSpaceError
 from .relax import Requests, keep_publishers_out, keep_readers_out, relax
 from .server_space import is_single
-from .sizing import written
+from .sizing import resized, written
 from .trial import can_place, can_stage, trials_for
 
 
@@ -59,6 +59,8 @@ async def choose_requests(js: JetStream, job: RestoreJob, plan: Plan) -> Choice:
     base = keep_readers_out(plain_requests(js, config, backup), in_use=in_use)
     if backup.format == "V1" and (asks or capacity.allowance(config).is_limited):
         base = dataclasses.replace(base, need=await _files_of(backup, config))
+    if job.planned is not None and (job.planned.requests.need.format == backup.format or can_rewrite(job, plan)):
+        return _as_planned(job.planned, base, capacity, may_rewrite=can_rewrite(job, plan))
     forms = ["V2"] * accepts_v2(js, job.backup, job.options) + ["V1"] if can_rewrite(job, plan) else []
     memory = not backup.derived and backup.config.get("storage") == "memory"
     others = [
@@ -71,6 +73,17 @@ async def choose_requests(js: JetStream, job: RestoreJob, plan: Plan) -> Choice:
     return await capacity.choose(
         Load([base, *others], backup.state, backup.consumers, is_returning(job, plan)), asks=asks
     )
+
+
+def _as_planned(planned: Choice, base: Requests, capacity: Capacity, *, may_rewrite: bool) -> Choice:
+    """The planned rollback, for the safety backup that `base` sends.
+
+    The plan counts on a snapshot of ours. That of the server can be larger, and is rewritten if the quota requires it.
+    """
+    way = planned.requests
+    unfit = way.need.format != base.need.format or capacity.allowance(way.restore).refusal(base.need) is not None
+    first, *later = (dataclasses.replace(resized(base, one), rewrite=unfit and may_rewrite) for one in planned.ways)
+    return Choice(first, tuple(later), planned.proven)
 
 
 async def _files_of(backup: Backup, config: Json) -> Need:

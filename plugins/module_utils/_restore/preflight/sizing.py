@@ -64,6 +64,13 @@ def ways(base: Requests, state: StreamState, consumers: Consumers, line: Line, *
     return [*alone, *direct] if splits or promotable or _may_be_empty_mirror(config, state) else [*direct, *alone]
 
 
+def resized(requests: Requests, way: Requests) -> Requests:
+    """The requests with the replicas and the size limit of another way."""
+    restore = {key: value for key, value in requests.restore.items() if key not in SIZED}
+    restore.update({key: value for key, value in way.restore.items() if key in SIZED})
+    return dataclasses.replace(way, final=requests.final, restore=restore)
+
+
 def _byte_limits(config: Json, need: Need, messages: int) -> t.Iterator[Json]:
     yield {}
     wanted = reserved_by(config)

@@ -25,6 +25,7 @@ from ..._snapshot.states import State, is_recreated, of_backup, time_ns
 from ..job import RestoreJob
 from ..live.marker import marker_of
 from ..model import StrayCopy, Strays, wanted_config
+from ..recover.dead_leader import delete_unanswered
 from .permissions import require_rights
 from .relax import probe_name
 
@@ -162,4 +163,4 @@ async def _come_and_go(js: JetStream, name: str, like: Json, changes: int, stray
     try:
         await asyncio.gather(*(send("UPDATE", {**config, "description": str(number)}) for number in range(changes)))
     finally:
-        await send("DELETE", None)
+        await delete_unanswered(js, name)

@@ -26,6 +26,7 @@ from ..._nats.space import FULL, NO_PEERS, STALE_STATS, lacks_space
 from ..._nats.subjects import may_publish
 from ..._repository.errors import RestoreError
 from ..._repository.manifest import ConsumerRecord
+from ..live.delete import delete_probe
 from .relax import Requests, may_create, probe_config, relax_after, trial_name
 
 _STREAM_FULL = 10027
@@ -212,7 +213,7 @@ async def _delete(js: JetStream, name: str) -> None:
     # If this fails twice, the next restore of the stream removes the trial stream.
     for _attempt in range(2):
         with contextlib.suppress(NatsError):
-            await js.delete_stream(name)
+            await delete_probe(js, name)
             return
 
 

@@ -16,6 +16,7 @@ from ..._base.waiting import until
 from ..._nats.api import JetStream
 from ..._nats.errors import AnswerLostError, ApiError, RequestTimeoutError
 from ..._nats.model import Json, Listing, StreamInfo
+from ..._repository.errors import ConflictError
 
 PATIENCE = 2.0
 _INTERVAL = 0.5
@@ -44,14 +45,16 @@ async def delete_unanswered(js: JetStream, name: str) -> None:
         return
 
 
-async def replace_unanswered(js: JetStream, config: Json) -> None:
+async def replace_unanswered(js: JetStream, name: str, config: Json | None) -> None:
     """Delete a stream whose leader is dead, and try to create it with `config`. The caller looks at what exists.
 
+    No server can fence or back up such a stream, or acknowledge a message. Raises ConflictError if one is back.
     No answer ends the deletion. So the new stream is asked for all the time, before applications miss it.
     """
-    name = config["name"]
+    if await state_of(js, name) == ANSWERS:
+        raise ConflictError(f"Stream {name} was not deleted, because it responds again. Inspect it, then run again.")
     deletion = asyncio.ensure_future(delete_unanswered(js, name))
-    created = False
+    created = config is None
     try:
         while not created and not deletion.done():
             await asyncio.sleep(0)  # the deletion is sent first

@@ -21,12 +21,13 @@ from ..._repository.errors import BackupError, ConflictError
 from ..._repository.local import held
 from ..._repository.local.held import Entry, Record
 from ..._repository.manifest import Manifest
+from ..live.delete import delete_probe
 from ..live.fence import wait_until_quiet
 from ..preflight.checks import Servers
 from ..preflight.relax import trial_name
 from ..preflight.trial import ask_once, try_with_probe
 from . import recreated
-from .dead_leader import ANSWERS, GONE, OFFLINE, OFFLINE_CODE, PATIENCE, delete_unanswered, replace_unanswered, state_of
+from .dead_leader import ANSWERS, GONE, OFFLINE, OFFLINE_CODE, PATIENCE, replace_unanswered, state_of
 
 _PATIENCE_NEW = 15.0
 # In the place of a wildcard.
@@ -206,7 +207,8 @@ class _Holding:
             why = f"{cause.description} ({cause.err_code})" if isinstance(cause, ApiError) else exc.message
         except RequestTimeoutError:
             why = "no server responded to the request to create a probe stream"
-            await delete_unanswered(self._js, trial_name(self._js, manifest.stream))
+            with contextlib.suppress(RequestTimeoutError):
+                await delete_probe(self._js, trial_name(self._js, manifest.stream))
         if not why:
             return ""
         return f"{_LEFT}: {why}. Raise the limit, or set placement, then run again."
@@ -241,7 +243,7 @@ class _Holding:
         does not place the new one on the dead server.
         """
         if not gone:
-            await replace_unanswered(self._js, config)
+            await replace_unanswered(self._js, name, config)
         # The deletion may need a moment.
         await retried(
             lambda: self._create(name, config),

@@ -43,7 +43,6 @@ from .dead_leader import (
     ANSWERS,
     GONE,
     OFFLINE,
-    delete_unanswered,
     listed_config,
     replace_unanswered,
     settled_streams,
@@ -410,9 +409,9 @@ class HeldStreams:
         await self._write(self.entries[name])
         if verdict.manifest is not None and verdict.manifest.config.get("subjects"):
             held = recreated.held_config(verdict.manifest.config)
-            await replace_unanswered(js, {**held, "placement": verdict.placement})
+            await replace_unanswered(js, name, {**held, "placement": verdict.placement})
         else:
-            await delete_unanswered(js, name)
+            await replace_unanswered(js, name, None)
 
         async def gone() -> bool:
             names = await read_names(js, "STREAM.NAMES", "streams", "stream names")

@@ -32,6 +32,7 @@ from ..._repository.repository import Repository, Stop, store_errors
 from ..._repository.selection import Selector
 from ..._restore.live.marker import RestoreLock, marker_of, require_other_run_ended
 from ..._restore.model import RestoreOptions
+from ..._restore.safety_backup import discard
 from ..._restore.stream import restore_stream
 from ..content import Comparison, content_of
 from ..liveness import silence_of
@@ -147,7 +148,7 @@ class Mirroring:
         js, wanted = self._session.js, self._wanted
         if existing and SEEDING in (existing.config.get("metadata") or {}):
             if not check:
-                await remove_unfinished(js, existing)
+                await remove_unfinished(self._session, existing)
             existing = None
         mirror = wanted.link.mirror(origin.name)
         if existing and not existing.config.get("mirror") and promotion:
@@ -305,17 +306,22 @@ class Seeded:
     why: str = ""
 
 
-async def remove_unfinished(js: JetStream, info: StreamInfo) -> None:
+async def remove_unfinished(session: Session, info: StreamInfo) -> None:
     """Delete a mirror that a killed run was seeding. Raises LockedError if that run is still alive."""
     if marker_of(info):
         try:
-            await require_other_run_ended(js, info, wait=True)
+            await require_other_run_ended(session.js, info, wait=True)
         except LockedError:
             # This mirror also grows by copying from its origin. Only a run that answers is alive.
-            if await RestoreLock(js, info.name).others():
+            if await RestoreLock(session.js, info.name).others():
                 raise
-    if await js.find_stream(info.name):
-        await js.delete_stream(info.name)
+    await _discard_seeded(session, info.name)
+
+
+async def _discard_seeded(session: Session, name: str) -> None:
+    """Delete a mirror that is being seeded. If an update has promoted it, it stays with its messages."""
+    if (info := await session.js.find_stream(name)) is not None:
+        await discard(session, info, 0)
 
 
 class Seeds:
@@ -386,12 +392,12 @@ class Seeds:
             here, other = await asyncio.gather(content_of(session.js, name), content_of(there, origin.name))
             differs = await Comparison(here, other, backup.state.last_seq).first_difference()
         except BaseException:
-            await asyncio.shield(session.js.delete_stream(name))
+            await asyncio.shield(_discard_seeded(session, name))
             raise
         if not differs:
             await session.js.update_stream(config)
         else:
-            await session.js.delete_stream(name)
+            await _discard_seeded(session, name)
             return Seeded(why=f"the backup differs from the origin at sequence {differs}")
         return Seeded(count)
 

@@ -27,12 +27,17 @@ from ..._nats.fence import unfenced_config
 from ..._nats.model import Json, StreamInfo, is_queue
 from ..._nats.session import Session
 from ..._repository.formats import read_note
-from ..._repository.local.safety import SafetyDirectory
+from ..._repository.local.safety import REPLACED, SafetyDirectory
 from ..._restore.live.configuration import without_marker
 from ..._restore.live.marker import marker_of
+from ..._restore.live.reservation import end_reservation
+from ..._restore.model import RestoreOptions, Target
 from ..._restore.origins.followers import followers_of
 from ..._restore.origins.starts import needed_starts, note_on_start, skip_copied
 from ..._restore.plan import look_at_target
+from ..._restore.preflight.capacity import Capacity
+from ..._restore.preflight.trial import try_with_probe
+from ..._restore.rollback import create_empty, rolling_back
 from ..._restore.safety_root import SafetyRoot
 from ..._snapshot.ranges import Ranges
 from ..._snapshot.states import time_ns
@@ -112,6 +117,8 @@ class Demotion:
         self._slots = asyncio.Semaphore(_AT_ONCE)
         js = there.js
         self._restores = asyncio.Semaphore(js.line.parallel_restores(js.clustered))
+        self._planning = asyncio.Lock()
+        self._target: Target | None = None
         self.warnings: list[Note] = []
 
     async def run(self, demoted: Demoted) -> str:
@@ -125,6 +132,7 @@ class Demotion:
 
     async def _run(self, demoted: Demoted) -> str:
         await self.prepare()
+        await end_reservation(self._there.js, demoted.member.origin_name)
         path = ""
         if not demoted.mirrors:
             path = await self._replace(demoted)
@@ -172,24 +180,33 @@ class Demotion:
     async def _equal_or_anew(self, member: Member, config: Json) -> None:
         """Let a restored mirror have exactly the messages of its origin. Its backup has all that it had."""
         if not await made_equal(self._here, member.name, self._there.js, member.origin_name):
-            await self._anew(config)
+            await self._anew(await self._there.js.stream_info(member.origin_name), config, 0)
 
-    async def _anew(self, config: Json) -> None:
-        """Replace the stream by an empty mirror, which copies everything over the link."""
-        js, name = self._there.js, str(config["name"])
+    async def _anew(self, info: StreamInfo, config: Json, compared: int, *, saves: bool = False) -> None:
+        """Replace the stream by an empty mirror, which copies everything over the link.
+
+        `compared`: its last sequence when both sites were compared. `saves`: it needs a safety backup.
+        """
+        js, name, target = self._there.js, info.name, await look_at_target(self._there.js)
+        old = await self._root.replaced(self._there, RestoreOptions(name, safety_backup=saves, replace_up_to=compared))
+        await try_with_probe(js, (), config, info)
         if js.line.source_identity:
-            followers = await followers_of(js, name, await look_at_target(js))
+            followers = await followers_of(js, name, target)
             self.warnings += await skip_copied(js, name, followers)
             self.warnings += [
                 note_on_start(one.info.name, one.api, name, start)
                 for one in followers
                 for start in needed_starts(None, one).values()
             ]
-        await js.delete_stream(name)
-        await js.create_stream(config)
+        async with rolling_back(lambda: old, self._restores):
+            await old.back_up(js, info)
+            await old.delete(js, config, may_reserve=target.may_reserve)
+            await create_empty(old, config, ())
+            await old.note_end(js, REPLACED)
+        self.warnings += old.notes
 
-    async def refusal(self, here: StreamInfo) -> SiteError | None:
-        """The error if a stream that took over cannot have a mirror."""
+    async def refusal(self, here: StreamInfo, old: Content | None) -> SiteError | None:
+        """The error if a stream that took over cannot have a mirror in place of `old`."""
         begin = f"Cannot mirror stream {here.name}"
         why = await why_harmful(self._here, here, stored=False)
         if why:
@@ -197,13 +214,32 @@ class Demotion:
             return SiteError(text, error="consumers_missing")
         why = why_no_consumer(here, self._here.line) or why_stopped(here.config, self._there.js.line)
         why = why or why_no_tier(here.config, await self._here.start(), self._here.line)
-        return SiteError(f"{begin}: {why}. Then run this again.", error="mirror_refused") if why else None
+        if why:
+            return SiteError(f"{begin}: {why}. Then run this again.", error="mirror_refused")
+        return await self.lack_of_space(here, old.info) if old else None
+
+    async def lack_of_space(self, successor: StreamInfo, old: StreamInfo) -> SiteError | None:
+        """The error if the mirror of `successor` does not fit the other site, beside those that were checked before."""
+        js = self._there.js
+        config = await self._mirror(following(old.config, successor.config), successor.name)
+        async with self._planning:
+            target = self._target = self._target or await look_at_target(js)
+            refusal = await Capacity(js, target, old).refusal_of_mirror(config, successor.bytes)
+            if refusal is None:
+                target.planned[old.name] = dataclasses.replace(successor, config=config)
+                return None
+        return SiteError(
+            f"Cannot replace stream {old.name} on the other site with a mirror: {refusal.reason}. The stream was not "
+            f"deleted. {refusal.remedy}, then run this again.",
+            error=refusal.error,
+            err_code=refusal.err_code,
+        )
 
     async def _replace(self, demoted: Demoted) -> str:
         js, member = self._there.js, demoted.member
         name = member.origin_name
         here = await self._here.stream_info(member.name)
-        refusal = await self.refusal(here)
+        refusal = await self.refusal(here, demoted.old)
         if refusal:
             raise refusal
         old = demoted.old
@@ -213,6 +249,7 @@ class Demotion:
             await js.create_stream(wanted)
             return ""
         backup = await back_up(self._there, name, self._root) if self._needs_backup(demoted) else None
+        await self._require_unchanged(old)
         if backup is not None:
             saved = Saved(backup.path, demoted.common_seq, demoted.diverged.count)
             await asyncio.to_thread(note_saved, await self._directory(demoted), demoted.promotion, saved)
@@ -228,8 +265,7 @@ class Demotion:
                 self.warnings += [note] if last is None or last > demoted.common_seq else []
             await self._equal_or_anew(member, wanted)
         else:
-            await self._require_unchanged(old)
-            await self._anew(wanted)
+            await self._anew(old.info, wanted, old.last_seq, saves=backup is not None)
         (await self._directory(demoted)).release()
         return backup.path if backup else ""
 
@@ -241,7 +277,7 @@ class Demotion:
         return bool(demoted.diverged) or not in_memory or self._there.js.line_of(demoted.old.info).memory_snapshots
 
     async def _require_unchanged(self, old: Content) -> None:
-        """Raise SiteError if something was stored since the backup."""
+        """Raise SiteError if something was stored since the comparison."""
         now = await self._there.js.stream_info(old.info.name)
         if now.last_seq != old.last_seq or now.created != old.info.created:
             raise SiteError(

@@ -122,7 +122,7 @@ class Rejoin:
             back = Ranges() if is_queue(demoted.promotion.origin.config) else demoted.lacks
             work = await work_notes(self._here.js, there, demoted, again=bool(self._target))
             # The plan does not fail for it: the run still has to fence the site that returned.
-            refusal = await self._demotion.refusal(member.info) if check and member.info else None
+            refusal = await self._demotion.refusal(member.info, demoted.old) if check and member.info else None
             work += [about(member.name, "stream_skipped", "mirror_refused", refusal.message)] if refusal else []
             result = dataclasses.replace(
                 result,

@@ -67,6 +67,7 @@ async def restore_as(
         consumers_ahead="leave_out",
         edit=edit,
         is_origin=is_origin,
+        replace_up_to=backup.state.last_seq,
     )
     if until:
         options = dataclasses.replace(options, selection=Selection(until_seq=until))
@@ -74,8 +75,9 @@ async def restore_as(
 
 
 def follower_notes(result: RestoreResult, name: str) -> list[Note]:
-    """The warnings of a restore about the streams that source from the stream `name`."""
-    return [one for one in result.warnings if isinstance(one, Note) and one.origin == name != one.stream]
+    """The warnings of a restore about the streams that source from the stream `name`, and about its publishers."""
+    kinds = ("created_meanwhile", "fence_unproven")
+    return [one for one in result.warnings if one.origin == name != one.stream or one.kind in kinds]
 
 
 async def restore_as_mirror(

@@ -70,6 +70,9 @@ class Switch:
         _require_origins(ready)
         _require_consumers(ready)
         await _require_mirrors_back(ready, self._here.js, there.line)
+        for origin in (one.there.info for one in ready if one.there):
+            if refusal := await demotion.lack_of_space(origin, origin):
+                raise refusal
         await _require_room_for_consumers(ready, self._here.js)
         results += [half_restored(one) for one in self._members if one.half_restored]
         results += [unchanged(one) for one in self._members if one.promoted]
