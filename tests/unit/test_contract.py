@@ -251,11 +251,11 @@ def functions_with(pattern: str) -> set[str]:
     ("pattern", "allowed"),
     [
         pytest.param(
-            r"STREAM\.(DELETE|$)",
+            r"STREAM\.DELETE|^\.?STREAM\.$",
             # Only the first two send it. The others check permissions, or handle other requests.
             "_nats/api.delete_stream recover/dead_leader.delete_unanswered"
             " preflight/permissions.require_rights preflight/relax.may_create preflight/strays._come_and_go"
-            " _nats/api._send",
+            " _nats/api._send changes/mover._subject _ansible/peer_evacuate._subjects",
             id="subject",
         ),
         pytest.param(

@@ -144,7 +144,7 @@ def _checked(source: Source, options: BackupOptions, data: str, snapshot: Receiv
     content: Json = {"config": options.config or snapshot.config, "state": snapshot.state}
     known = snapshot.state.bytes
     written = snapshot.writer.finish()
-    if source.held and (written.valid or options.verify == "none") and written.format is not None:
+    if (written.valid or options.verify == "none") and written.format is not None:
         written = hold_positions(data, written, source, known)
         content["state"] = _with_consumers(source, snapshot.state, written)
     report = (
@@ -234,7 +234,7 @@ def _write_manifest(
         created=source.info.created,
         consumers=records,
         with_consumers=source.consumers is not None,
-        server=server_of(js, source.info),
+        server=server_of(js, source),
         started_at=started,
         finished_at=now(),
         verified=options.verify,

@@ -18,6 +18,7 @@ from .._base.times import ZERO, parse_ns
 from .._nats.api import JetStream
 from .._nats.model import StreamInfo
 from .._nats.session import Session
+from .._nats.unfinished import fence_notes, fence_of
 from .._repository.checks.backup import Backup
 from .._repository.checks.compare import consumers_back, unchanged_since, went_back
 from .._repository.checks.records import last_check, last_drill, why_suspect, with_known_damage
@@ -138,12 +139,16 @@ async def plan_backup(
         raise restore_unfinished(info.name)
 
     async def read(js: JetStream) -> Source:
-        return await read_stream(js, info, session.account, consumers=options.consumers, positions=options.positions)
+        found = await read_stream(js, info, session.account, consumers=options.consumers, positions=options.positions)
+        fence = fence_of(options.config or info.config, (one.config for one in found.consumers or ()))
+        # Only safety backups name a configuration, and their runs know of the fence.
+        notes = () if options.config else fence_notes(info.name, fence)
+        return dataclasses.replace(found, fence=fence, notes=(*found.notes, *notes))
 
     source: Source | None = None
     if target.glanced is not None:
         source = await session.run(read)
-        if unchanged_since(target.glanced, source.info, source.consumers):
+        if _is_current(target.glanced, source):
             return Unchanged(target.glanced, source.notes)
     base = await _inspect(target, info.name, options, write=write)
     if options.replaces:
@@ -162,6 +167,10 @@ async def plan_backup(
     if instead or base is None:
         return Full(source, reason, instead, first=base is None)
     return Incremental(source, reason, base)
+
+
+def _is_current(manifest: Manifest, source: Source) -> bool:
+    return manifest.fence == source.fence and unchanged_since(manifest, source.info, source.consumers)
 
 
 async def _inspect(target: Target, stream: str, options: BackupOptions, *, write: bool) -> Backup | None:
@@ -236,7 +245,7 @@ def why_transfer(backup: Backup | None, source: Source, *, force: bool) -> Reaso
     if drilled is not None and drilled.damage:
         # A drill also finds damage that no check of the files finds. The new backup has no drill: this happens once.
         return Reason(Cause.SUSPECT, drilled.damage)
-    if not unchanged_since(backup.manifest, source.info, source.consumers):
+    if not _is_current(backup.manifest, source):
         return Reason(Cause.CHANGED)
     suspect = backup.manifest.suspect
     doubt = why_suspect(backup, last_check(backup))

@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import dataclasses
 import os
 import time
 import typing as t
@@ -13,6 +14,7 @@ import typing as t
 from .._base.files import DATA, create_file, open_file
 from .._nats.api import JetStream
 from .._nats.model import StreamInfo, is_queue
+from .._nats.unfinished import application_consumer
 from .._repository.checks.compare import keeps_position
 from .._repository.errors import VerificationError
 from .._repository.manifest import ConsumerRecord, Manifest, sequences
@@ -23,18 +25,20 @@ from .order import is_overtaken
 from .preflight import Source
 
 if t.TYPE_CHECKING:
+    from .._snapshot.reader import Consumer
     from .._snapshot.rewrite.edits import Edit
 
 _PIECE = 1 << 20
 
 
 def hold_positions(path: str, report: SnapshotReport, source: Source, known: int) -> SnapshotReport:
-    """Let the snapshot in `path` count no more as acknowledged than the consumers of `source` did.
+    """Let the snapshot in `path` count no more as acknowledged than the held consumers of `source` did.
 
+    All consumers lose our temporary changes, so that the `nats` CLI restores them as the application declared them.
     Later consumers are left out. `report`: of its quick check; the one after the change is returned. `known`: the bytes
     of the stream. Raises VerificationError and OSError.
     """
-    if not _ahead(report.consumers, source):
+    if not (_ahead(report.consumers, source) or _changed_by_us(report.consumers)):
         return report
     try:
         return _edit(path, _edits(source, path, known))
@@ -64,15 +68,25 @@ def _edits(source: Source, path: str, known: int) -> list[Edit]:
 
     snapshot = open_snapshot(path, known=known)
     ahead = _ahead((SnapshotConsumer(one.name, one.config, summed(one.state)) for one in snapshot.consumers), source)
-    if not ahead:
+    if not (ahead or _changed_by_us(snapshot.consumers)):
         return []
-    consumers = [one for one in snapshot.consumers if one.name not in ahead]
+    consumers = [
+        dataclasses.replace(one, config=application_consumer(one.config))
+        for one in snapshot.consumers
+        if one.name not in ahead
+    ]
     consumers += as_recorded(snapshot, [one for one in ahead.values() if one], queue=is_queue(source.info.config))
     return with_consumers(path, snapshot, consumers, time.time_ns())
 
 
+def _changed_by_us(consumers: t.Iterable[SnapshotConsumer | Consumer]) -> bool:
+    return any(application_consumer(one.config) is not one.config for one in consumers)
+
+
 def _ahead(consumers: t.Iterable[SnapshotConsumer], source: Source) -> dict[str, ConsumerRecord | None]:
     """The consumers that have to go back, with where to; `None` for those that came later."""
+    if not source.held:
+        return {}
     records = {one.name: ConsumerRecord.of(one, in_archive=True) for one in source.consumers or ()}
     return {one.name: records.get(one.name) for one in consumers if _is_ahead(one, records.get(one.name))}
 

@@ -22,7 +22,7 @@ from .._nats.model import ConsumerInfo, Json, StreamInfo, is_queue
 from .._nats.release_lines import Line
 from .._nats.replicas import group_view
 from .._nats.servers import PING
-from .._nats.unfinished import open_config
+from .._nats.unfinished import application_config
 from .._repository.checks.compare import recovery_unfinished
 from .._repository.errors import BackupError, CriticalWarningError, SnapshotError
 from .._repository.local.set_file import NOT_BACKED_UP
@@ -52,6 +52,8 @@ class Source:
     notes: tuple[Note, ...] = ()
     held: bool = False
     merged: bool = False
+    #: See `fence_of`. `info` has the configuration without it.
+    fence: str = ""
 
 
 async def read_sources(js: JetStream, info: StreamInfo) -> tuple[SourceRecord, ...]:
@@ -73,7 +75,7 @@ async def read_stream(
     `positions`: the consumers as they were earlier. The backup gets these.
     """
     _check_held(info)
-    info = dataclasses.replace(info, config=open_config(info.config))
+    info = dataclasses.replace(info, config=application_config(info.config))
     await check_empty_leader(js, info)
     retention = info.config.get("retention", "limits")
     if not consumers:
@@ -117,12 +119,12 @@ async def _held(js: JetStream, info: StreamInfo, positions: tuple[ConsumerInfo, 
     return (*answered, *(earlier[name] for name in (*listing.missing, *listing.offline) if name in earlier))
 
 
-def server_of(js: JetStream, stream: StreamInfo) -> Json:
+def server_of(js: JetStream, source: Source) -> Json:
     """The server that answers, for a manifest. The version is that of the stream's leader, which writes the data."""
-    info, line = js.connection.info, js.line_of(stream)
+    info, line = {**js.connection.info, "fence": source.fence}, js.line_of(source.info)
     if line.version != Line.of(str(info.get("version"))).version:
         info["version"] = str(line)
-    return {key: info.get(key) for key in ("version", "server_name", "cluster", "domain") if info.get(key)}
+    return {key: info.get(key) for key in ("version", "server_name", "cluster", "domain", "fence") if info.get(key)}
 
 
 def release_line_notes(js: JetStream, infos: Iterable[StreamInfo], critical: Critical) -> tuple[Note, ...]:
@@ -173,7 +175,7 @@ def stored_config(config: Json, instead: Json | None) -> Json:
     """The configuration for a backup, from the one that the server has sent with the data. Raises BackupError."""
     if instead is None and has_note(config, MARKER):
         raise restore_unfinished(config["name"])
-    return instead or open_config(config)
+    return application_config(instead or config)
 
 
 def lacks_snapshots(js: JetStream, info: StreamInfo) -> bool:

@@ -55,6 +55,7 @@ Kind = t.Literal[
     "seed_unused",
     "sites_diverged",
     "stream_deleted",
+    "stream_fenced",
     "stream_skipped",
     "stream_went_back",
     "unknown_directory",

@@ -2,12 +2,16 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Recognizes what a running or interrupted restore has in a stream's configuration. Pure functions."""
+"""Recognizes and strips the temporary changes that this collection makes to configurations. Pure functions."""
 
 from __future__ import annotations
 
+import typing as t
+
+from .._base.notes import Note
 from .._base.paths import is_probe
-from .metadata import MARKER, MERGED, has_note, without_note
+from .fence import FENCED, unfenced_config, unfenced_consumer
+from .metadata import MARKER, SETTLING, has_note, without_note
 from .model import Json
 from .subjects import Fence
 
@@ -19,6 +23,17 @@ REPLACING = Fence("natsops.replacing", HOLD.prefix)
 MERGING_SET = "natsops.merging_set"
 #: Metadata of a reservation: the name of the stream that it is for.
 RESERVED = "natsops.reserved"
+#: While an evacuation adds a replica: the number that the stream or consumer had before.
+REPLICAS = "natsops.replicas"
+_MARKERS = (MARKER, SETTLING, REPLICAS)
+#: What each fence means for a backup.
+FENCES = {
+    "site": "Another site had taken over, and may have newer messages. Keep only one site active.",
+    "consumers": "A site fence still paused its consumers. Another site may have newer messages.",
+    "hold": "It was on hold for jetstream_account_recover.",
+    "replacement": "A merge or replacement was running or had been interrupted. Rerun an interrupted one.",
+    "restore": "Its restore was unfinished, so messages can be missing. Check its subjects and limits.",
+}
 
 
 def with_own_subjects(config: Json) -> Json | None:
@@ -38,20 +53,58 @@ def unfenced(config: Json) -> Json:
     return with_own_subjects(config) or config
 
 
-def open_config(config: Json) -> Json:
-    """The configuration without that fence and without a hold, as a backup stores it."""
-    subjects = HOLD.note(config)
-    return HOLD.lift(config, subjects=subjects) if isinstance(subjects, list) else unfenced(config)
-
-
 def accepts_publishers(config: Json) -> bool:
     """Whether applications can publish to a stream: it has subjects other than that of a fence, and is not sealed."""
     return not config.get("sealed") and any(not one.startswith("$NATSOPS.") for one in config.get("subjects") or ())
 
 
 def application_config(config: Json) -> Json:
-    """`unfenced`, and without the merge note of earlier releases. Their backups can have both."""
-    return unfenced(without_note(config, MERGED) if has_note(config, MERGED) else config)
+    """A stream's configuration without our temporary changes. Backups store it, and restores apply it.
+
+    The relaxed limits of an unfinished restore are not recorded in the stream, so such a stream is not backed up.
+    """
+    if not isinstance(config.get("metadata"), dict):
+        return config
+    # In the reverse of the order in which they can pile up.
+    config = unfenced(config)
+    if isinstance(subjects := HOLD.note(config), list):
+        config = HOLD.lift(config, subjects=subjects)
+    return _without_markers(unfenced_config(config))
+
+
+def application_consumer(config: Json) -> Json:
+    """The same for a consumer. A pause that the application has set stays."""
+    return _without_markers(unfenced_consumer(config))
+
+
+def _without_markers(config: Json) -> Json:
+    notes = config.get("metadata")
+    if not isinstance(notes, dict) or notes.keys().isdisjoint(_MARKERS):
+        return config
+    replicas = {"num_replicas": int(notes[REPLICAS])} if notes.get(REPLICAS) in tuple("12345") else {}
+    return {**config, **replicas, "metadata": {key: text for key, text in notes.items() if key not in _MARKERS}}
+
+
+def temporary_changes(config: Json) -> Json:
+    """The fields that `application_config` changes. As the option `config`, they make a restore keep a fence."""
+    own = application_config(config)
+    return {key: config.get(key) for key in {*config, *own} if config.get(key) != own.get(key)}
+
+
+def fence_of(config: Json, consumers: t.Iterable[Json] = ()) -> str:
+    """Which of our fences a stream has, as a key of `FENCES`; empty without one."""
+    for key, fence in ((MARKER, "restore"), (FENCED, "site"), (HOLD.key, "hold"), (REPLACING.key, "replacement")):
+        if has_note(config, key):
+            return fence
+    return "consumers" if any(unfenced_consumer(one) is not one for one in consumers) else ""
+
+
+def fence_notes(stream: str, fence: str) -> tuple[Note, ...]:
+    """The warning of a backup of a fenced stream, and of its restore."""
+    if fence not in FENCES:
+        return ()
+    text = f"stream {stream} was fenced at backup time, and is restored without the fence. {FENCES[fence]}"
+    return (Note("stream_fenced", text, cause=fence, stream=stream),)
 
 
 def being_restored(config: Json) -> str:

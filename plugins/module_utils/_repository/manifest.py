@@ -16,7 +16,9 @@ import typing as t
 from .._base.files import DATA, MANIFEST_FILE, UnreadableError, read_bytes, read_pieces
 from .._base.shapes import check, one_of, record, too_new
 from .._base.times import SECOND, with_both_names, with_long_names
+from .._nats.fence import fenced_config, noted_positions
 from .._nats.model import SILENT_ORIGIN, ConsumerInfo, Json, StreamInfo, StreamState
+from .._nats.unfinished import application_config, application_consumer, fence_of
 from . import formats
 from .checks.suspect import Suspicion
 from .errors import InvalidBackupError, NewerBackupError
@@ -117,7 +119,7 @@ class ConsumerRecord:
     def of(cls, info: ConsumerInfo, *, in_archive: bool) -> ConsumerRecord:
         return cls(
             name=info.name,
-            config=info.config,
+            config=application_consumer(info.config),
             delivered=sequences(info.delivered),
             ack_floor=sequences(info.ack_floor),
             num_ack_pending=info.num_ack_pending,
@@ -174,6 +176,18 @@ class Manifest:
     merged: str = ""
     deleted: t.Sequence[t.Sequence[int]] | None = None
     sources: tuple[SourceRecord, ...] = ()
+
+    @property
+    def fence(self) -> str:
+        """See `fence_of`. Releases before 1.3.0 stored the fence itself. They ignore new keys only in `server`."""
+        return str(self.server.get("fence") or fence_of(self.config, (one.config for one in self.consumers)))
+
+    @property
+    def site_config(self) -> Json:
+        """The configuration for a repair or a rollback. It keeps a site fence, or both sites would accept messages."""
+        config = application_config(self.config)
+        positions = noted_positions(self.config) or {one.key: one.seq for one in self.sources if one.seq}
+        return fenced_config(config, positions) if self.fence == "site" else config
 
     def _body(self) -> Json:
         """The content without the digest."""
@@ -338,10 +352,15 @@ def reported_sources(info: StreamInfo) -> dict[str, Json]:
     return {own[0]: one for own, one in found if len(own) == 1}
 
 
+def fenced_sources(config: Json, last: int) -> tuple[SourceRecord, ...]:
+    """The records of the sources that a site fence has removed from a stream which ends at `last`."""
+    return tuple(SourceRecord(key, seq, last) for key, seq in noted_positions(config).items())
+
+
 def source_records(info: StreamInfo, *, with_identity: bool) -> tuple[SourceRecord, ...]:
     """The records of a live stream. `with_identity`: its server reports positions."""
     starts = {source_key(one): int(one.get("opt_start_seq") or 1) for one in info.config.get("sources") or []}
-    records = []
+    records = [] if starts else list(fenced_sources(info.config, info.last_seq))
     for key, source in reported_sources(info).items():
         # Until the first message arrives, the server reports no position, and goes by the configuration.
         seq = int(source.get("seq") or 0) or (starts[key] - 1 if with_identity else 0)

@@ -27,9 +27,13 @@ from .._base.threads import in_thread
 from .._base.times import format_ns
 from .._nats.account_limits import replicas_of
 from .._nats.api import JetStream
+from .._nats.fence import FENCED, fence_pause
+from .._nats.metadata import has_note
 from .._nats.model import Json, StreamInfo, is_queue
 from .._nats.subjects import takes
+from .._nats.unfinished import application_consumer
 from .._repository.checks.backup import Backup
+from .._repository.checks.compare import feeds_copy, keeps_position
 from .._repository.errors import InvalidBackupError
 from .._repository.local import consumer_states as states
 from .._repository.local.open_data import EditedData, data_to_send, lasting_path, open_data, require_digest
@@ -103,11 +107,13 @@ class Delivery:
         if sources or self.config.get("mirror"):
             # Before it is sent, its positions move consumers on its origins, and may be written into a new snapshot.
             await require_digest(backup)
-        if merged and not (sources and await self._may_mislead()):
+        stored = backup.report.consumers if backup.report else backup.stored_consumers or backup.consumers
+        fences = any(self._for_site(one.config) != one.config for one in stored)
+        if merged and not (fences or (sources and await self._may_mislead())):
             return
-        changes_retention = self.config.get("retention") != backup.config.get("retention")
+        changes_retention = self.config.get("retention") != backup.config.get("retention") and backup.consumers
         added = self._unmovable() if sends and not merged else {}
-        if not (fates or sources or added or (changes_retention and backup.consumers) or states.is_incomplete(backup)):
+        if not (fences or fates or sources or added or changes_retention or states.is_incomplete(backup)):
             return
         path = lasting_path(self._descriptor, backup.data)
         try:
@@ -120,9 +126,10 @@ class Delivery:
             )
             return
         try:
-            self._consumers = snapshot.consumers
+            self._consumers = tuple(dataclasses.replace(c, config=self._for_site(c.config)) for c in snapshot.consumers)
             if not merged:
-                await in_thread(lambda stop: self._place_consumers(snapshot, fates, added, stop))
+                own = dataclasses.replace(snapshot, consumers=self._consumers)
+                await in_thread(lambda stop: self._place_consumers(own, fates, added, stop))
             if sources:
                 await self._place_sources(snapshot, temp_path, merged=merged)
             if self._edits is None and (self._headers or self._consumers != snapshot.consumers):
@@ -132,6 +139,12 @@ class Delivery:
                 f"Backup {backup.path} is damaged: {exc.error} ({exc.place}): {exc.message}. Nothing was restored. "
                 "Use another backup."
             ) from exc
+
+    def _for_site(self, consumer: Json) -> Json:
+        """A consumer's configuration, with the pause of a site fence only if the stream keeps that fence."""
+        own = application_consumer(consumer)
+        pauses = has_note(self.config, FENCED) and self._js.line.pauses_consumers and not feeds_copy(own)
+        return {**own, "pause_until": fence_pause(own)} if pauses and keeps_position(own) and fence_pause(own) else own
 
     async def _may_mislead(self) -> bool:
         """Whether a last copy can be gone, or older than its origin. Only then must a merge read all messages."""

@@ -11,8 +11,11 @@ import dataclasses
 import functools
 import typing as t
 
+from .._base.notes import Note
 from .._nats.model import StreamInfo
+from .._nats.unfinished import fence_notes
 from .._repository.checks.backup import Backup
+from .._snapshot.states import time_ns
 from .model import Choice, RestoreOptions, Target
 
 if t.TYPE_CHECKING:
@@ -53,6 +56,13 @@ class RestoreJob:
     def listed(self) -> StreamInfo | None:
         """The live stream, as `target` shows it."""
         return next((info for info in self.target.streams.items if info.name == self.name), None)
+
+    @property
+    def fence_notes(self) -> tuple[Note, ...]:
+        """A warning if the stream was fenced at the recovery point, and does not get that fence back."""
+        until, manifest = self.options.selection.until_ns, self.backup.manifest
+        earlier = until is not None and manifest is not None and until < time_ns(manifest.state.last_ts)
+        return () if earlier or self.rolls_back else fence_notes(self.name, self.backup.fence)
 
     def rewritten_as(self, form: str) -> RestoreJob:
         """The job with a snapshot that is written again in this format."""

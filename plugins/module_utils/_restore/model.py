@@ -12,6 +12,7 @@ import time
 import typing as t
 
 from .._base.notes import Critical, Note
+from .._nats.metadata import MERGED, has_note, without_note
 from .._nats.model import ConsumerInfo, Json, Listing, StreamInfo
 from .._nats.unfinished import application_config
 from .._repository.checks.backup import Backup
@@ -106,6 +107,8 @@ def wanted_config(backup: Backup, options: RestoreOptions) -> Json:
 
 def with_options(config: Json, options: RestoreOptions) -> Json:
     """A stream's configuration with the changes that the options ask for."""
+    # Backups keep the merge note of earlier releases, because it explains their sequences.
+    config = without_note(config, MERGED) if has_note(config, MERGED) else config
     config = renamed_config(config, options.stream, options.config)
     if options.stream:
         config["name"] = options.stream

@@ -13,7 +13,9 @@ import typing as t
 from .._base.notes import Note
 from .._nats.account_limits import tiers_of
 from .._nats.api import JetStream
+from .._nats.fence import FENCED, unfenced_config
 from .._nats.hops import is_far
+from .._nats.metadata import has_note
 from .._nats.model import ConsumerInfo, Listing, StreamInfo
 from .._nats.subjects import check_stream_name
 from .._nats.unfinished import unfenced
@@ -97,7 +99,7 @@ async def plan_restore(js: JetStream, job: RestoreJob, parts: Parts) -> Plan:
         if kept := await _with_old_identity(js, job, plan, followers, parts):
             return kept
         plan = await with_followers(js, job, dataclasses.replace(plan, created=job.options.created), followers)
-    plan = with_outcome(js, job, plan)
+    plan = with_outcome(js, job, plan.with_result(*job.fence_notes) if plan.sends else plan)
     plan = plan.with_result(*fitted) if plan.changes else plan
     return dataclasses.replace(plan, result=part.described_in(plan.result)) if part else plan
 
@@ -191,7 +193,10 @@ async def _examine(js: JetStream, job: RestoreJob, create: Plan, existing: Strea
     if existing.state.consumer_count:
         listing = await wait_for_consumers(js, name, (), _PATIENCE)
     silent = {*listing.missing, *listing.offline}
-    of_config = compare.config_differences(same_but_starts(create.config, existing.config), existing.config)
+    # A stream is no conflict with its own backup because of its site fence. Only a replacement lifts that.
+    stays_fenced = backup.fence and not (replace or has_note(create.config, FENCED))
+    live = unfenced_config(existing.config) if stays_fenced else existing.config
+    of_config = compare.config_differences(same_but_starts(create.config, live), live)
     of_consumers, absent = compare.consumer_differences(
         [record for record in expected_consumers(backup, js) if record.name not in silent],
         listing.items,

@@ -17,7 +17,7 @@ from .._base.threads import in_thread
 from .._nats.errors import ApiError, NatsError
 from .._nats.metadata import MARKER, with_note
 from .._nats.model import ConsumerInfo, Json, StreamInfo
-from .._nats.unfinished import REPLACING, being_restored
+from .._nats.unfinished import REPLACING, being_restored, temporary_changes
 from .._repository.checks.backup import inspect
 from .._repository.errors import BackupError, RestoreError, VerificationError
 from .._repository.local import safety
@@ -25,7 +25,7 @@ from .._repository.manifest import ConsumerRecord
 from .._repository.results import RestoreResult
 from .._snapshot.errors import FormatError
 from .job import RestoreJob, Slot
-from .live.configuration import before_sealing
+from .live.configuration import before_sealing, without_marker
 from .live.marker import RestoreLock, marker_of
 from .model import RestoreOptions
 from .origins.conclusion import conclude
@@ -168,8 +168,11 @@ class _FailedReplacement:
             await replaced.note_end(session.js, safety.PUT_BACK)
             return
         old = await in_thread(lambda stop: inspect(replaced.path, "quick", stop))
+        # A run that resumes a killed one has not seen the old stream.
+        seen = replaced.old.config if replaced.old else {}
         options = RestoreOptions(
             on_conflict="replace_empty",
+            config=temporary_changes(without_marker(seen) or (old.manifest.site_config if old.manifest else {})),
             preflight=False,
             settle_timeout=min(replaced.options.settle_timeout, 30.0),
             upload=replaced.options.upload,

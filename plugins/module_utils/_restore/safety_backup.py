@@ -31,7 +31,7 @@ from .._nats.api import JetStream
 from .._nats.errors import ApiError, ConnectionLostError, NatsError, PermissionDeniedError
 from .._nats.model import ConsumerInfo, Json, StreamInfo, StreamState
 from .._nats.session import Session
-from .._nats.unfinished import accepts_publishers, unfenced
+from .._nats.unfinished import accepts_publishers
 from .._repository.checks import compare
 from .._repository.checks.backup import Backup, inspect
 from .._repository.errors import BackupError, ConflictError, RestoreError
@@ -42,6 +42,7 @@ from .live.fence import give_subjects_back, take_subjects, updates_until_deleted
 from .live.reservation import DISPOSABLE, Reservation, subjects_at_stake
 from .model import Choice, RestoreOptions
 from .origins.positions import queue_origins
+from .safety_root import SafetyRoot
 from .verify.counts import adds_itself
 
 _LOOKS = 3
@@ -83,6 +84,12 @@ class ReplacedStream:
         self.held = False
         #: Its deletion was requested; this run or an earlier one deleted it; all data of the new stream was sent.
         self.deleting = self.gone = self.arrived = False
+
+    @classmethod
+    async def saved_in(cls, root: SafetyRoot, session: Session, options: RestoreOptions) -> ReplacedStream:
+        """The stream that the options name, for a run that has no backup to restore. Raises BackupError."""
+        await root.directory(session.account, options.stream)
+        return cls(session, None, dataclasses.replace(options, safety_path=root.path, repository=root.repository))
 
     @property
     def path(self) -> str:
@@ -199,8 +206,8 @@ class ReplacedStream:
         return inspect(paths[-1], "digest") if paths else None
 
     def _is_current(self, saved: Backup, info: StreamInfo) -> bool:
-        own, manifest = dataclasses.replace(info, config=unfenced(info.config)), saved.manifest
-        return bool(saved.valid and saved.exact and manifest and compare.unchanged_since(manifest, own, self.consumers))
+        manifest = saved.manifest if saved.valid and saved.exact else None
+        return manifest is not None and compare.unchanged_since(manifest, info, self.consumers)
 
     async def catch_up(self, js: JetStream, info: StreamInfo) -> bool:
         """Bring the messages and the consumers of the safety backup up to date. Returns false if they were."""

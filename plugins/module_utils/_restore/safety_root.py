@@ -10,12 +10,10 @@ import dataclasses
 
 from .._base.notes import Note
 from .._base.threads import in_thread
-from .._nats.session import Session
 from .._repository.checks.backup import Backup, inspect
 from .._repository.local.safety import SafetyDirectory
 from .._repository.repository import Repository
 from .model import RestoreOptions
-from .safety_backup import ReplacedStream
 
 
 @dataclasses.dataclass(frozen=True)
@@ -31,12 +29,6 @@ class SafetyRoot:
         options = RestoreOptions(safety_path=self.path, repository=self.repository)
         self._used[account, stream] = await in_thread(lambda _stop: options.safety(account, stream))
         return self._used[account, stream]
-
-    async def replaced(self, session: Session, options: RestoreOptions) -> ReplacedStream:
-        """The stream that the options name, with its safety backups here. Raises BackupError."""
-        await self.directory(session.account, options.stream)
-        options = dataclasses.replace(options, safety_path=self.path, repository=self.repository)
-        return ReplacedStream(session, None, options)
 
     @property
     def warnings(self) -> list[Note]:

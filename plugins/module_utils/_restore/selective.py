@@ -303,7 +303,9 @@ def selected_backup(
         report=report,
         derived=True,
         fitted=backup.fitted if backup.manifest else _with_absent(snapshot, rewritten),
-        copied=backup.copied if backup.manifest else up_to((), rewritten.copied, rewritten.state.last_seq),
+        copied=backup.copied
+        if backup.manifest and (selection.everything or not backup.copied)
+        else up_to(backup.copied, rewritten.copied, rewritten.state.last_seq),
     )
 
 

@@ -16,6 +16,7 @@ from .._base.text import count
 from .._base.threads import in_thread, to_its_end
 from .._nats.errors import WorkError
 from .._nats.session import Session
+from .._nats.unfinished import temporary_changes
 from .._repository.checks.backup import Backup, inspect
 from .._repository.errors import RestoreError
 from .._repository.local import safety
@@ -148,6 +149,8 @@ async def _put_back(session: Session, job: RestoreJob, replaced: ReplacedStream,
     try:
         await in_thread(lambda _stop: replaced.directory.fetch(left.path))
         backup = await in_thread(lambda stop: inspect(left.path, "quick", stop))
+        if backup.manifest and job.name in job.target.reserved:
+            options = dataclasses.replace(options, config=temporary_changes(backup.manifest.site_config))
         own = ReplacedStream(session, backup, options)
         await _restore(session, dataclasses.replace(job, backup=backup, options=options, replaced=own))
     except WorkError as exc:

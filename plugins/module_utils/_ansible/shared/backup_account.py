@@ -13,6 +13,7 @@ from ..._base.lookup import names_in
 from ..._base.paths import is_address
 from ..._declared.export import FoundStream, is_declared
 from ..._nats.release_lines import Line
+from ..._nats.unfinished import application_config, application_consumer
 from ..._repository.checks.backup import Backup, inspect
 from ..._repository.errors import InvalidBackupError
 from ..._repository.local.directory import looks_like_backup, normal_path
@@ -78,8 +79,8 @@ def _in_folder(
         manifest = backup.manifest if isinstance(backup, Backup) else backup
         if manifest:
             line = Line.of(str(manifest.server.get("version") or _UNKNOWN))
-        consumers = {one.name: one.config for one in backup.consumers if is_declared(one.config)}
-        config = (manifest or backup).config
+        consumers = {one.name: application_consumer(one.config) for one in backup.consumers if is_declared(one.config)}
+        config = application_config((manifest or backup).config)
         found[backup.stream] = FoundStream(config, consumers)
     absent = {
         name: member.reason or member.status for name, member in known.items() if name not in found and wanted(name)

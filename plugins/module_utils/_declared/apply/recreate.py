@@ -59,7 +59,7 @@ async def unfinished(js: JetStream, name: str, root: SafetyRoot) -> Backup | Non
     """The backup of a stream that a killed run deleted and did not create again."""
     if root.repository is None and not is_dir(root.path or safety.default_root()):
         return None  # most accounts need no further request
-    old = await root.replaced(await Session.over(js), RestoreOptions(name))
+    old = await ReplacedStream.saved_in(root, await Session.over(js), RestoreOptions(name))
     note = old.unfinished(js)
     return await fetched(old.directory, note.path, "digest") if note else None
 
@@ -145,7 +145,7 @@ async def recreate(js: JetStream, plan: StreamPlan, rules: Rules) -> Applied:
     # The plan has not checked that messages could return to a stream that had none.
     empty = live is not None and not live.last_seq
     options = RestoreOptions(plan.name, safety_backup=True, replace_up_to=0 if empty else None)
-    old = await rules.safety.replaced(session, options)
+    old = await ReplacedStream.saved_in(rules.safety, session, options)
     if live is None and not old.find_unfinished(js, None):
         raise refused(plan.name, "another run has restored it meanwhile. Run this again.", error="changed_meanwhile")
     async with rolling_back(lambda: old):
@@ -266,7 +266,7 @@ async def _copies(js: JetStream, name: str) -> list[str]:
 async def remove_stream(js: JetStream, live: StreamInfo, rules: Rules) -> Applied:
     """Delete the stream, after a backup if the rules name a path."""
     options = RestoreOptions(live.name, "replace" if rules.force else "fail", safety_backup=rules.saves_deleted)
-    old = await rules.safety.replaced(await Session.over(js), options)
+    old = await ReplacedStream.saved_in(rules.safety, await Session.over(js), options)
 
     async def unused(fenced: StreamInfo) -> None:
         _need_empty(fenced)

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
+import functools
 import os
 import re
 import typing as t
@@ -17,6 +18,7 @@ from ..._base.lookup import is_regular, status
 from ..._base.notes import Note
 from ..._base.times import ZERO, format_ns, parse_ns
 from ..._nats.model import Json, StreamState
+from ..._nats.unfinished import application_config, application_consumer, fence_of
 from ..._snapshot.check.consistency import check_directory_consistency
 from ..._snapshot.check.file import check_file
 from ..._snapshot.data import Data, Moved, ignore
@@ -24,7 +26,7 @@ from ..._snapshot.errors import FormatError
 from ..._snapshot.report import ERROR, PROBLEMS, WARNING, Problem, SnapshotReport
 from ..errors import InvalidBackupError
 from ..local.directory import CHECKED, DATA_V1, DATA_V2, DRILLED, MANIFEST, TAILS
-from ..manifest import ConsumerRecord, FileDigest, Manifest, SourceRecord, load_manifest, tails_of
+from ..manifest import ConsumerRecord, FileDigest, Manifest, SourceRecord, fenced_sources, load_manifest, tails_of
 from . import suspect
 from .files import (
     UNREADABLE,
@@ -99,6 +101,8 @@ class Backup:
     copied: tuple[SourceRecord, ...] = ()
     deferred: DeferredDigest | None = None
     notes: t.Mapping[str, Json] | None = None
+    #: The fence that the stream had (see `fence_of`). `config` and `consumers` are without it.
+    fence: str = ""
 
     @property
     def sources(self) -> tuple[SourceRecord, ...]:
@@ -117,11 +121,17 @@ class Backup:
             return self.report.format
         return self.manifest.format if self.manifest else None
 
-    @property
+    @functools.cached_property
     def consumers(self) -> tuple[ConsumerRecord, ...]:
         """The consumers: `fitted` if it is set, else from the manifest, else from the archive."""
         if self.fitted is not None:
             return self.fitted
+        configs = ((one, application_consumer(one.config)) for one in self.stored_consumers)
+        return tuple(one if own is one.config else dataclasses.replace(one, config=own) for one, own in configs)
+
+    @property
+    def stored_consumers(self) -> tuple[ConsumerRecord, ...]:
+        """The consumers with our temporary changes, if the `nats` CLI or a release before 1.3.0 stored them."""
         if self.manifest is not None:
             return self.manifest.consumers
         if self.report is None:
@@ -291,7 +301,15 @@ def concluded(
     config = content.get("config") or {}
     stream = str(config.get("name") or (manifest.stream if manifest else ""))
     state = StreamState(content.get("state") or {})
-    return dataclasses.replace(found, stream=stream, config=config, state=state, problems=tuple(problems))
+    return dataclasses.replace(
+        found,
+        stream=stream,
+        config=application_config(config),
+        state=state,
+        problems=tuple(problems),
+        copied=fenced_sources(config, state.last_seq),
+        fence=manifest.fence if manifest else fence_of(config, (one.config for one in found.stored_consumers)),
+    )
 
 
 def warnings_of(backup: Backup) -> list[Note]:

@@ -11,7 +11,7 @@ import typing as t
 from ..._nats import metadata
 from ..._nats.model import ConsumerInfo, Json, StreamInfo, StreamState
 from ..._nats.normal import EMPTY, Change, consumer_changes, stream_changes
-from ..._nats.unfinished import HOLD
+from ..._nats.unfinished import HOLD, application_config, application_consumer
 from ..._snapshot.states import is_recreated, of_backup, on_conflict_for, traits_of
 from ..manifest import ConsumerRecord, Manifest, sequences
 
@@ -72,7 +72,8 @@ def _same_consumers(records: t.Iterable[ConsumerRecord], consumers: t.Iterable[C
     before = {one.name: one for one in records if keeps_position(one.config)}
     now = {one.name: one for one in consumers if keeps_position(one.config)}
     return before.keys() == now.keys() and all(
-        _position(one) == _position(before[name]) and not consumer_changes(one.config, before[name].config)
+        _position(one) == _position(before[name])
+        and not consumer_changes(application_consumer(one.config), before[name].config)
         for name, one in now.items()
     )
 
@@ -90,7 +91,7 @@ def unchanged_since(manifest: Manifest, info: StreamInfo, consumers: t.Sequence[
     keys = (*_STATE, "num_deleted", "num_subjects") if info.last_seq else _STATE
     if any(manifest.state.get(key) != info.state.get(key) for key in keys if key in manifest.state):
         return False
-    if manifest.created != info.created or stream_changes(info.config, manifest.config):
+    if manifest.created != info.created or stream_changes(application_config(info.config), manifest.config):
         return False
     if manifest.with_consumers != (consumers is not None):
         return False

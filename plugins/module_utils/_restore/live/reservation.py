@@ -16,11 +16,10 @@ import typing as t
 
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, PermissionDeniedError, RequestTimeoutError
-from ..._nats.fence import unfenced_config
 from ..._nats.metadata import has_note
 from ..._nats.model import Json, StreamInfo
 from ..._nats.pages import read_names
-from ..._nats.unfinished import RESERVED, open_config
+from ..._nats.unfinished import RESERVED, application_config
 from ..preflight.relax import may_create, probe_name
 from ..preflight.trial import require_leader
 from .delete import delete_probe
@@ -43,7 +42,7 @@ def reserved_subjects(subjects: t.Iterable[str]) -> list[str]:
 
 def subjects_at_stake(old: Json, new: Json) -> list[str]:
     """The subjects that an application would declare. Those of a mirror that is being promoted are in `new`."""
-    return list(unfenced_config(open_config(old)).get("subjects") or new.get("subjects") or ())
+    return list(application_config(old).get("subjects") or new.get("subjects") or ())
 
 
 def reserved_for(info: StreamInfo) -> str:

@@ -23,6 +23,7 @@ from ..._base.times import format_ns
 from ..._nats.account_limits import tiers_of
 from ..._nats.api import JetStream
 from ..._nats.model import StreamInfo
+from ..._nats.unfinished import temporary_changes
 from ..._repository.checks.backup import Backup
 from ..._repository.results import RestoreResult
 from ..._snapshot.rewrite.selection import Selection
@@ -204,7 +205,11 @@ class MergeExecution(_Merging):
         merged = dataclasses.replace(self._merge.as_backup(form, data, file_size(data, DATA)), config=config)
         # Another attempt replaces only a stream that an application has created, and not yet used.
         options = dataclasses.replace(
-            self._job.options, on_conflict="replace_empty", selection=Selection(), config={}, preflight=False
+            self._job.options,
+            on_conflict="replace_empty",
+            selection=Selection(),
+            config=temporary_changes(config),
+            preflight=False,
         )
         return dataclasses.replace(
             self._job,

@@ -34,7 +34,7 @@ from ..._snapshot.report import SnapshotConsumer, SnapshotReport
 from ..._snapshot.states import time_ns
 from ..job import RestoreJob
 from ..live.consumers import wait_for_consumers
-from ..model import wanted_config
+from ..model import with_options
 from ..preflight.checks import check_shape
 from ..verify.missing import live_sequences
 from .choice import Choice, Question, choose_messages
@@ -192,7 +192,7 @@ class MergePlan:
 async def plan_merge(js: JetStream, job: RestoreJob, stored: Stored, info: StreamInfo) -> MergePlan:
     """Compare the live stream `info` with the backup. Raises RestoreError if they cannot be merged."""
     listed = await _all_consumers(js, info)
-    config = wanted_config(dataclasses.replace(job.backup, config=_own(info.config)), job.options)
+    config = with_options(_own(info.config), job.options)
     check_shape(config)
     merges = earlier_merges(js, job, info)
     stored, history = await find_history(js, job, stored, *await held_now(js, info), merges)

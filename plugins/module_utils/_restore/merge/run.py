@@ -130,5 +130,5 @@ def _described(job: RestoreJob, plan: MergePlan, info: StreamInfo) -> RestoreRes
         unmatched=choice.unmatched,
         before=info.config,
         after=plan.config if plan.rewrites else info.config,
-        warnings=(*warnings_of(backup), *(notes_on_moment(plan.name, lies) if plan.rewrites else ())),
+        warnings=(*warnings_of(backup), *job.fence_notes, *(notes_on_moment(plan.name, lies) if plan.rewrites else ())),
     )

@@ -13,6 +13,7 @@ import typing as t
 
 from ..._base.files import UnreadableError
 from ..._nats.model import Json, StreamState
+from ..._nats.unfinished import application_consumer
 from ..._repository.checks.backup import Backup
 from ..._repository.errors import InvalidBackupError, RestoreError
 from ..._repository.local.chain import chained, open_backup, selection_in
@@ -66,7 +67,9 @@ class Stored:
             )
         self.selection = selection_in(self.snapshot, selection)
         self.consumers: tuple[Consumer, ...] = tuple(
-            one for some in completed(self.snapshot, backup, stop) for one in some
+            dataclasses.replace(one, config=application_consumer(one.config))
+            for some in completed(self.snapshot, backup, stop)
+            for one in some
         )
         if renaming:
             self.snapshot, self.selection = renaming.snapshot(self.snapshot), renaming.selection(self.selection)

@@ -128,10 +128,12 @@ class Capacity:
         refusal = allow.refusal(Need(None, 0)) or (allow.overflow(Need(None, size)) if grows else None)
         # Data may use what other streams have reserved.
         listed = [one for one in self._target.streams.items if in_memory(one.config) == in_memory(config)]
-        used = size + sum(one.bytes for one in listed if one.name != config["name"])
-        data = used - sum(reserved_by(one.config) for one in listed) if grows and is_single(self._js) else 0
-        more = max(reserved_by(config) - self.held(config), data)
-        if refusal is None and await can_reserve(self._js, config, more, self._existing) is False:
+        beside = [one for one in listed if one.name != config["name"] and replicas_of(one.config) >= allow.replicas]
+        data = size + sum(one.bytes for one in beside) - sum(reserved_by(one.config) for one in listed)
+        js, more = self._js, max(reserved_by(config) - self.held(config), data if grows else 0)
+        # The connection to a site usually names its domain, which `is_single` takes for a distant one.
+        single = not (js.clustered or js.linked or js.imported)
+        if refusal is None and await can_reserve(js, config, more, self._existing, single=single) is False:
             return self._server_refusal(config, more)
         return refusal
 
@@ -213,7 +215,7 @@ class Capacity:
         return max(way.peak + after, used) - now - self.held(config)
 
     def _server_refusal(self, config: Json, more: int, peak: int = 0) -> Refusal:
-        memory, single = in_memory(config), is_single(self._js)
+        memory, single = in_memory(config), is_single(self._js) or not (self._js.clustered or self._js.linked)
         limit = "max_memory_store" if memory else "max_file_store"
         refusal = Refusal(
             f"it needs to reserve another {count(more, 'byte')}, but the server has too little free space",

@@ -33,14 +33,17 @@ def is_on_every_server(js: JetStream, config: Json) -> bool:
     return is_single(js) or 1 < len(js.servers.fitting({})) <= replicas_of(config)
 
 
-async def can_reserve(js: JetStream, config: Json, more: int, existing: StreamInfo | None) -> bool | None:
+async def can_reserve(
+    js: JetStream, config: Json, more: int, existing: StreamInfo | None, *, single: bool = False
+) -> bool | None:
     """Whether the servers of a stream can reserve `more` bytes than they do now; `None` if they do not say.
 
     `existing`: the stream of that name, if the account would allow it to reserve that much more.
+    `single`: the caller knows that the JetStream is one server.
     """
     if more <= 0:
         return True
-    if is_single(js):
+    if single or is_single(js):
         return await _ask_single(js, config, more, existing)
     clustered = len(js.servers.fitting({})) > 1 or (existing is not None and replicas_of(existing.config) > 1)
     if existing is None or not clustered or existing.config.get("storage") != config.get("storage"):

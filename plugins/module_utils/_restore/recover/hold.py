@@ -142,7 +142,7 @@ class _Holding:
 
     async def _carry_out(self, manifest: Manifest, chosen: Json | None, state: str, gone: bool) -> Held | None:
         name = manifest.stream
-        config = recreated.held_config(manifest.config)
+        config = recreated.held_config(manifest.site_config)
         if chosen is not None:
             config = {**config, "placement": chosen}
         again = chosen is not None or state in (GONE, OFFLINE)

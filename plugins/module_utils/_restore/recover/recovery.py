@@ -24,6 +24,7 @@ from ..._nats.errors import ApiError, NatsError, RequestTimeoutError
 from ..._nats.model import ConsumerInfo, Json, StreamInfo
 from ..._nats.pages import read_names
 from ..._nats.session import Session
+from ..._nats.unfinished import temporary_changes
 from ..._repository.checks.compare import DIFFERED, MARKER, advised, recovery_unfinished, went_back
 from ..._repository.errors import BackupError
 from ..._repository.local import merge_log
@@ -222,10 +223,8 @@ class Recovery:
         self, member: Member, live: t.Mapping[str, StreamInfo], slots: asyncio.Semaphore
     ) -> Recovered:
         """Restore a stream while it is held, so that it is compared with its backup before anybody publishes."""
-        config: Json = {}
-        if member.config.get("subjects"):
-            held = recreated.held_config(dict(member.config))
-            config = {key: held[key] for key in ("subjects", "metadata")}
+        own = self._known[member.name].site_config
+        config = temporary_changes(recreated.held_config(own) if own.get("subjects") else own)
         verdict = self._verdicts.get(member.name, Decision("restore"))
         options = AccountRestoreOptions(
             streams=(glob.escape(member.name),),

@@ -38,6 +38,7 @@ from ..._restore.plan import look_at_target
 from ..._restore.preflight.capacity import Capacity
 from ..._restore.preflight.trial import try_with_probe
 from ..._restore.rollback import create_empty, rolling_back
+from ..._restore.safety_backup import ReplacedStream
 from ..._restore.safety_root import SafetyRoot
 from ..._snapshot.ranges import Ranges
 from ..._snapshot.states import time_ns
@@ -188,7 +189,9 @@ class Demotion:
         `compared`: its last sequence when both sites were compared. `saves`: it needs a safety backup.
         """
         js, name, target = self._there.js, info.name, await look_at_target(self._there.js)
-        old = await self._root.replaced(self._there, RestoreOptions(name, safety_backup=saves, replace_up_to=compared))
+        old = await ReplacedStream.saved_in(
+            self._root, self._there, RestoreOptions(name, safety_backup=saves, replace_up_to=compared)
+        )
         await try_with_probe(js, (), config, info)
         if js.line.source_identity:
             followers = await followers_of(js, name, target)
@@ -255,9 +258,8 @@ class Demotion:
             await asyncio.to_thread(note_saved, await self._directory(demoted), demoted.promotion, saved)
         # The jobs of a queue are few, and most of the old ones are finished.
         if backup is not None and demoted.usable and not is_queue(here.config) and not self._copy:
-            changes = {**dict.fromkeys(before), **wanted}
             done = await restore_as_mirror(
-                self._there, backup, changes, self._root, self._restores, until=demoted.usable
+                self._there, backup, wanted, self._root, self._restores, until=demoted.usable
             )
             for note in follower_notes(done, name):
                 # Up to the last common sequence, the mirror gets the same messages again.

@@ -16,6 +16,8 @@ from ..._nats.api import JetStream
 from ..._nats.errors import NatsError
 from ..._nats.session import Session
 from ..._restore.safety_root import SafetyRoot
+from ..._snapshot.ranges import Ranges
+from ..content import Content
 from ..errors import SiteError
 from ..liveness import OtherSite
 from ..members import Member, SiteBucket, site_of
@@ -32,7 +34,7 @@ from .candidates import (
     why_never,
 )
 from .fencing import fence_all, keep_fenced, lift_all, unfenced
-from .plan import promotion_order, why_kept
+from .plan import lost_exactly, promotion_order, why_kept
 from .promote import finish_restores
 from .result import Promoted
 from .takeover import TakeOver
@@ -208,9 +210,10 @@ class Failover:
         if self._other.js is not None and self.failure is None:
             promoted = {one.origin for one in results if one.action == "promoted"}
             await keep_fenced(self._other.js, promoted)
-        results = await self._work.finish(results)
+            fenced = {one.member.name: one.there for one in ready if one.member.origin_name in promoted}
+            results = list(await asyncio.gather(*(_unless_reopened(one, fenced.get(one.stream)) for one in results)))
         await asyncio.gather(*(self._work.complete(one) for one in self._members if one.promoted))
-        return self._marked(results)
+        return self._marked(await self._work.finish(results))
 
     async def _fence_old_site(self, there: JetStream | None) -> None:
         """If the silent site has returned meanwhile, fence it at once."""
@@ -229,3 +232,17 @@ class Failover:
             await retried(look, lambda exc: isinstance(exc, NatsError), _RETURN, pause=1.0)
         except NatsError as exc:
             self.failure = exc
+
+
+async def _unless_reopened(result: Promoted, fenced: Content | None) -> Promoted:
+    """The result of a promotion, as a failure if its origin has stored messages since it was `fenced`."""
+    now = await fenced.js.find_stream(result.origin) if fenced else None
+    if fenced is None or now is None or now.last_seq <= fenced.last_seq:
+        return result
+    text = (
+        f"it was promoted, but another client lifted the fence of its origin, which accepted messages after sequence "
+        f"{fenced.last_seq}. Stop that client. Then run jetstream_site_rejoin to save or republish them."
+    )
+    lost = lost_exactly(Ranges(), Ranges([(min(result.last_seq, fenced.last_seq) + 1, now.last_seq)]))
+    failure = SiteError(text, error="fence_lifted")
+    return dataclasses.replace(result, action="failed", reason=text, failure=failure, lost=lost)

@@ -172,9 +172,7 @@ async def restore_promoted(
         return dataclasses.replace(snapshot, state=snapshot.state.replace(last_ts=last_ts)) if timeless else snapshot
 
     edit = edited if declared or until is not None else None
-    result = await restore_as(
-        session, backup, {**dict.fromkeys(backup.config), **wanted}, root, slots, edit=edit, is_origin=is_origin
-    )
+    result = await restore_as(session, backup, wanted, root, slots, edit=edit, is_origin=is_origin)
     own = [one for one in result.warnings if isinstance(one, Note) and one.stream == backup.stream]
     notes = [one for one in own if one.kind == "restart_needed"]
     notes += [one for one in own if one.origin and one.kind in ("duplicates_possible", "position_unproven")]

@@ -13,16 +13,16 @@ import asyncio
 import dataclasses
 import typing as t
 
-from ..._backup.options import BackupOptions
-from ..._backup.stream import backup_stream
+from ..._backup.preflight import check_memory
 from ..._base.notes import Note
-from ..._base.threads import in_thread
 from ..._nats.model import Json
 from ..._nats.session import Session
-from ..._repository.checks.backup import Backup, inspect
+from ..._nats.unfinished import unfenced
+from ..._repository.checks.backup import Backup
 from ..._repository.results import RestoreResult
 from ..._restore.model import RestoreOptions
-from ..._restore.safety_root import SafetyRoot
+from ..._restore.safety_backup import ReplacedStream
+from ..._restore.safety_root import SafetyRoot, fetched
 from ..._restore.stream import restore_stream
 from ..._snapshot.reader import Snapshot
 from ..._snapshot.rewrite.selection import Selection
@@ -30,20 +30,19 @@ from ..._snapshot.rewrite.selection import Selection
 
 async def back_up(session: Session, name: str, root: SafetyRoot) -> Backup:
     """Back up a stream into `root`, and check the backup. Raises BackupError and others."""
-    directory = await root.directory(session.account, name)
-    await asyncio.to_thread(directory.prepare)
-    path = directory.new()
-    result = await backup_stream(session, name, path, BackupOptions(), check=False)
-    backup = await in_thread(lambda stop: inspect(result.path or path, "quick", stop))
+    info = await session.js.stream_info(name)
+    check_memory(session.js, info)
+    old = await ReplacedStream.saved_in(root, session, RestoreOptions(name))
+    await old.back_up(session.js, dataclasses.replace(info, config=unfenced(info.config)))
+    backup = await fetched(old.directory, (await old.save(info)).path, "quick")
     backup.require_valid()
-    await asyncio.to_thread(directory.save, path)
     return backup
 
 
 async def restore_as(
     session: Session,
     backup: Backup,
-    changes: Json,
+    config: Json,
     root: SafetyRoot,
     slots: asyncio.Semaphore,
     *,
@@ -51,14 +50,13 @@ async def restore_as(
     edit: t.Callable[[Snapshot], Snapshot] | None = None,
     is_origin: bool = False,
 ) -> RestoreResult:
-    """Replace the stream by its backup with `changes` of the configuration. If that fails, the old one is put back.
+    """Replace the stream by its backup with the configuration `config`. If that fails, the old one is put back.
 
-    A field that is `None` in `changes` is taken away.
     `until`: the last sequence to restore, 0 for all. `edit`, `is_origin`: as in `RestoreOptions`.
     """
     options = RestoreOptions(
         on_conflict="replace",
-        config=changes,
+        config={**dict.fromkeys(backup.config), **config},
         safety_backup=True,
         safety_path=root.path,
         repository=root.repository,
@@ -81,7 +79,7 @@ def follower_notes(result: RestoreResult, name: str) -> list[Note]:
 
 
 async def restore_as_mirror(
-    session: Session, backup: Backup, changes: Json, root: SafetyRoot, slots: asyncio.Semaphore, *, until: int
+    session: Session, backup: Backup, config: Json, root: SafetyRoot, slots: asyncio.Semaphore, *, until: int
 ) -> RestoreResult:
     """`restore_as` without the consumers, which are at work on the other site by now.
 
@@ -89,5 +87,5 @@ async def restore_as_mirror(
     """
     backup = dataclasses.replace(backup, fitted=())
     return await restore_as(
-        session, backup, changes, root, slots, edit=lambda one: dataclasses.replace(one, consumers=()), until=until
+        session, backup, config, root, slots, edit=lambda one: dataclasses.replace(one, consumers=()), until=until
     )

@@ -87,6 +87,7 @@ class Switch:
         if ready:
             await self._bucket.ensure()
             results += await self._take_over(ready, demotion, catch_up)
+        results = await self._work.finish(results)
         moved = [one for one in results if one.action in ("promoted", "unchanged")]
         try:
             found, _selector = await find_members(self._here.js, self._bucket, ["*"], [])
@@ -158,7 +159,6 @@ class Switch:
         mirrors = {one.stream for one in results if one.stream in failed and await self._stays_mirror(one)}
         left = await self._let_publishers_go_on([one.member for one in ready if one.member.name in mirrors])
         await keep_fenced(there, [one.origin for one in results if one.action == "promoted"])
-        results = await self._work.finish(results)
         held = "Its origin stays fenced to prevent a split brain. Run this again to finish the switchover."
         return [
             dataclasses.replace(one, reason=f"{one.reason} {held}")

@@ -109,6 +109,7 @@ class TakeOver:
 
     async def complete(self, member: Member) -> None:
         """Finish a promotion whose run was killed after the stream had taken over."""
+        self._promoted += [member.info] if member.info else []
         if member.promotion is not None and member.promotion.state != "promoted":
             js, sourcing = self._session.js, await recorded_sourcing(self._bucket, member.promotion, self._mirrors)
             await drop_starts(js, await js.stream_info(member.name), sourcing)

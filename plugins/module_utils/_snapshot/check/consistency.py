@@ -22,6 +22,7 @@ from typing import Any
 
 from ..._base.times import ZERO, parse_ns
 from ..._nats.subjects import overlaps
+from ..._nats.unfinished import application_config
 from ..report import ERROR, WARNING, Problem, SnapshotConsumer, SnapshotReport, is_count
 
 _EXACT = ("first_seq", "last_seq", "messages", "bytes")
@@ -186,7 +187,7 @@ def _v1_config(report: SnapshotReport, config: dict[str, Any]) -> list[Problem]:
     if report.stream != config["name"]:
         message = f"the snapshot belongs to stream {report.stream!r}, but backup.json describes {config['name']!r}"
         return [Problem("stream_differs", "config.name", message)]
-    archived = report.config
+    archived, config = application_config(report.config), application_config(config)
     compared = sorted({*config, *_KNOWN_TO_ALL} - _VOLATILE)
     keys = [key for key in compared if _plain(archived.get(key)) != _plain(config.get(key))]
     if not keys:
@@ -242,7 +243,7 @@ def _filters(consumer: SnapshotConsumer) -> list[str]:
 
 
 def _subjects(report: SnapshotReport, config: dict[str, Any]) -> list[Problem]:
-    subjects = _takes_in_by_config(config)
+    subjects = _takes_in_by_config(application_config(config))
     if subjects is None:
         return []
     problems = []
