@@ -21,7 +21,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import 
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.selection import Selector
 
 from .report import Draft, Json, Loss, Warnings, sentence_of
-from .shared import cluster, comparison, files, records, restoring
+from .shared import cluster, comparison, drafts, files, records, restoring
 from .shared.facts import RestoreRun, Source
 from .shared.modules import CLUSTER_INFO, Ask, has_failed, ran
 from .shared.repository import time_span
@@ -250,6 +250,7 @@ def conclude(facts: Facts) -> Draft:
         return restoring.close(report, facts, runs)
     number, merges = sum(row["status"] != "skipped" for row in rows), restoring.describe_merges(shown)
     count = text.count(number, "stream")
+    would = f"Would restore {text.count(len(plan), 'stream')} into {decision.get('target')}.{merges}"
     if not plan and shown:
         lacking = restoring.lacking(shown)
         same = number - len(lacking)
@@ -259,18 +260,9 @@ def conclude(facts: Facts) -> Draft:
         sentence += restoring.describe_lacking(lacking)
         report.update({"outcome": "nothing_to_do", "changed": False, "sentence": sentence})
     elif not decision.get("confirmed"):
-        report.update(
-            {
-                "outcome": "planned",
-                "changed": False,
-                "sentence": f"Would restore {text.count(len(plan), 'stream')} into {decision.get('target')}.{merges} "
-                "Nothing was changed yet. To confirm, run the command under next.",
-                "next": [commands.run("cluster_loss", again)],
-            }
-        )
+        report.update(drafts.unconfirmed(would, commands.run("cluster_loss", again)))
     elif check:
-        sentence = f"Would restore {text.count(len(plan), 'stream')} into {decision.get('target')}.{merges}"
-        report.update({"outcome": "planned" if report["changed"] else "nothing_to_do", "sentence": sentence})
+        report.update({"outcome": "planned" if report["changed"] else "nothing_to_do", "sentence": would})
     else:
         messages = sum(int(row["messages"] or 0) for row in rows)
         consumers = sum(int(row["consumers"] or 0) for row in rows)

@@ -17,8 +17,8 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import 
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.sources_at_risk import warn_of_sources
 
 from .report import Draft, ResultEntry, Step, result_entry
-from .shared import cluster, comparison, loss
-from .shared.facts import BaseDecision, ClusterFacts, draft_of
+from .shared import cluster, comparison, drafts, loss
+from .shared.facts import BaseDecision, ClusterFacts
 from .shared.modules import (
     CLUSTER_INFO,
     PEER_EVACUATE,
@@ -362,16 +362,12 @@ def conclude(facts: Facts) -> Draft:
     decision, check = facts.get("decision", {}), bool(facts.get("check_mode"))
     given = facts.get("server")
     server = decision.get("server") or (",".join(names_in(given)) if isinstance(given, list) else given)
-    report: Draft = {"verb": "evacuate", "details": {"server": server, "action": decision.get("action")}}
-    report.update(draft_of(decision))
-    results = _results(facts, decision)
-    report.update({"results": results, "changed": any(one["status"] == "done" for one in results)})
+    again, results = {"evacuate_server": server}, _results(facts, decision)
+    report = drafts.of_run("evacuate", facts, again, results, server=server, action=decision.get("action"))
     if facts.get("failure"):
-        report.update({"failure": facts["failure"], "acted": bool(facts.get("acted"))})
-        report["next"] = cluster.next_after_failure(facts, "evacuate", {"evacuate_server": server})
-        return comparison.add_to_report(facts, report, {})
-    servers = decision["servers"]
-    confirm = commands.run("evacuate", {"evacuate_server": server, "evacuate_confirm": server})
+        return comparison.add_to_report(facts, report, again)
+    servers, steps = decision["servers"], text.count(len(report["plan"]), "step")
+    confirm = commands.run("evacuate", {**again, "evacuate_confirm": server})
     votes = cluster.arithmetic(ran(facts.get("after")) or facts["cluster"])
     stays = (
         f"{_says(servers, 'remains', 'remain')} in the meta group. An evacuated server still counts toward the "
@@ -394,23 +390,9 @@ def conclude(facts: Facts) -> Draft:
             report["next"] = [confirm]
         report["warnings"] = [*report["warnings"], stays]
     elif not decision["confirmed"]:
-        what = text.count(len(report["plan"]), "step")
-        report.update(
-            {
-                "outcome": "planned",
-                "sentence": f"The plan has {what} to evacuate {_and(servers)}. Nothing was changed yet. To confirm, "
-                "run the command under next.",
-                "next": [confirm],
-            }
-        )
+        report.update(drafts.unconfirmed(f"The plan has {steps} to evacuate {_and(servers)}.", confirm))
     elif check:
-        report.update(
-            {
-                "outcome": "planned",
-                "changed": True,
-                "sentence": f"Would evacuate {_and(servers)} in {text.count(len(report['plan']), 'step')}.",
-            }
-        )
+        report.update(drafts.predicted(f"Would evacuate {_and(servers)} in {steps}."))
     elif decision["action"] == "step_down":
         report.update(
             {"outcome": "done", "sentence": f"Moved all leaders and unreplicated data off {_and(servers)}. {stoppable}"}
@@ -420,7 +402,7 @@ def conclude(facts: Facts) -> Draft:
         report.update({"outcome": "done", "sentence": f"Evacuated {_and(servers)}. {stoppable}"})
         report["warnings"] = [*report["warnings"], stays]
         _refilled(facts, report)
-    return comparison.add_to_report(facts, report, {"evacuate_server": server})
+    return comparison.add_to_report(facts, report, again)
 
 
 def _refilled(facts: Facts, report: Draft) -> None:

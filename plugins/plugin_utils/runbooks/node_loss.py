@@ -20,9 +20,9 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.text impor
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 
-from .report import Draft, ResultEntry, Step, result_entry
-from .shared import cluster, comparison, fence, given_up, loss, pods, records
-from .shared.facts import BaseDecision, Output, PodSet, Preview, draft_of
+from .report import Draft, Json, ResultEntry, Step, Warnings, result_entry
+from .shared import cluster, comparison, drafts, fence, loss, pods, records
+from .shared.facts import BaseDecision, Output, PodSet, Preview
 from .shared.loss import LossFacts
 from .shared.modules import (
     ACCOUNT_HOLD,
@@ -604,18 +604,10 @@ def conclude(facts: Facts) -> Draft:
     decision = facts.get("decision", {})
     server, action = str(facts.get("server")), decision.get("action") or "none"
     recovered = loss.recoveries(facts, "recovered")
-    report: Draft = {
-        "verb": "node_loss",
-        "details": {
-            "restored": given_up.restored(recovered),
-            "server": server,
-            "disk": facts.get("disk"),
-            "action": action,
-        },
-        **draft_of(decision),
-    }
-    report["results"] = [*_results(facts, server), *loss.results(facts, recovered)]
-    report["changed"] = loss.changed(report["results"])
+    disk = facts.get("disk")
+    again = {"node_loss_server": server, **({"node_loss_disk": disk} if disk and disk != "unknown" else {})}
+    results = _results(facts, server)
+    report = drafts.of_recovery("node_loss", facts, again, results, server=server, disk=disk, action=action)
     if ran(facts.get("removed")).get("server") or action == "restore" or (action == "replace" and recovered):
         repository, older = str(facts.get("repository") or ""), only_older(facts)
         # A stream with a backup in the newest set is whole if the recovery does not name it: a mirror fills itself.
@@ -627,62 +619,42 @@ def conclude(facts: Facts) -> Draft:
             if one.get("consumer") or (one["account"], one["stream"]) not in whole
         ]
         report["lost"] = loss.losses(held, recovered, older)
-        report["next"] = loss.remedies(report["lost"], recovered, repository, older)
-    disk = facts.get("disk")
-    again = {"node_loss_server": server, **({"node_loss_disk": disk} if disk and disk != "unknown" else {})}
-    if facts.get("failure"):
-        report.update({"failure": facts["failure"], "acted": bool(facts.get("acted"))})
-        report["next"] = [*report.get("next", []), *cluster.next_after_failure(facts, "node_loss", again)]
-    elif action == "none":
-        report.update({"outcome": "nothing_to_do", "sentence": _nothing(facts, server)})
-        if not decision.get("stays") and server in cluster.members(facts["cluster"]):
-            report["next"] = _choices(facts)
-    elif action == "choose":
-        ask = f"If possible, restart {server} with its disk. Otherwise, choose a command under next."
-        report.update(
-            {
-                "outcome": "planned",
-                "sentence": f"Nothing was changed yet. {decision['why']} {ask}",
-                "next": decision["next"],
-            }
-        )
-    elif not decision["confirmed"]:
-        report.update(
-            {
-                "outcome": "planned",
-                "sentence": f"The plan has {count(len(report['plan']), 'step')}. Nothing was changed yet. Make sure "
-                f"that {server} is stopped and cannot restart. Then run the command under next.",
-                "next": [commands.run("node_loss", {**again, "node_loss_confirm_dead": server})],
-            }
-        )
-        if decision.get("stays"):
-            what = f"It deletes the PVC of {server}" if decision.get("wipe") else "It does not wipe any disk"
-            report["sentence"] = (
-                f"The plan has {count(len(report['plan']), 'step')}. Nothing was changed yet. To confirm, run the "
-                f"command under next. {what}."
-            )
-        elif action == "evacuate" or (action == "remove" and disk != "lost"):
-            first = "make sure that it cannot restart, and " if action == "remove" else ""
-            report["sentence"] = (
-                f"The plan has {count(len(report['plan']), 'step')}. Nothing was changed yet. If possible, restart "
-                f"{server} with its disk. Otherwise, {first}run the command under next."
-            )
-    elif facts.get("check_mode"):
-        report.update(
-            {
-                "outcome": "planned",
-                "changed": True,
-                "sentence": f"Would repair the loss of {server} in {count(len(report['plan']), 'step')}.",
-            }
-        )
-    else:
-        report.update({"outcome": "done", **_done(facts, server, action, report)})
-        # The streams were stopped at the time of the plan.
-        report["warnings"] = [one for one in details(report["warnings"]) if one["cause"] != "no_quorum"]
+        report["next"] = [*loss.remedies(report["lost"], recovered, repository, older), *report.get("next", [])]
+    if not facts.get("failure"):
+        report.update(_outcome(facts, report, again))
     told = [] if action == "none" else ["stream_missing_replicas"]
     comparison.add_to_report(facts, report, again, about=[server], told=told)
     fence.add_to_report(facts, report)
     return report
+
+
+def _outcome(facts: Facts, report: Draft, again: Json) -> Draft:
+    decision, server = facts["decision"], str(facts["server"])
+    action, steps = decision["action"], count(len(report["plan"]), "step")
+    if action == "none":
+        idle: Draft = {"outcome": "nothing_to_do", "sentence": _nothing(facts, server)}
+        if not decision.get("stays") and server in cluster.members(facts["cluster"]):
+            idle["next"] = _choices(facts)
+        return idle
+    if action == "choose":
+        ask = f"If possible, restart {server} with its disk. Otherwise, choose a command under next."
+        sentence = f"Nothing was changed yet. {decision['why']} {ask}"
+        return {"outcome": "planned", "sentence": sentence, "next": decision["next"]}
+    if not decision["confirmed"]:
+        advice = f"Make sure that {server} is stopped and cannot restart. Then run the command under next."
+        if decision.get("stays"):
+            what = f"It deletes the PVC of {server}" if decision.get("wipe") else "It does not wipe any disk"
+            advice = f"To confirm, run the command under next. {what}."
+        elif action == "evacuate" or (action == "remove" and facts["disk"] != "lost"):
+            first = "make sure that it cannot restart, and " if action == "remove" else ""
+            advice = f"If possible, restart {server} with its disk. Otherwise, {first}run the command under next."
+        confirm = commands.run("node_loss", {**again, "node_loss_confirm_dead": server})
+        return drafts.unconfirmed(f"The plan has {steps}.", confirm, advice)
+    if facts.get("check_mode"):
+        return drafts.predicted(f"Would repair the loss of {server} in {steps}.")
+    # The streams were stopped at the time of the plan.
+    warnings: Warnings = [one for one in details(report["warnings"]) if one["cause"] != "no_quorum"]
+    return {"outcome": "done", "warnings": warnings, **_done(facts, server, action, report)}
 
 
 def _nothing(facts: Facts, server: str) -> str:

@@ -15,8 +15,8 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.text impor
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 
 from .report import Draft, Json, ResultEntry, Step, result_entry, sentence_of
-from .shared import cluster, comparison, fence, given_up, loss, pods, routes, verdict
-from .shared.facts import BaseDecision, Output, Preview, draft_of
+from .shared import cluster, comparison, drafts, fence, loss, pods, routes, verdict
+from .shared.facts import BaseDecision, Output, Preview
 from .shared.loss import LossFacts
 from .shared.modules import (
     ACCOUNT_RECOVER,
@@ -545,70 +545,13 @@ def conclude(facts: Facts) -> Draft:
     dead = [str(one) for one in decision.get("dead") or facts.get("dead") or ()]
     recovered = loss.recoveries(facts, "recovered")
     again = {"quorum_loss_dead": dead}
-    confirmed = commands.run("quorum_loss", {**again, "quorum_loss_confirm_dead": dead})
-    report: Draft = {
-        "verb": "quorum_loss",
-        "details": {"restored": given_up.restored(recovered), "dead": dead, "action": action},
-        **draft_of(decision),
-        "results": [*_results(facts), *loss.results(facts, recovered)],
-    }
-    report["changed"] = loss.changed(report["results"])
+    report = drafts.of_recovery("quorum_loss", facts, again, _results(facts), dead=dead, action=action)
     removals = ran(facts.get("removed")).get("results") or ()
     held = [one for item in removals for one in ran(item).get("lost") or ()]
     if held or recovered:
         report["lost"] = loss.losses({one["name"]: one for one in held}.values(), recovered)
-    if facts.get("failure"):
-        report.update({"failure": facts["failure"], "acted": bool(facts.get("acted"))})
-        report["next"] = cluster.next_after_failure(facts, "quorum_loss", again)
-    elif action == "none":
-        broken = _describe_leaderless(_leaderless(comparison.last_seen(facts)))
-        nothing = "" if comparison.is_down(facts) or _lacks_messages(facts) else ", and no repair steps remain"
-        report.update(
-            {
-                "outcome": "nothing_to_do",
-                "sentence": f"The cluster has a meta leader{nothing}. {cluster.arithmetic(facts['cluster'])}{broken}",
-            }
-        )
-    elif action == "manual":
-        report.update(
-            {
-                "outcome": "refused" if decision["confirmed"] else "planned",
-                "sentence": f"Nothing was changed. This repair requires manual steps: {' '.join(decision['manual'])}",
-                "next": [f"# {line}" for line in decision["manual"]] + [commands.run("quorum_loss", again)],
-            }
-        )
-    elif not decision["confirmed"]:
-        report.update(
-            {
-                "outcome": "planned",
-                "sentence": f"The plan has {count(len(report['plan']), 'step')}. Nothing was changed yet. Make sure "
-                f"that {', '.join(dead)} {'is' if len(dead) == 1 else 'are'} permanently down: a server "
-                "that is only partitioned would lose its data. Then run the command under next.",
-                "next": [confirmed],
-            }
-        )
-        if decision.get("wipe") and decision["dead"]:
-            report["sentence"] = (
-                f"The plan has {count(len(report['plan']), 'step')}. Nothing was changed yet. If a pod can start with "
-                "its existing PVC, let it start to avoid data loss. The command under next deletes the "
-                f"{'PVC' if len(dead) == 1 else 'PVCs'} of {', '.join(dead)}."
-            )
-        elif action == "start":
-            report["sentence"] = (
-                f"The plan has {count(len(report['plan']), 'step')}. Nothing was changed yet. To start "
-                f"{', '.join(dead)} under {'its original name' if len(dead) == 1 else 'their original names'}, run "
-                "the command under next."
-            )
-    elif facts.get("check_mode"):
-        report.update(
-            {
-                "outcome": "planned",
-                "changed": True,
-                "sentence": f"Would recover from the quorum loss in {count(len(report['plan']), 'step')}.",
-            }
-        )
-    else:
-        report.update({"outcome": "done", "sentence": _done(facts, report)})
+    if not facts.get("failure"):
+        report.update(_outcome(facts, report, dead, again))
     if report.get("outcome") in ("done", "nothing_to_do") and (why := _left_out(facts)):
         report.update({"failure": why, "acted": True, "next": [commands.run("assess", {})]})
     told = ["stream_no_leader", "stream_sourcing_stalled", *([] if action == "none" else ["stream_missing_replicas"])]
@@ -617,6 +560,39 @@ def conclude(facts: Facts) -> Draft:
     _report_saves(report)
     fence.add_to_report(facts, report)
     return report
+
+
+def _outcome(facts: Facts, report: Draft, dead: list[str], again: Json) -> Draft:
+    decision, steps = facts["decision"], count(len(report["plan"]), "step")
+    if decision["action"] == "none":
+        broken = _describe_leaderless(_leaderless(comparison.last_seen(facts)))
+        nothing = "" if comparison.is_down(facts) or _lacks_messages(facts) else ", and no repair steps remain"
+        sentence = f"The cluster has a meta leader{nothing}. {cluster.arithmetic(facts['cluster'])}{broken}"
+        return {"outcome": "nothing_to_do", "sentence": sentence}
+    if decision["action"] == "manual":
+        return {
+            "outcome": "refused" if decision["confirmed"] else "planned",
+            "sentence": f"Nothing was changed. This repair requires manual steps: {' '.join(decision['manual'])}",
+            "next": [f"# {line}" for line in decision["manual"]] + [commands.run("quorum_loss", again)],
+        }
+    if not decision["confirmed"]:
+        advice = (
+            f"Make sure that {', '.join(dead)} {'is' if len(dead) == 1 else 'are'} permanently down: a server that is "
+            "only partitioned would lose its data. Then run the command under next."
+        )
+        if decision.get("wipe") and decision["dead"]:
+            advice = (
+                "If a pod can start with its existing PVC, let it start to avoid data loss. The command under next "
+                f"deletes the {'PVC' if len(dead) == 1 else 'PVCs'} of {', '.join(dead)}."
+            )
+        elif decision["action"] == "start":
+            names = "its original name" if len(dead) == 1 else "their original names"
+            advice = f"To start {', '.join(dead)} under {names}, run the command under next."
+        confirm = commands.run("quorum_loss", {**again, "quorum_loss_confirm_dead": dead})
+        return drafts.unconfirmed(f"The plan has {steps}.", confirm, advice)
+    if facts.get("check_mode"):
+        return drafts.predicted(f"Would recover from the quorum loss in {steps}.")
+    return {"outcome": "done", "sentence": _done(facts, report)}
 
 
 def _report_saves(report: Draft) -> None:

@@ -14,7 +14,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import 
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.model import is_queue
 
 from .report import Draft, Json
-from .shared import restoring, strays
+from .shared import drafts, restoring, strays
 from .shared.facts import Source
 from .shared.modules import Ask, ran
 from .shared.repository import account_names, listed_name, sets_for_names
@@ -187,23 +187,13 @@ def conclude(facts: Facts) -> Draft:
         report.update({"outcome": "nothing_to_do", "changed": False, "sentence": _nothing_to_restore(facts, rows)})
     elif not decision.get("confirmed"):
         names = decision["missing"]
-        what, verb = (
-            f"Would delete and replace {count(len(names), 'stream')}: {listing(names, 4)}.",
-            "confirm",
-        )
+        confirm = commands.run("restore", {**again, "restore_replace_confirm": names})
         if facts.get("on_conflict") == "merge":
-            what, verb = (
-                f"Merging may redeliver acknowledged messages in {listing(names, 4)}. Review the plan.",
-                "merge",
-            )
-        report.update(
-            {
-                "outcome": "planned",
-                "changed": False,
-                "sentence": f"{what} Nothing was changed yet. To {verb}, run the command under next.",
-                "next": [commands.run("restore", {**again, "restore_replace_confirm": names})],
-            }
-        )
+            what = f"Merging may redeliver acknowledged messages in {listing(names, 4)}. Review the plan."
+            report.update(drafts.unconfirmed(what, confirm, "To merge, run the command under next."))
+        else:
+            what = f"Would delete and replace {count(len(names), 'stream')}: {listing(names, 4)}."
+            report.update(drafts.unconfirmed(what, confirm))
     elif check:
         report["sentence"] = f"Would restore {count(len(plan), 'stream')}.{restoring.describe_merges(shown)}"
     else:

@@ -19,8 +19,8 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.text impor
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 
 from .report import Draft, Json, ResultEntry, Step, result_entry
-from .shared import cluster, comparison, fence, given_up, loss, records, store_fetch, verdict
-from .shared.facts import BaseDecision, Output, draft_of
+from .shared import cluster, comparison, drafts, fence, loss, records, store_fetch, verdict
+from .shared.facts import BaseDecision, Output
 from .shared.loss import LossFacts
 from .shared.modules import (
     ACCOUNT_RECOVER,
@@ -239,47 +239,9 @@ def conclude(facts: Facts) -> Draft:
     server, action = str(facts.get("server")), decision.get("action") or "none"
     recovered = loss.recoveries(facts, "recovered")
     again = {"salvage_server": server, "salvage_store": facts.get("store")}
-    report: Draft = {
-        "verb": "salvage",
-        "details": {"restored": given_up.restored(recovered), "server": server, "action": action},
-        **draft_of(decision),
-        "results": [*_results(facts, server), *loss.results(facts, recovered)],
-    }
-    report["changed"] = loss.changed(report["results"])
-    if facts.get("failure"):
-        report.update(
-            {
-                "failure": facts["failure"],
-                "acted": bool(facts.get("acted")),
-                "next": cluster.next_after_failure(facts, "salvage", again),
-            }
-        )
-    elif action == "none":
-        report.update(
-            {
-                "outcome": "nothing_to_do",
-                "sentence": f"All streams on the disk of {server} are already restored.",
-            }
-        )
-    elif not decision["confirmed"]:
-        report.update(
-            {
-                "outcome": "planned",
-                "sentence": f"The plan has {count(len(report['plan']), 'step')}. Nothing was changed yet. Make sure "
-                f"that {server} is stopped and cannot restart. Then run the command under next.",
-                "next": [commands.run("salvage", {**again, "salvage_confirm_dead": server})],
-            }
-        )
-    elif facts.get("check_mode"):
-        report.update(
-            {
-                "outcome": "planned",
-                "changed": True,
-                "sentence": f"Would salvage {server} in {count(len(report['plan']), 'step')}.",
-            }
-        )
-    else:
-        report.update(_done(facts, server, decision, recovered))
+    report = drafts.of_recovery("salvage", facts, again, _results(facts, server), server=server, action=action)
+    if not facts.get("failure"):
+        report.update(_outcome(facts, server, again, recovered))
     seen = loss.by_stream(recovered or loss.recoveries(facts, "previews"))
     if behind := listing(" > ".join(key) for key, one in seen.items() if one["status"] == "behind"):
         verdict.close(
@@ -288,6 +250,20 @@ def conclude(facts: Facts) -> Draft:
     comparison.add_to_report(facts, report, again, about=[server])
     fence.add_to_report(facts, report)
     return report
+
+
+def _outcome(facts: Facts, server: str, again: Json, recovered: t.Sequence[Recovery]) -> Draft:
+    decision = facts["decision"]
+    steps = count(len(decision["plan"]), "step")
+    if decision["action"] == "none":
+        return {"outcome": "nothing_to_do", "sentence": f"All streams on the disk of {server} are already restored."}
+    if not decision["confirmed"]:
+        advice = f"Make sure that {server} is stopped and cannot restart. Then run the command under next."
+        confirm = commands.run("salvage", {**again, "salvage_confirm_dead": server})
+        return drafts.unconfirmed(f"The plan has {steps}.", confirm, advice)
+    if facts.get("check_mode"):
+        return drafts.predicted(f"Would salvage {server} in {steps}.")
+    return _done(facts, server, decision, recovered)
 
 
 def _results(facts: Facts, server: str) -> list[ResultEntry]:

@@ -14,7 +14,7 @@ import typing as t
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import Corrected
 
-from ..report import Draft, ResultEntry, Step, Warnings
+from ..report import ResultEntry, Step, Warnings
 from .results import Backups, Finding, Picture, Recovery, Restore
 
 if t.TYPE_CHECKING:
@@ -42,15 +42,6 @@ class BaseDecision(t.TypedDict, total=False):
     corrected: Corrected
     #: The engine copies them from the facts, so that the run skips the fences that the plan has ruled out.
     fences: dict[str, Preview]
-
-
-def draft_of(decision: BaseDecision) -> Draft:
-    """What a report takes from the decision."""
-    return {
-        "plan": decision.get("plan") or [],
-        "evidence": decision.get("evidence") or [],
-        "warnings": decision.get("warnings") or [],
-    }
 
 
 class BaseFacts(t.TypedDict, total=False):

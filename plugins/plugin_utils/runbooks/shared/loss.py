@@ -158,12 +158,6 @@ def name_of(entry: Loss) -> str:
     return " > ".join(part for part in (entry["account"], entry["stream"], entry["consumer"]) if part)
 
 
-def changed(entries: t.Iterable[ResultEntry]) -> bool:
-    """Whether anything was done, by a report's results."""
-    acts = ("done", "held", "restored", "released", "moved", "transferred")
-    return any(one["status"] in acts for one in entries)
-
-
 def removal(removed: Removal, server: str) -> list[ResultEntry]:
     """The entry of a report's results for the removal of a server, if it ran."""
     if not removed:

@@ -13,8 +13,8 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices im
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 
 from ..report import Draft
-from . import cluster, comparison, loss, pods
-from .facts import BaseDecision, ClusterFacts, draft_of
+from . import cluster, comparison, drafts, loss, pods
+from .facts import BaseDecision, ClusterFacts
 from .modules import CLUSTER_INFO, Ask, checked, ran
 from .results import Picture
 from .statefulset import HOLD, StatefulSet
@@ -181,21 +181,18 @@ def conclude(verb: str, facts: MaintenanceFacts, *, planned: str, done: str, not
     servers = facts.get("servers") or facts.get("asked") or []
     again = {f"{verb}_servers": servers}
     go_on = commands.run(verb, {**again, f"{verb}_confirm": servers})
-    report: Draft = {"verb": verb, "details": {"servers": servers}, "results": list(facts.get("steps") or ())}
-    report.update(draft_of(decision))
+    report = drafts.of_run(verb, facts, again, list(facts.get("steps") or ()), servers=servers)
     report["changed"] = bool(report["results"])
     after = ran(facts.get("after"))
     count = text.count(len(report["plan"]), "step")
     if facts.get("failure"):
-        report.update({"failure": facts["failure"], "acted": bool(facts.get("acted"))})
-        report["next"] = [go_on] if facts.get("acted") else cluster.next_after_failure(facts, verb, again)
+        report["next"] = [go_on] if facts.get("acted") else report["next"]
     elif not report["plan"]:
         report.update({"outcome": "nothing_to_do", "sentence": nothing})
     elif not decision["confirmed"]:
-        sentence = f"The plan has {count} {planned}. Nothing was changed yet. To confirm, run the command under next."
-        report.update({"outcome": "planned", "sentence": sentence, "next": [go_on]})
+        report.update(drafts.unconfirmed(f"The plan has {count} {planned}.", go_on))
     elif facts.get("check_mode"):
-        report.update({"outcome": "planned", "changed": True, "sentence": f"Would run {count} {planned}."})
+        report.update(drafts.predicted(f"Would run {count} {planned}."))
     elif why := why_not_whole(after):
         report.update(
             {
