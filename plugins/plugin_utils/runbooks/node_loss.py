@@ -118,13 +118,13 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
     if state == "dead":
         if "removal" in facts and not lost:
             facts["evacuation"] = ask(PEER_EVACUATE, {"peer": server, **sources}, check=True)
-        facts["previews_held"] = loss.each_account(ask, own, ACCOUNT_HOLD, loss.recovery_options(own), check=True)
+        facts["previews_held"] = loss.each_account(ask, own, ACCOUNT_HOLD, check=True)
         if _evacuates(facts):
             facts["starts"] = previews(supervisor, "start", facts["cluster"], [server])
         else:
             facts["fences"] = previews(supervisor, "stop", facts["cluster"], [server])
     elif state != "refused":
-        facts["previews"] = loss.each_account(ask, own, ACCOUNT_RECOVER, loss.recovery_options(own), check=True)
+        facts["previews"] = loss.each_account(ask, own, ACCOUNT_RECOVER, check=True)
     if _holdings(facts):
         facts["backups"] = stored_backups(ask, own)
     if state == "removed":

@@ -141,7 +141,7 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
         "accept_stale": own["accept_stale"],
     }
     if meta.get("has_quorum") and meta.get("leader"):
-        facts["previews"] = loss.each_account(ask, own, ACCOUNT_RECOVER, loss.recovery_options(own), check=True)
+        facts["previews"] = loss.each_account(ask, own, ACCOUNT_RECOVER, check=True)
         if not all(one["alive"] for one in meta["members"]):
             # With the sources of the removal, so that both find the same losses.
             sources = {"accounts": own["accounts"], "last_picture": own["last_picture"] or None, **login}

@@ -10,7 +10,6 @@ import typing as t
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError, one_of
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.notes import Note, details
-from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import account_directory_name
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import (
     count,
     listing,
@@ -108,15 +107,7 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
     if not facts.get("unfetched"):
         facts["disk"] = ask(SALVAGE, {**disk, **key, **store_login(own)}, check=True)
     if facts["removal"].get("needed") is False:
-
-        def saved(name: str) -> Json:
-            return {
-                "path": f"{place}/{account_directory_name(name)}",
-                "placement": own["placement"] or None,
-                **store_login(own),
-            }
-
-        facts["previews"] = loss.each_account(ask, own, ACCOUNT_RECOVER, saved, check=True)
+        facts["previews"] = loss.each_account(ask, own, ACCOUNT_RECOVER, check=True, salvaged=place)
         facts["earlier"] = records.has_repair(ask, own, "salvage", server) or loss.has_report(
             ask, own, "salvage", '.*"outcome": "(done|failed)"'
         )

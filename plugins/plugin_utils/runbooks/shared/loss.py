@@ -15,12 +15,12 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import 
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.model import BUCKETS
 from ansible_collections.natsops.jetstream.plugins.module_utils._render.report import RESTORED, only_perhaps
 
-from ..report import Json, Loss, ResultEntry, Step, result_entry, sentence_of
+from ..report import Loss, ResultEntry, Step, result_entry, sentence_of
 from . import files
 from .cluster import whole_again
 from .facts import ClusterFacts, Output, Recoveries
 from .modules import Ask, Module, has_failed, ran, status_of
-from .repository import store_options, stored_backups
+from .repository import store_login, store_options, stored_backups
 from .results import Backup, Holding, RecoveredConsumer, RecoveredStream, Recovery, Removal, Result
 from .variables import ClusterVariables, connection_of
 
@@ -45,24 +45,26 @@ Key = tuple[str, str]
 
 
 def each_account(
-    ask: Ask, own: ClusterVariables, module: Module[Recovery], options: t.Callable[[str], Json], *, check: bool
+    ask: Ask,
+    own: ClusterVariables,
+    module: Module[Recovery],
+    *,
+    check: bool,
+    salvaged: str = "",
+    streams: t.Mapping[str, t.Sequence[str]] | None = None,
 ) -> Recoveries:
-    """A module's results for each account of the role, as a loop of Ansible registers them."""
+    """A module's results for the backups of each account, as a loop of Ansible registers them.
+
+    `salvaged`: a path to read instead of the repository. `streams`: limits it to these accounts and their streams.
+    """
+    root, store = (salvaged, store_login(own)) if salvaged else (own["repository"], store_options(own))
     found: list[Recovery] = []
-    for entry in own["accounts"]:
-        name = str(entry["name"])
+    for name in (str(one["name"]) for one in own["accounts"] if streams is None or one["name"] in streams):
+        options = {"path": f"{root}/{account_directory_name(name)}", "placement": own["placement"] or None, **store}
+        options["streams"] = streams[name] if streams else None
         login = connection_of(own["accounts"], name, own["system"])
-        found.append({**ask(module, options(name), login, check=check), "item": name})
+        found.append({**ask(module, options, login, check=check), "item": name})
     return {"results": found}
-
-
-def recovery_options(own: ClusterVariables) -> t.Callable[[str], Json]:
-    """The options that name an account's backups and a new placement."""
-    return lambda name: {
-        "path": f"{own['repository']}/{account_directory_name(name)}",
-        "placement": own["placement"] or None,
-        **store_options(own),
-    }
 
 
 def held_notes(own: ClusterVariables) -> list[Output]:

@@ -174,16 +174,7 @@ def hold_streams(
     runner: StepRunner[ClusterVariables, BaseDecision], streams: t.Mapping[str, t.Sequence[str]] | None = None
 ) -> None:
     """`streams`: by account; by default all that have a backup and no live copy. Raises InputError."""
-    own = runner.own
-    accounts = [one for one in own["accounts"] if streams is None or one["name"] in streams]
-    chosen: ClusterVariables = {**own, "accounts": accounts}
-    held = loss.each_account(
-        runner.ask,
-        chosen,
-        ACCOUNT_HOLD,
-        lambda name: {**loss.recovery_options(own)(name), "streams": streams[name] if streams else None},
-        check=False,
-    )
+    held = loss.each_account(runner.ask, runner.own, ACCOUNT_HOLD, check=False, streams=streams)
     runner.done["held"] = held
     for one in held["results"]:
         if has_failed(one) and one.get("error") != "path_not_found":
