@@ -128,9 +128,7 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
     if _holdings(facts):
         facts["backups"] = stored_backups(ask, own)
     if state == "removed":
-        facts["earlier"] = records.has_repair(ask, own, "node_loss", server) or loss.has_report(
-            ask, own, "node_loss", f'.*"server": "{re.escape(str(server))}"'
-        )
+        facts["earlier"] = records.has_repair(ask, own, "node_loss", server, f'.*"server": "{re.escape(str(server))}"')
     decision = decide(facts)
     if isinstance(supervisor, StatefulSet):
         if decision["action"] == "replace":

@@ -108,9 +108,7 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
         facts["disk"] = ask(SALVAGE, {**disk, **key, **store_login(own)}, check=True)
     if facts["removal"].get("needed") is False:
         facts["previews"] = loss.each_account(ask, own, ACCOUNT_RECOVER, check=True, salvaged=place)
-        facts["earlier"] = records.has_repair(ask, own, "salvage", server) or loss.has_report(
-            ask, own, "salvage", '.*"outcome": "(done|failed)"'
-        )
+        facts["earlier"] = records.has_repair(ask, own, "salvage", server, '.*"outcome": "(done|failed)"')
     return decide(facts)
 
 

@@ -16,7 +16,6 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._nats.model impo
 from ansible_collections.natsops.jetstream.plugins.module_utils._render.report import RESTORED, only_perhaps
 
 from ..report import Loss, ResultEntry, Step, result_entry, sentence_of
-from . import files
 from .cluster import whole_again
 from .facts import ClusterFacts, Output, Recoveries
 from .modules import Ask, Module, has_failed, ran, status_of
@@ -71,12 +70,6 @@ def held_notes(own: ClusterVariables) -> list[Output]:
     """Where the notes about held streams go. An account without backups has nothing to hold streams for."""
     names = (account_directory_name(str(one["name"])) for one in own["accounts"])
     return [Output(f"{own['repository']}/{name}", "repository", if_exists=True) for name in names]
-
-
-def has_report(ask: Ask, own: ClusterVariables, verb: str, contains: str) -> bool:
-    """Whether there is a report of an earlier run with this text. Raises InputError if that cannot be read."""
-    options = {"paths": [own["reports"]], "patterns": [f"{verb}-*.json"], "contains": contains}
-    return bool(files.find(ask, options)["matched"])
 
 
 def unreadable(result: Result) -> str:

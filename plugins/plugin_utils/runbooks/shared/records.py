@@ -14,7 +14,7 @@ import json
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import main_repository
 
 from ..report import Json, Report, add_warnings, sentence_of
-from . import given_up
+from . import files, given_up
 from .modules import WRITE, Ask, StoredRecords, checked, has_failed
 from .repository import store_options
 from .variables import BaseVariables
@@ -42,9 +42,10 @@ def note_repair(ask: Ask, own: BaseVariables, verb: str, server: str) -> None:
     _save(ask, own, {"repair": f"{verb} {server}"})
 
 
-def has_repair(ask: Ask, own: BaseVariables, verb: str, server: str) -> bool:
-    """Whether an earlier run of that runbook has called `note_repair`. Raises InputError."""
-    return f"{verb} {server}" in read(ask, own).get("repairs", ())
+def has_repair(ask: Ask, own: BaseVariables, verb: str, server: str, pattern: str) -> bool:
+    """Whether an earlier run has called `note_repair`, or has left a report that matches. Raises InputError."""
+    reports = {"paths": [own["reports"]], "patterns": [f"{verb}-*.json"], "contains": pattern}
+    return f"{verb} {server}" in read(ask, own).get("repairs", ()) or bool(files.find(ask, reports)["matched"])
 
 
 def keep(ask: Ask, own: BaseVariables, report: Report, state: Json) -> None:
