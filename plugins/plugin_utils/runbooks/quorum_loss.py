@@ -171,7 +171,7 @@ def decide(facts: Facts) -> Decision:
     decision: Decision = {
         "action": "none",
         "dead": dead,
-        "confirmed": _confirmed(dead, facts.get("confirm")),
+        "confirmed": cluster.check_confirmations("quorum_loss_confirm_dead", facts.get("confirm"), dead),
         "evidence": [str(rescue.get("arithmetic") or cluster.arithmetic(picture))],
         "warnings": [],
         "plan": [],
@@ -206,18 +206,6 @@ def decide(facts: Facts) -> Decision:
     else:
         (_plan_restart if old else _plan_rescue)(decision, facts, picture)
     return decision
-
-
-def _confirmed(dead: t.Sequence[str], confirm: t.Any) -> bool:
-    given = sorted({str(one) for one in confirm or ()})
-    if not given:
-        return False
-    if given != list(dead):
-        raise InputError(
-            f"quorum_loss_confirm_dead is {', '.join(given)}. To confirm, set it to {', '.join(dead)}. Nothing was "
-            "changed."
-        )
-    return True
 
 
 def _check_names(

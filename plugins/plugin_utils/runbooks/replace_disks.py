@@ -161,7 +161,7 @@ def decide(facts: Facts, todo: t.Sequence[str]) -> Decision:
         "release": release,
         "replaced": facts["note"]["replaced"],
         "stores": {one: _last_report(facts, one)["store_dir"] for one in todo},
-        "confirmed": maintenance.confirmed("replace_disks", facts),
+        "confirmed": cluster.check_confirmations("replace_disks_confirm", facts["confirm"], facts["servers"]),
         "evidence": [cluster.arithmetic(picture), *(pods.describe(seen or {}, one) for one in held)],
         "warnings": [one.to_result() for one in warn_of_sources(at_risk)],
         "plan": plan,

@@ -154,7 +154,7 @@ def decide(facts: Facts, leaving: t.Sequence[str]) -> Decision:
         "off": cluster.dead_members(picture),
         "release": release,
         "replicas": replicas,
-        "confirmed": maintenance.confirmed("scale_down", facts),
+        "confirmed": cluster.check_confirmations("scale_down_confirm", facts["confirm"], facts["servers"]),
         "evidence": [str(preview.get("arithmetic") or cluster.arithmetic(picture))],
         "warnings": warnings,
         "plan": plan,

@@ -105,6 +105,15 @@ def check_confirmation(name: str, value: t.Any, wanted: str) -> bool:
     return True
 
 
+def check_confirmations(name: str, values: t.Any, wanted: t.Iterable[str]) -> bool:
+    """The same for a list of names, in any order."""
+    given, names = sorted(set(map(str, values or ()))), sorted(wanted)
+    if given and given != names:
+        remedy = f"To confirm, set it to {', '.join(names)}."
+        raise InputError(f"{name} is {', '.join(given)}. {remedy} Nothing was changed.")
+    return bool(given)
+
+
 def arithmetic(cluster: Picture) -> str:
     """The votes of the meta group, in a sentence."""
     meta = cluster["meta"]

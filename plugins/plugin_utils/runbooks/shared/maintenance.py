@@ -54,16 +54,6 @@ class MaintenanceFacts(ClusterFacts, total=False):
 Runner = StepRunner[MaintenanceVariables, MaintenanceDecision]
 
 
-def confirmed(verb: str, facts: MaintenanceFacts) -> bool:
-    """Whether all servers were named once more. Raises InputError for other names."""
-    given, servers = sorted(set(map(str, facts["confirm"] or ()))), sorted(facts["servers"])
-    if given and given != servers:
-        raise InputError(
-            f"{verb}_confirm is {', '.join(given)}. To confirm, set it to {', '.join(servers)}. Nothing was changed."
-        )
-    return bool(given)
-
-
 def look(
     ask: Ask, own: MaintenanceVariables, facts: MaintenanceFacts, rights: list[tuple[str, str, str]]
 ) -> Supervisor:
