@@ -24,6 +24,7 @@ from .shared.modules import (
     PEER_EVACUATE,
     Ask,
     checked,
+    entry_of,
     has_failed,
     loop_item,
     ran,
@@ -447,13 +448,9 @@ def _results(facts: Facts, decision: Decision) -> list[ResultEntry]:
         )
     evacuated = ran(facts.get("evacuated"))
     if evacuated:
-        detail = (
-            str(evacuated.get("msg") or "")
-            if has_failed(evacuated)
-            else f"{text.count(len(evacuated.get('streams') or ()), 'stream')} moved, {_left(evacuated)} remaining"
-            + cluster.whole_again(evacuated.get("whole"))
-        )
-        found.append(result_entry("evacuate", str(decision.get("server")), status_of(evacuated), detail, evacuated))
+        moved = f"{text.count(len(evacuated.get('streams') or ()), 'stream')} moved, {_left(evacuated)} remaining"
+        detail = moved + cluster.whole_again(evacuated.get("whole"))
+        found.append(entry_of("evacuate", str(decision.get("server")), evacuated, detail))
     return found
 
 

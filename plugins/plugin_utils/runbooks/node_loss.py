@@ -20,7 +20,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.text impor
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 
-from .report import Draft, Json, ResultEntry, Step, Warnings, result_entry
+from .report import Draft, Json, ResultEntry, Step, Warnings
 from .shared import cluster, comparison, drafts, fence, loss, pods, records
 from .shared.facts import BaseDecision, Output, PodSet, Preview
 from .shared.loss import LossFacts
@@ -32,10 +32,10 @@ from .shared.modules import (
     PEER_REMOVE,
     Ask,
     checked,
+    entry_of,
     has_failed,
     ran,
     refusal_words,
-    status_of,
 )
 from .shared.repository import newest_backups, only_older, store_options, stored_backups
 from .shared.results import Evacuation, Holding, Picture, RecoveredConsumer, RecoveredStream, Removal
@@ -672,8 +672,7 @@ def _results(facts: Facts, server: str) -> list[ResultEntry]:
     evacuated = ran(facts.get("evacuated"))
     if evacuated:
         whole = f"replicas moved to live servers{cluster.whole_again(evacuated.get('whole'))}"
-        detail = str(evacuated.get("msg")) if has_failed(evacuated) else whole
-        found.insert(0, result_entry("evacuate", server, status_of(evacuated), detail, evacuated))
+        found.insert(0, entry_of("evacuate", server, evacuated, whole))
     return found
 
 

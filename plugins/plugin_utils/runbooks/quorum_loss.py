@@ -24,6 +24,7 @@ from .shared.modules import (
     META_RESCUE,
     Ask,
     checked,
+    entry_of,
     has_failed,
     loop_item,
     path_exists,
@@ -657,16 +658,11 @@ def _results(facts: Facts) -> list[ResultEntry]:
     found += early
     rescued = ran(facts.get("rescued"))
     if rescued:
-        detail = str(rescued.get("msg")) if has_failed(rescued) else f"leader: {rescued.get('leader')}"
-        found.append(result_entry("rescue", "meta group", status_of(rescued), detail, rescued))
+        found.append(entry_of("rescue", "meta group", rescued, f"leader: {rescued.get('leader')}"))
     found += (facts.get("steps") or [])[len(early) :]
     for removed in ran(facts.get("removed")).get("results") or ():
-        detail = (
-            str(removed.get("msg"))
-            if has_failed(removed)
-            else f"remaining members: {', '.join(removed.get('members') or ())}"
-        )
-        found.append(result_entry("remove", str(removed.get("item")), status_of(removed), detail, removed))
+        left = f"remaining members: {', '.join(removed.get('members') or ())}"
+        found.append(entry_of("remove", str(removed.get("item")), removed, left))
     return found
 
 

@@ -18,7 +18,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._render.report i
 from ..report import Loss, ResultEntry, Step, result_entry, sentence_of
 from .cluster import whole_again
 from .facts import ClusterFacts, Output, Recoveries
-from .modules import Ask, Module, has_failed, ran, status_of
+from .modules import Ask, Module, entry_of, has_failed, ran
 from .repository import store_login, store_options, stored_backups
 from .results import Backup, Holding, RecoveredConsumer, RecoveredStream, Recovery, Removal, Result
 from .variables import ClusterVariables, connection_of
@@ -158,8 +158,7 @@ def removal(removed: Removal, server: str) -> list[ResultEntry]:
     if not removed:
         return []
     left = f"remaining members: {', '.join(removed.get('members') or ())}{whole_again(removed.get('whole'))}"
-    detail = str(removed.get("msg")) if has_failed(removed) else left
-    return [result_entry("remove", server, status_of(removed), detail, removed)]
+    return [entry_of("remove", server, removed, left)]
 
 
 def losses(

@@ -10,7 +10,7 @@ import typing as t
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
 
-from ..report import Json, sentence_of
+from ..report import Json, ResultEntry, result_entry, sentence_of
 from . import results
 from .results import Result
 
@@ -150,6 +150,12 @@ def has_failed(result: Result) -> bool:
 def status_of(result: Result) -> str:
     """The result of a module in one word: failed, done or unchanged."""
     return "failed" if has_failed(result) else "done" if result.get("changed") else "unchanged"
+
+
+def entry_of(step: str, target: str, result: Result, detail: str) -> ResultEntry:
+    """A module's entry in a report's results. The message of a failure replaces `detail`."""
+    detail = str(result.get("msg") or "") if has_failed(result) else detail
+    return result_entry(step, target, status_of(result), detail, result)
 
 
 def refusal_words(result: results.Change) -> set[str]:
