@@ -491,14 +491,11 @@ def _next(facts: Facts, found: t.Sequence[Finding], picture: Picture) -> list[st
     return list(dict.fromkeys([*commands, *site_status.next_for(found)]))
 
 
-def _before_repair(facts: Facts, cluster: Picture) -> list[str]:
+def _before_repair(facts: Facts, picture: Picture) -> list[str]:
     """What a runbook about dead servers needs and assess does not. Without it, that runbook would refuse."""
-    ids = cluster.get("account_ids") or {}
-    given = {ids.get(one, one) for one in facts.get("accounts") or ()}
-    unknown = (one["objects"] for one in cluster.get("findings") or () if one["id"] == "dead_server_holdings_unknown")
-    lacking = sorted({name for names in unknown for name in names} - given)
+    lacking = cluster.without_credentials(facts, cluster.unlisted_accounts(picture))
     steps = []
-    if "accounts" in facts and (lacking or not given):
+    if "accounts" in facts and (lacking or not facts["accounts"]):
         steps.append(f"# First add credentials for {listing(lacking) or 'all accounts'} to jetstream_accounts.")
     return steps
 

@@ -282,8 +282,7 @@ def _without_spare(decision: Decision, facts: Facts, preview: Evacuation) -> Non
 
 def _check_accounts(facts: Facts, needed: t.AbstractSet[str]) -> None:
     """Only an account can make the leaders of its streams step down."""
-    ids = ran(facts.get("cluster")).get("account_ids") or {}
-    lacking = sorted(needed - {ids.get(one, one) for one in facts.get("accounts", needed)})
+    lacking = cluster.without_credentials(facts, needed) if "accounts" in facts else []
     if lacking:
         raise InputError(
             "Nothing was changed: no spare server is available, so the stream leaders must step down. Add "

@@ -281,8 +281,8 @@ def _still_there(held: t.Sequence[Holding], picture: Picture) -> list[Holding]:
 def _only_pictured(facts: Facts, server: str) -> list[str]:
     """A warning about accounts that were not asked, because the last picture stands in for them."""
     picture = ran(facts.get("cluster"))
-    asked = {(picture.get("account_ids") or {}).get(one, one) for one in facts.get("accounts") or ()}
-    others = sorted({*(picture.get("accounts") or ())} - asked - {*_unknown_accounts(facts)})
+    listed = {*(picture.get("accounts") or ())} - {*cluster.unlisted_accounts(picture)}
+    others = cluster.without_credentials(facts, listed)
     if not (others and facts.get("last_picture")):
         return []
     text = (
@@ -295,14 +295,7 @@ def _only_pictured(facts: Facts, server: str) -> list[str]:
 
 def _alone(decision: Decision, facts: Facts) -> bool:
     """Whether only this server holds something, or that is unknown."""
-    return bool(decision["held"]) or bool(_unknown_accounts(facts))
-
-
-def _unknown_accounts(facts: Facts) -> list[str]:
-    for finding in ran(facts.get("cluster")).get("findings") or ():
-        if finding["id"] == "dead_server_holdings_unknown":
-            return list(finding["objects"])
-    return []
+    return bool(decision["held"]) or bool(cluster.unlisted_accounts(facts["cluster"]))
 
 
 def _plan_disk_loss(decision: Decision, facts: Facts) -> None:
@@ -326,7 +319,7 @@ def _plan_without_disk(decision: Decision, facts: Facts, first: list[Step], step
     """Plan to hold and restore what only the server had, around the `steps` that give its disk up."""
     server = decision["server"]
     loss.need_previews(facts)
-    unknown = _unknown_accounts(facts)
+    unknown = cluster.unlisted_accounts(facts["cluster"])
     if unknown:
         raise InputError(
             f"Nothing was changed: cannot determine which streams of {listing(unknown)} exist only on {server}. They "

@@ -312,7 +312,7 @@ def _plan_removals(decision: Decision, facts: Facts, dead: list[str]) -> None:
     """With a leader, the accounts say what only the dead servers hold."""
     picture = ran(facts.get("holdings"))
     held = picture.get("only_on_dead") or []
-    unknown = cluster.finding(picture, "dead_server_holdings_unknown").get("objects") or []
+    unknown = cluster.unlisted_accounts(picture)
     effect = ", ".join(one["name"] for one in held if not one["ephemeral"])
     decision.update({"action": "remove", "dead": dead, "accepted": loss.accepted(held, unknown)})
     decision["plan"] = [*fence.steps(facts, dead), *_removals(dead), {**_RESTORE_REMOVED, "effect": effect}]

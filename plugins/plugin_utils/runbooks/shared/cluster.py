@@ -67,6 +67,17 @@ def finding(cluster: Picture, word: str) -> Finding:
     return found[0] if found else {}
 
 
+def unlisted_accounts(cluster: Picture) -> list[str]:
+    """The accounts for which it is unknown what only the dead servers have."""
+    return finding(cluster, "dead_server_holdings_unknown").get("objects") or []
+
+
+def without_credentials(facts: ClusterFacts, accounts: t.Iterable[str]) -> list[str]:
+    """Those of the accounts that the run lists neither by name nor by ID."""
+    ids = ran(facts.get("cluster")).get("account_ids") or {}
+    return sorted({*accounts} - {ids.get(one, one) for one in facts.get("accounts") or ()})
+
+
 def left_out(cluster: Picture) -> str:
     """What happened and what to do, if empty servers have formed a meta group without the others; else nothing."""
     found = finding(cluster, "survivor_left_out")

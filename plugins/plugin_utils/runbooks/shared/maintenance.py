@@ -91,8 +91,7 @@ def need_whole(facts: MaintenanceFacts, off: t.Collection[str]) -> None:
     why = "" if dead else why_not_whole(picture)
     if why:
         raise InputError(f"Nothing was changed: {why} Fix that first. For details: {commands.run('assess', {})}")
-    ids = picture.get("account_ids") or {}
-    unknown = sorted(set(picture["accounts"]) - {ids.get(one, one) for one in facts["accounts"]})
+    unknown = cluster.without_credentials(facts, picture["accounts"])
     if unknown:
         raise InputError(
             f"Nothing was changed: jetstream_accounts has no entry for {text.listing(unknown)}. Add credentials for "
