@@ -71,10 +71,6 @@ class SimulatedLoss(Picture, total=False):
     asked: str
 
 
-class Losses(t.TypedDict, total=False):
-    results: list[SimulatedLoss]
-
-
 class Variables(ClusterVariables, SiteVariables, total=False):
     fail_on: str
     max_age: float
@@ -96,7 +92,7 @@ class Facts(ClusterFacts, total=False):
     fail_on: str
     max_age: float
     overview: Overview
-    losses: Losses
+    simulations: list[SimulatedLoss]
     given_up: list[str]
     #: What could not be read.
     unchecked: list[Finding]
@@ -155,7 +151,7 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
         names = entries(str(one)) or [str(one)]
         found = checked(ask(CLUSTER_INFO, {"simulate_loss": names, "streams": False, "sample_interval": 0}))
         losses.append({**found, "asked": ", ".join(names)})
-    facts["losses"] = {"results": losses}
+    facts["simulations"] = [one for one in losses if "simulation" in one]
     if own["site"]:
         try:
             facts["lag"] = site_status.proven_lag(ask, own)
@@ -264,7 +260,7 @@ def _backup_findings(facts: Facts, cluster: Picture) -> list[Finding]:
 
 def _loss_findings(facts: Facts) -> list[Finding]:
     found = []
-    for result in _losses(facts):
+    for result in facts.get("simulations", ()):
         one = result["simulation"]
         bad = [each for each in one["effects"] if each["effect"] in ("loses_quorum", "loses_data")]
         if one["safe"] and not bad:
@@ -289,11 +285,6 @@ def _lost(result: SimulatedLoss) -> str:
     servers = result["simulation"]["lost"]
     names, asked = " and ".join(servers), result.get("asked", "")
     return names if asked in ("", ", ".join(servers)) else f"{asked} ({names})"
-
-
-def _losses(facts: Facts) -> list[SimulatedLoss]:
-    results = (facts.get("losses") or {}).get("results") or ()
-    return [result for result in results if "simulation" in result]
 
 
 def _held_pod_findings(facts: Facts) -> list[Finding]:
@@ -458,7 +449,7 @@ def _evidence(facts: Facts, picture: Picture) -> list[str]:
                 f"{one['account']}: the newest backup set {one['set']} is {whole} and was last up to date "
                 f"{time_span(one['age'])} ago."
             )
-    for result in _losses(facts):
+    for result in facts.get("simulations", ()):
         simulation = result["simulation"]
         safe = "No data would be lost" if simulation["safe"] else "This failure would put data or availability at risk"
         evidence.append(f"Simulated loss of {_lost(result)}: {simulation['meta']['arithmetic']} {safe}.")

@@ -270,7 +270,7 @@ def test_backup_says_how_many_streams_are_increments() -> None:
 
 def assessed(found: list[dict[str, Any]], **more: Any) -> dict[str, Any]:
     cluster = picture(**more.pop("cluster", {}))
-    return {"cluster": cluster, "backups": listing(*found), "max_age": 1000, "losses": {"results": []}, **more}
+    return {"cluster": cluster, "backups": listing(*found), "max_age": 1000, "simulations": [], **more}
 
 
 LIVE = {"account": "APP", "stream": "ORDERS", "messages": 50, "last_seq": 50, "num_replicas": 3, "whole": True}
