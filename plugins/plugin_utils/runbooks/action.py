@@ -27,7 +27,7 @@ from ansible_collections.natsops.jetstream.plugins.plugin_utils.installed import
 
 from . import directories
 from .command_line import HIDDEN, without_logins
-from .report import Json, plain
+from .report import Json, plain, texts
 from .shared import variables
 from .shared.modules import NO_MODULE, Ask
 from .shared.variables import ClusterVariables
@@ -172,10 +172,7 @@ def describe_call(module: str, options: Json, *, check_mode: bool) -> str:
 def _readable(result: t.Any) -> Json:
     """A module's result in plain types. ansible-core 2.19 has objects for errors and warnings."""
     found = {key: value for key, value in result.items() if key not in ("invocation", "exception", "deprecations")}
-    found["warnings"] = [
-        one if isinstance(one, str) else str(getattr(getattr(one, "event", None), "msg", one))
-        for one in result.get("warnings") or ()
-    ]
+    found["warnings"] = texts(result.get("warnings"))
     return dict(plain(found))
 
 

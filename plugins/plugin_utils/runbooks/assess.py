@@ -293,8 +293,8 @@ def _held_pod_findings(facts: Facts) -> list[Finding]:
     if not held:
         return []
     detail = " ".join(pods.describe(facts["kubernetes"], one) for one in held)
-    first: Finding = {"id": HELD, "severity": "critical", "objects": held, "detail": detail}
-    return [{**first, "remedy": "If that run was interrupted, repeat it. It resumes and releases the pod."}]
+    remedy = "If that run was interrupted, repeat it. It resumes and releases the pod."
+    return [_finding(HELD, "critical", held, detail, remedy)]
 
 
 def _site_findings(facts: Facts) -> list[Finding]:
@@ -303,16 +303,8 @@ def _site_findings(facts: Facts) -> list[Finding]:
         return site_status.findings(facts["lag"])
     if not facts.get("lag_trouble"):
         return []
-    remedy = "Start the standby site, or correct assess_site."
-    return [
-        {
-            "id": "standby_unseen",
-            "severity": "critical",
-            "objects": [],
-            "detail": f"Cannot inspect the standby site: {facts['lag_trouble']}",
-            "remedy": remedy,
-        }
-    ]
+    detail = f"Cannot inspect the standby site: {facts['lag_trouble']}"
+    return [_finding("standby_unseen", "critical", [], detail, "Start the standby site, or correct assess_site.")]
 
 
 def why_not_kept(facts: Facts) -> str:
