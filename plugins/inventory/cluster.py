@@ -157,10 +157,7 @@ class InventoryModule(BaseInventoryPlugin, Constructable, Cacheable):  # type: i
                 pass
         self.templar.available_variables = self._vars
         given = {name: self._templated(config[name]) for name in CONNECTION.argument_spec if name in config}
-        try:
-            found = servers.ask(given)
-        except servers.InventoryError as exc:
-            raise AnsibleParserError(str(exc)) from exc
+        found = servers.ask(given)
         if caches:
             self._cache[key] = found
         return found

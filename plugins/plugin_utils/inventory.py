@@ -10,6 +10,7 @@ import asyncio
 import re
 import typing as t
 
+from ansible.errors import AnsibleParserError
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible import module
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.argspec import ArgumentSpec
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.module import Context
@@ -28,22 +29,18 @@ _PLAIN = re.compile(r"[\w .:/,@+=-]*")
 _RESERVED = ("all", "ungrouped", "localhost", "127.0.0.1")
 
 
-class InventoryError(Exception):
-    """The servers could not be asked. The text is a sentence for people, without secrets."""
-
-
 def ask(args: t.Mapping[str, t.Any]) -> Json:
     """Facts about the servers (`hosts`) and `warnings`, fit for a cache. `args`: connection options.
 
-    Raises InventoryError.
+    Raises AnsibleParserError, without secrets in its message.
     """
     try:
         params, options = read_arguments("cluster", args, ArgumentSpec())
         found = asyncio.run(_look(Context(params, True, options)))
     except MissingLibraryError as exc:
-        raise InventoryError(module.missing_library(exc.library)) from exc
+        raise AnsibleParserError(module.missing_library(exc.library)) from exc
     except NatsError as exc:
-        raise InventoryError(module.safe_line(exc)) from exc
+        raise AnsibleParserError(module.safe_line(exc)) from exc
     return {"hosts": [module.safe_values(one) for one in found.found], "warnings": [*_warnings(found)]}
 
 

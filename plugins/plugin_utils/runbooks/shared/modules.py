@@ -21,10 +21,6 @@ R = t.TypeVar("R", bound=Result)
 T = t.TypeVar("T", bound=t.Mapping[str, object])
 
 
-class ModuleError(InputError):
-    """A module could not do its work at all."""
-
-
 class StoredRecords(t.TypedDict, total=False):
     """`taken`: the time of the saved cluster state, if there is one. `streams`, `account_ids`: a part of it."""
 
