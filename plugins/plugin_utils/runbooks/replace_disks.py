@@ -204,22 +204,15 @@ def act(runner: Runner) -> None:
 
 def _replace(runner: Runner, server: str) -> str:
     """Returns the id of the server on its new disk."""
-    own = runner.own
     ids: list[str] = []
 
     def empty() -> str:
         # A server that a killed run has started may still be catching up.
         picture = runner.wait_for_catch_up(*runner.decision["members"], may_restart=runner.decision["todo"])
-        options = {
-            "peer": server,
-            "only_copies": True,
-            "accounts": own["accounts"],
-            "wait_timeout": own["wait_timeout"],
-        }
-        moved = checked(runner.ask(PEER_EVACUATE, options))
+        moved = maintenance.evacuate(runner, peer=server, only_copies=True)
         # The plan may be hours old. A wipe that fails after the stop would leave the server off.
         runner.supervisor.preview("wipe", cluster.server_of(picture, server), picture)
-        return f"{text.count(len(moved.get('streams') or ()), 'stream')} moved"
+        return moved
 
     def prove() -> str:
         picture = runner.wait_for_catch_up(server, may_restart=[server])

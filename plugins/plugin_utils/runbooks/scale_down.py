@@ -182,10 +182,7 @@ def act(runner: Runner) -> None:
 
 
 def _empty(runner: Runner, servers: list[str]) -> str:
-    own = runner.own
-    options = {"peers": servers, "accounts": own["accounts"], "wait_timeout": own["wait_timeout"]}
-    moved = checked(runner.ask(PEER_EVACUATE, options))
-    return f"{text.count(len(moved.get('streams') or ()), 'stream')} moved off {', '.join(servers)}"
+    return f"{maintenance.evacuate(runner, peers=servers)} off {', '.join(servers)}"
 
 
 def _remove(runner: Runner, server: str) -> str:

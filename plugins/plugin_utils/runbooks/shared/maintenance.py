@@ -15,7 +15,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import 
 from ..report import Draft
 from . import cluster, comparison, drafts, loss, pods
 from .facts import BaseDecision, ClusterFacts
-from .modules import CLUSTER_INFO, Ask, checked, ran
+from .modules import CLUSTER_INFO, PEER_EVACUATE, Ask, checked, ran
 from .results import Picture
 from .statefulset import HOLD, StatefulSet
 from .steps import StepRunner
@@ -108,6 +108,13 @@ def why_not_whole(picture: Picture) -> str:
     short = [one for one in picture["streams"] if one["live_replicas"] < one["num_replicas"] and not one["desired"]]
     names = cluster.short_of_copies({"streams": short})
     return f"{text.listing(names)} {text.is_or_are(len(names))} under-replicated." if names else ""
+
+
+def evacuate(runner: Runner, **options: object) -> str:
+    """Run jetstream_peer_evacuate, and return the detail of the step. Raises InputError."""
+    options.update(accounts=runner.own["accounts"], wait_timeout=runner.own["wait_timeout"])
+    moved = checked(runner.ask(PEER_EVACUATE, options))
+    return f"{text.count(len(moved.get('streams') or ()), 'stream')} moved"
 
 
 def stop_safely(runner: Runner, server: str, empty: t.Callable[[], str]) -> None:
