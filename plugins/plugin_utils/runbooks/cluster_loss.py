@@ -216,11 +216,6 @@ def _evidence(picture: Picture, backups: t.Sequence[SourceBackup], facts: Facts)
     return evidence
 
 
-def look_again(ask: Ask, own: Variables, facts: Facts) -> None:
-    """Add the comparison with what was known."""
-    comparison.compare(ask, own, facts)
-
-
 def conclude(facts: Facts) -> Draft:
     """The report."""
     decision, runs = facts.get("decision", {}), facts.get("runs") or []
@@ -336,4 +331,6 @@ def _lost_since_backup(facts: Facts, backups: t.Sequence[SourceBackup], runs: t.
     return found
 
 
-RUNBOOK = Runbook(look, conclude, take_results=restoring.take_results, look_again=look_again, stats=restoring.STATS)
+RUNBOOK = Runbook(
+    look, conclude, take_results=restoring.take_results, look_again=comparison.compare, stats=restoring.STATS
+)

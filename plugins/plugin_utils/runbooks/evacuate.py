@@ -10,7 +10,7 @@ import shlex
 import typing as t
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._base import text
-from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError, one_of
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.notes import details
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.values import entries
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
@@ -117,7 +117,7 @@ def check_names(value: t.Any, picture: Picture) -> list[str]:
     names = [value] if value in cluster.members(picture) else names_in(value) or [""]
     for name in names:
         try:
-            cluster.check_name("evacuate_server", name, picture)
+            one_of(name, cluster.members(picture), "evacuate_server")
         except InputError as exc:
             if len(names) > 1 and exc.corrected:
                 meant = exc.corrected["evacuate_server"][1]

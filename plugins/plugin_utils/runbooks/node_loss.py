@@ -216,7 +216,7 @@ def _evidence(facts: Facts) -> list[str]:
     cluster.need_picture(picture)
     cluster.need_quorum(picture, removal)
     if seen:
-        cluster.check_name("node_loss_server", server, picture)
+        one_of(server, cluster.members(picture), "node_loss_server")
         if _state(facts) == "back" and cluster.server_of(picture, server).get("jetstream") is False:
             raise InputError(_jetstream_off(seen, server))
     return [*found, str(removal.get("arithmetic") or cluster.arithmetic(picture))]

@@ -554,7 +554,7 @@ def conclude(facts: Facts) -> Draft:
 def _outcome(facts: Facts, report: Draft, dead: list[str], again: Json) -> Draft:
     decision, steps = facts["decision"], count(len(report["plan"]), "step")
     if decision["action"] == "none":
-        broken = _describe_leaderless(_leaderless(comparison.last_seen(facts)))
+        broken = _describe_leaderless(comparison.last_seen(facts))
         nothing = "" if comparison.is_down(facts) or _lacks_messages(facts) else ", and no repair steps remain"
         sentence = f"The cluster has a meta leader{nothing}. {cluster.arithmetic(facts['cluster'])}{broken}"
         return {"outcome": "nothing_to_do", "sentence": sentence}
@@ -626,19 +626,16 @@ def _left_out(facts: Facts) -> str:
     )
 
 
-def _leaderless(picture: Picture) -> list[str]:
-    """Streams that take no messages though enough of their copies answer.
+def _describe_leaderless(picture: Picture) -> str:
+    """A sentence about streams that take no messages though enough of their copies answer.
 
     On 2.15, if one server is left and recreates a stream, the stream has no leader until another server is there.
     """
-    return [
+    waiting = [
         f"{one['account']} > {one['stream']}"
         for one in picture.get("streams") or ()
         if one["has_quorum"] and not one["leader"]
     ]
-
-
-def _describe_leaderless(waiting: t.Sequence[str]) -> str:
     if not waiting:
         return ""
     return (
@@ -669,7 +666,6 @@ def _results(facts: Facts) -> list[ResultEntry]:
 def _done(facts: Facts, report: Draft) -> str:
     after = comparison.last_seen(facts)
     stopped = [f"{one['account']} > {one['stream']}" for one in after.get("streams") or () if not one["has_quorum"]]
-    waiting = _leaderless(after)
     led: Picture = {**after, "streams": [one for one in after.get("streams") or () if one["leader"]]}
     short = cluster.short_of_copies(led)
     text = (
@@ -688,7 +684,7 @@ def _done(facts: Facts, report: Draft) -> str:
         text += f" Available but under-replicated: {names}. Add servers to restore the missing replicas."
     elif after.get("streams") and not comparison.is_down(facts) and not _lacks_messages(facts):
         text += " All streams are fully replicated."
-    text += _describe_leaderless(waiting)
+    text += _describe_leaderless(after)
     return text + loss.describe(report.get("lost") or [])
 
 

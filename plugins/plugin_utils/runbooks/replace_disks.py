@@ -109,12 +109,6 @@ def read_note(slurped: Slurp) -> Note:
         return {"replaced": {}, "stopped": ""}
 
 
-def note_text(replaced: t.Mapping[str, str], stopped: str, store_dir: str = "") -> str:
-    """The content of the note."""
-    note = {"replaced": dict(replaced), "stopped": stopped, "store_dir": store_dir}
-    return json.dumps(stamped(note), indent=4) + "\n"
-
-
 def chosen(facts: Facts) -> tuple[list[str], list[str]]:
     """The servers that are meant, and those that still need a disk, in their order. Raises InputError."""
     picture, seen, note = facts["cluster"], facts.get("kubernetes"), facts["note"]
@@ -238,8 +232,9 @@ def _disk(runner: Runner, server: str) -> str:
 
 
 def _write_note(runner: Runner, finished: dict[str, str], stopped: str) -> None:
-    note = note_text(finished, stopped, runner.decision["stores"].get(stopped, ""))
-    checked(runner.ask(WRITE, {"files": {_note_path(runner.own): note}}))
+    note = {"replaced": finished, "stopped": stopped, "store_dir": runner.decision["stores"].get(stopped, "")}
+    content = json.dumps(stamped(note), indent=4) + "\n"
+    checked(runner.ask(WRITE, {"files": {_note_path(runner.own): content}}))
 
 
 def _disks(servers: t.Sequence[str]) -> str:

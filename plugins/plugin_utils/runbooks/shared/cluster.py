@@ -10,7 +10,7 @@ import re
 import typing as t
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._base import text
-from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError, one_of
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.notes import Note
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.release_lines import Line
@@ -100,11 +100,6 @@ def oldest_version(cluster: Picture) -> tuple[int, int]:
         if server.get("alive") and match:
             found.append((int(match[1]), int(match[2])))
     return min(found, default=(0, 0))
-
-
-def check_name(name: str, value: t.Any, cluster: Picture) -> str:
-    """The variable `name` if it names a member. Raises InputError with all members."""
-    return one_of(value, members(cluster), name)
 
 
 def check_confirmation(name: str, value: t.Any, wanted: str) -> bool:

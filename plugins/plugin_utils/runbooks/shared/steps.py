@@ -90,14 +90,11 @@ class StepRunner(t.Generic[V_co, D_co]):
 
         self.step("stop", server, check_and_stop, tolerated=NOT_STOPPED)
 
-    def planned(self, step: str) -> list[str]:
-        """The objects of the plan's steps of one kind."""
-        return [one["object"] for one in self.decision["plan"] if one["step"] == step]
-
     def fence(self) -> None:
         """Take the plan's fence steps."""
-        for server in self.planned("fence"):
-            self.stop(server, dead=True)
+        for one in self.decision["plan"]:
+            if one["step"] == "fence":
+                self.stop(one["object"], dead=True)
 
     def wipe(self, server: str, store: str = "") -> None:
         self.step("wipe", server, lambda: self.supervisor.wipe(server, store))
