@@ -668,11 +668,9 @@ def _done(facts: Facts, report: Draft) -> str:
     stopped = [f"{one['account']} > {one['stream']}" for one in after.get("streams") or () if not one["has_quorum"]]
     led: Picture = {**after, "streams": [one for one in after.get("streams") or () if one["leader"]]}
     short = cluster.short_of_copies(led)
-    text = (
-        f"Restored the meta group quorum. {cluster.arithmetic(after)}"
-        if after.get("meta")
-        else "Restored the meta group quorum."
-    )
+    text = "Restored the meta group quorum."
+    if after.get("meta"):
+        text += f" {cluster.arithmetic(after)}"
     if stopped and facts.get("decision", {}).get("action") == "start":
         text += (
             f" {listing(stopped)} {'has' if len(stopped) == 1 else 'have'} no quorum: a server with an empty disk "

@@ -147,12 +147,12 @@ def decide(facts: Facts) -> Decision:
     loss.need_previews(facts)
     if removal.get("needed"):
         decision["action"] = "remove"
-        decision["warnings"].append(_danger(server))
     elif loss.unrestored(facts) or not facts.get("earlier"):
         decision["action"] = "restore"
-        decision["warnings"].append(_danger(server))
-    if decision["action"] == "none":
+    else:
         return decision
+    danger = f"DO NOT RESTART {server} IN ITS CLUSTER. ONCE REMOVED, IT DELETES ITS DATA WITHIN 2 SECONDS OF STARTING."
+    decision["warnings"].append(danger)
     # The list of accounts may have an id where the cluster has the name.
     ids = picture.get("account_ids") or {}
     names = {(ids.get(account, account), name) for account, name in names}
@@ -189,10 +189,6 @@ def decide(facts: Facts) -> Decision:
     )
     decision["warnings"] += loss.warn_of_unknown(removal.get("unknown") or (), server)
     return decision
-
-
-def _danger(server: str) -> str:
-    return f"DO NOT RESTART {server} IN ITS CLUSTER. ONCE REMOVED, IT DELETES ITS DATA WITHIN 2 SECONDS OF STARTING."
 
 
 def _check(facts: Facts, picture: Picture, removal: Removal, server: str) -> None:
