@@ -43,7 +43,7 @@ argument_specs:
         description:
           - The backup set that a plan showed for each account. It is restored instead of the latest set.
           - The printed confirmation command and the AWX workflow set this variable.
-        type: dict
+        type: raw
         default: "{{ natsops_cluster_loss.planned_sets | default({}) if common_job | default('') == 'approved' else {} }}"
         version_added: 1.3.0
       cluster_loss_before:

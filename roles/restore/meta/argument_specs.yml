@@ -56,7 +56,7 @@ argument_specs:
         description:
           - The backup set that a plan showed for each account. It is restored instead of the latest set.
           - The printed confirmation command and the AWX workflow set this variable.
-        type: dict
+        type: raw
         default: "{{ natsops_restore.planned_sets | default({}) if common_job | default('') == 'approved' else {} }}"
         version_added: 1.3.0
       restore_before:

@@ -227,8 +227,9 @@ def _is_explicit(own: RestoreVariables) -> bool:
 
 def _choose(ask: Ask, own: RestoreVariables, account: str) -> tuple[RestoreVariables, Backups]:
     """The variables that select an account's backups, and those backups. An earlier plan fixes what is the latest."""
-    planned = None if _is_explicit(own) else (own.get("planned_sets") or {}).get(account)
-    if planned is None:
+    given: object = own.get("planned_sets") or {}
+    planned = given.get(account) if isinstance(given, dict) else given
+    if planned is None or _is_explicit(own):
         return own, _stored(ask, own, account)
     if not (isinstance(planned, dict) and planned.get("set") and planned.get("finished_at")):
         raise InputError(f"{own['verb']}_planned_sets has no set and finished_at for {account}. Run a new plan.")
