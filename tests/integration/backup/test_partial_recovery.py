@@ -4,6 +4,7 @@
 """A backup set stays until its stream has all lost messages again, whichever host backs it up."""
 
 import functools
+import time
 
 import pytest
 
@@ -111,8 +112,9 @@ def test_new_messages_do_not_count_for_lost_ones(make_server, tmp_path):
     assert loss.backup()
 
 
-def test_a_rehearsal_releases_no_set(make_server, tmp_path):
-    loss, staging = Loss(make_server(), tmp_path, {}), make_server(domain="staging")
+@pytest.mark.parametrize("name", [{"domain": "staging"}, {}], ids=["other name", "same name"])
+def test_a_rehearsal_releases_no_set(name, make_server, tmp_path):
+    loss, staging = Loss(make_server(), tmp_path, {}), make_server(**name)
     rounds.create_stream(staging, "ORDERS")
     rounds.publish(staging, "ORDERS.x", b"test")
     loss.new_host()
@@ -120,6 +122,17 @@ def test_a_rehearsal_releases_no_set(make_server, tmp_path):
     assert loss.backup()
     rounds.publish(loss.server, "ORDERS.x", *[b"new"] * 200)
     loss.merge(staging)
+    assert loss.backup()
+
+
+def test_a_restore_into_a_server_of_the_same_name_releases_no_drained_queue(make_server, tmp_path):
+    loss = Loss(make_server(), tmp_path, {"retention": "workqueue"})
+    loss.recreate()
+    assert loss.backup()
+    rounds.publish(loss.server, "ORDERS.x", *[b"new"] * 200)
+    oracle.ask(loss.server, "STREAM.PURGE.ORDERS")
+    time.sleep(2)  # the creation times of one stream's replicas can differ by this much
+    loss.merge(make_server())
     assert loss.backup()
 
 

@@ -74,10 +74,13 @@ class Recovery:
     def is_complete(self, find_overlap: FindOverlap) -> bool:
         """Whether the stream got back all messages of the backup after a loss. Only this releases a protected set."""
         backup, state, config = self.backup, self.stream.state, self.stream.config
-        if not backup.state.messages or any(one.completes(backup) for one in self.merges):
+        first_ns, last_ns = time_range(backup)
+        # A merge leaves the backup's sequences to its messages. So a record that says otherwise is from a rehearsal.
+        reused = state.messages and state.first_seq <= backup.state.last_seq and time_ns(state.first_ts) > last_ns
+        if not backup.state.messages or (not reused and any(one.completes(backup) for one in self.merges)):
             return True
         # Release 1.1.0 noted merges in the stream's metadata.
-        note, (first_ns, last_ns) = last_merge(config), time_range(backup)
+        note = last_merge(config)
         noted = note.time_ns > time_ns(backup.started_at)
         if noted and note.whole_ns >= last_ns and not went_back(backup, state, config):
             return True

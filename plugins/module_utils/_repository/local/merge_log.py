@@ -27,7 +27,7 @@ from ..._base import shapes as s
 from ..._base.files import FileError
 from ..._nats.model import StreamInfo
 from ..._snapshot.ranges import Ranges
-from ..._snapshot.states import time_ns
+from ..._snapshot.states import CLOCKS_NS, time_ns
 from ..._store.place import StoreError, ignoring
 from .. import formats
 from ..errors import BackupError, InvalidBackupError
@@ -63,7 +63,7 @@ class MergeRecord:
     target: str
     #: When the merged stream was complete.
     at: int
-    #: The creation time of the stream that it replaced.
+    #: The creation time of the stream that it replaced; with `plain`, of the restored one.
     previous: int
     #: Of the merged stream.
     last_seq: int
@@ -215,7 +215,9 @@ def lineage(records: t.Iterable[MergeRecord], target: str, created: str) -> list
     """The merges that led to the stream with this creation time, newest first. Recreating a stream ends them."""
     found, born = [], time_ns(created)
     for one in sorted(set(records), key=lambda one: -one.at):
-        if one.target == target and born <= one.at:
+        # A rehearsal in a cluster of the same name has the same target, but its restore created another stream.
+        elsewhere = one.plain and one.complete_until and abs(one.previous - born) > CLOCKS_NS
+        if one.target == target and born <= one.at and not elsewhere:
             found.append(one)
             born = one.previous
     return found
