@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import ast
+import importlib
 import json
 import os
 import re
@@ -426,9 +427,12 @@ def test_module_ends_with_a_sentence_on_an_old_python() -> None:
 
 @each_module
 def test_module_without_options_fails_plainly(module: Path) -> None:
-    required = {
-        name for name, option in yaml.safe_load(documentation(module))["options"].items() if option.get("required")
-    }
+    options = yaml.safe_load(documentation(module))["options"]
+    for fragment in fragments(module):
+        name, _dot, part = fragment.removeprefix("natsops.jetstream.").partition(".")
+        texts = importlib.import_module(f"{PACKAGE}.doc_fragments.{name}").ModuleDocFragment
+        options = yaml.safe_load(getattr(texts, part.upper() or "DOCUMENTATION")).get("options", {}) | options
+    required = {name for name, option in options.items() if option.get("required")}
     env = {key: value for key, value in os.environ.items() if not key.startswith("NATS_")}
     # Where nothing is required, the module goes on to connect: to a port where nobody can be.
     env["NATS_URL"] = "nats://127.0.0.1:1"
