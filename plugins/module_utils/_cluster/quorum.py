@@ -39,7 +39,6 @@ class Replica:
     alive: bool = False
     present: bool = False
     current: bool = False
-    offline: bool = False
     lag: int = 0
     last_seq: int | None = None
     pending: bool = False

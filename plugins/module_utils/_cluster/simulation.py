@@ -16,7 +16,7 @@ from .picture.holdings import moment
 from .picture.inventory import Inventory, lists_its_streams
 from .picture.model import Consumer, Picture, Stream
 from .placement import replacements
-from .quorum import LOSES_DATA, LOSES_QUORUM, LOSES_REDUNDANCY, SURVIVES, fate, meta_after_loss
+from .quorum import LOSES_DATA, LOSES_QUORUM, SURVIVES, fate, meta_after_loss
 
 
 @dataclasses.dataclass(frozen=True)
@@ -129,6 +129,3 @@ def simulate(picture: Picture, lost: frozenset[str], holdings: t.Mapping[str, In
         effects.append(_effect(picture, stream, stream, lost, voters >= needed))
         effects.extend(_effect(picture, stream, consumer, lost, voters >= needed) for consumer in stream.consumers)
     return Simulation(lost, voters, needed, tuple(effects), tuple(_unproven(picture, lost, holdings or {})))
-
-
-__all__ = ["LOSES_DATA", "LOSES_QUORUM", "LOSES_REDUNDANCY", "SURVIVES", "Effect", "Simulation", "select", "simulate"]

@@ -73,7 +73,6 @@ class LocalServer:
       removed. By default the store is temporary.
     - accounts: their names. `$G`, the account of servers without accounts, excludes others.
     - need: bytes that must be free for the store.
-    - max_file, max_memory: bytes that JetStream may use. By default the server decides.
     - max_payload: maximum size of a message in bytes.
     - parent: directory for temporary files. By default the system's.
     - start_timeout: seconds until the server must answer.
@@ -91,8 +90,6 @@ class LocalServer:
         accounts: t.Sequence[str] = ("APP",),
         *,
         need: int = 0,
-        max_file: int | None = None,
-        max_memory: int | None = None,
         max_payload: int = 8 * _MIB,
         parent: str | None = None,
         start_timeout: float = 30.0,
@@ -107,7 +104,6 @@ class LocalServer:
         self._accounts = {name: Login(f"user{index}", secrets.token_hex(16)) for index, name in enumerate(accounts)}
         self._system = Login("system", secrets.token_hex(16))
         self._need = need
-        self._limits = {"max_file": max_file, "max_mem": max_memory}
         self._max_payload = max_payload
         self._parent = parent or temporary_directory()
         self._start_timeout = start_timeout
@@ -223,7 +219,6 @@ class LocalServer:
             ) from exc
 
     def _config(self) -> dict[str, t.Any]:
-        limits = {key: value for key, value in self._limits.items() if value is not None}
         users = {name: [{"user": login.user, "password": login.password}] for name, login in self._accounts.items()}
         system = {"users": [{"user": self._system.user, "password": self._system.password}]}
         config: dict[str, t.Any] = {
@@ -231,7 +226,7 @@ class LocalServer:
             "listen": "127.0.0.1:-1",
             "ports_file_dir": self.directory,
             "max_payload": self._max_payload,
-            "jetstream": {"store_dir": self.store, **limits},
+            "jetstream": {"store_dir": self.store},
             "accounts": {SYSTEM_ACCOUNT: system},
             "system_account": SYSTEM_ACCOUNT,
         }

@@ -7,7 +7,6 @@
 from __future__ import annotations
 
 import dataclasses
-import typing as t
 
 from ..._base.waiting import Deadline
 from ..._nats.errors import ApiError, ConnectionLostError, RequestTimeoutError
@@ -71,7 +70,7 @@ async def _send(system: System, subject: str, request: Json, what: str) -> tuple
     return "success", None
 
 
-async def remove_server(watch: Watch, target: Server, *, interval: float = 0.5) -> Sent:
+async def remove_server(watch: Watch, target: Server) -> Sent:
     """Remove a server from the meta group by its id, once, and check this on every live server.
 
     Raises NotConfirmedError if the removal cannot be seen: the servers may still carry it out later.
@@ -84,7 +83,7 @@ async def remove_server(watch: Watch, target: Server, *, interval: float = 0.5) 
         watch,
         lambda now: is_gone(now, target.peer),
         timeout=READ_BACK,
-        interval=interval,
+        interval=0.5,
         light=True,
         waiting=f"Waiting until no server lists {target.label}",
     )
@@ -179,17 +178,3 @@ async def rescue(
 def routeless(picture: Picture) -> list[str]:
     """Survivors without a route to any other server. They cannot elect a leader before the first route."""
     return sorted(s.label for s in picture.servers if s.alive and s.member and not s.routes)
-
-
-__all__: t.Final = [
-    "CHANGED",
-    "Answered",
-    "Sent",
-    "check_again",
-    "continued",
-    "evacuate_server",
-    "is_gone",
-    "remove_server",
-    "rescue",
-    "routeless",
-]

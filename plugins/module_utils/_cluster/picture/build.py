@@ -205,7 +205,6 @@ class _Context:
             alive=peer in self.usable,
             present=peer in views,
             current=seen.current if seen else True,
-            offline=bool(seen and seen.offline),
             lag=seen.lag if seen else 0,
             last_seq=seqs.get(peer),
             pending=bool(seen and seen.pending),

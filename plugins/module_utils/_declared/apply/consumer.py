@@ -54,14 +54,6 @@ from .model import UNKNOWN, ApplyError, ConsumerPlan, Rules, Unknown, require_co
 from .replicas import wait_for_consumer
 from .stream_checks import bars_updates
 
-__all__ = [
-    "ConsumerPlan",
-    "apply_consumer",
-    "carry_out_consumer",
-    "find_consumer",
-    "plan_consumer",
-    "unplanned_warnings",
-]
 # In a cluster, a consumer shows a changed pause some milliseconds after the answer.
 _PATIENCE = 5.0
 _LARGEST = (1 << 31) - 2
@@ -149,15 +141,10 @@ async def _send(js: JetStream, plan: ConsumerPlan, wanted: Json) -> ConsumerInfo
 
 
 async def plan_consumer(
-    js: JetStream,
-    stream: StreamInfo,
-    name: str,
-    declared: Json | None,
-    rules: Rules,
-    live: ConsumerInfo | Unknown | None = UNKNOWN,
+    js: JetStream, stream: StreamInfo, name: str, declared: Json | None, rules: Rules
 ) -> ConsumerPlan:
     """`plan_step` for the only consumer of its stream that changes. Raises ApplyError also for its losses."""
-    plan = await plan_step(js, stream, name, declared, rules, live)
+    plan = await plan_step(js, stream, name, declared, rules)
     if can_lose(stream, [plan]):
         every: tuple[ConsumerInfo, ...] = (plan.live,) if plan.live else ()
         with contextlib.suppress(PermissionDeniedError):  # then no other consumer is known to keep a message
