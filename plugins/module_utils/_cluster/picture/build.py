@@ -17,7 +17,7 @@ from ..._snapshot.states import time_ns
 from ..errors import UnknownDomainError
 from ..quorum import Group, Meta, MetaView, Replica, majority
 from .model import Consumer, Copy, Picture, Server, Stream
-from .views import ConsumerView, Json, Page, StreamView
+from .views import BaseStream, ConsumerView, Json, Page, StreamView
 
 NS = 1e9
 # Servers ping over a route that is idle every 30 s.
@@ -221,31 +221,15 @@ class _Context:
         for peer, view in views.items():
             for consumer in view.consumers:
                 consumers.setdefault(consumer.name, {})[peer] = consumer
-        return Stream(
+        fields = {field.name: getattr(best, field.name) for field in dataclasses.fields(BaseStream)}
+        fields.update(
             account=account,
-            name=best.name,
             group=group,
-            cluster=best.group.cluster,
-            storage=best.storage,
-            placement=best.placement,
-            max_bytes=best.max_bytes,
-            limits=best.limits,
-            messages=best.messages,
-            bytes=best.bytes,
-            first_seq=best.first_seq,
-            last_seq=best.last_seq,
-            created=best.created,
-            first_ts=best.first_ts,
-            last_ts=best.last_ts,
-            origin=best.origin,
             consumers=tuple(self._consumer(account, best.name, consumers[name]) for name in sorted(consumers)),
-            copies={peer: _copy(view) for peer, view in views.items()},
-            ordered=best.ordered,
-            declared=best.declared,
-            traits=best.traits,
             # Only a leader is in contact with the origins.
             silent_origins=best.silent_origins if group.leader else (),
         )
+        return Stream(**fields, cluster=best.group.cluster, copies={peer: _copy(view) for peer, view in views.items()})
 
     def _consumer(self, account: str, stream: str, views: t.Mapping[str, ConsumerView]) -> Consumer:
         delivered = {peer: view.delivered for peer, view in views.items()}

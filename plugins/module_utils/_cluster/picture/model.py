@@ -13,7 +13,7 @@ import typing as t
 from ..._nats.release_lines import WAITING_FOR_CONSUMER, ServerText
 from ..._snapshot.states import State, Traits, time_ns
 from ..quorum import Group, Meta
-from .views import Json, SilentOrigin, StreamView
+from .views import BaseStream, Json, StreamView
 
 
 @dataclasses.dataclass(frozen=True)
@@ -128,7 +128,7 @@ class Picture:
 
 @dataclasses.dataclass(frozen=True)
 class Consumer:
-    """A consumer; sequences are its leader's. `declared`: see Stream."""
+    """A consumer; sequences are its leader's. `declared`: see BaseStream."""
 
     account: str
     stream: str
@@ -161,35 +161,14 @@ class Copy:
 
 
 @dataclasses.dataclass(frozen=True)
-class Stream:
+class Stream(BaseStream[Group, Consumer]):
     """A stream with a copy on at least one live server. Counts are those of the leader, else of the longest copy.
 
-    `copies`: the copy of each live server, by peer. `ordered`: see StreamView. `declared`: the number of replicas
-    that it gets back at the end of an evacuation; 0 if no evacuation gave it more.
+    `copies`: the copy of each live server, by peer.
     """
 
-    account: str
-    name: str
-    group: Group
     cluster: str = ""
-    storage: str = "file"
-    placement: Json = dataclasses.field(default_factory=dict)
-    max_bytes: int = 0
-    limits: Json = dataclasses.field(default_factory=dict)
-    messages: int = 0
-    bytes: int = 0
-    first_seq: int = 0
-    last_seq: int = 0
-    created: str = ""
-    first_ts: str = ""
-    last_ts: str = ""
-    origin: str = ""
-    consumers: tuple[Consumer, ...] = ()
     copies: t.Mapping[str, Copy] = dataclasses.field(default_factory=dict)
-    ordered: bool = False
-    declared: int = 0
-    traits: Traits = Traits()  # noqa: RUF009  it cannot change
-    silent_origins: tuple[SilentOrigin, ...] = ()
 
     kind: t.ClassVar[str] = "stream"
 

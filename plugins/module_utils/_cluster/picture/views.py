@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import dataclasses
 import re
 import typing as t
 
@@ -15,6 +16,8 @@ from ..._nats.replicas import GroupView, group_view
 from ..._snapshot.states import Traits, traits_of
 
 Json = dict[str, t.Any]
+GroupT = t.TypeVar("GroupT")
+ConsumerT = t.TypeVar("ConsumerT")
 
 
 class ConsumerView(t.NamedTuple):
@@ -37,34 +40,42 @@ class SilentOrigin(t.NamedTuple):
     error: str = ""
 
 
-class StreamView(t.NamedTuple):
-    """A stream as one server has it: its own copy's sequences, not the leader's. Sizes in bytes.
+@dataclasses.dataclass(frozen=True)
+class BaseStream(t.Generic[GroupT, ConsumerT]):
+    """The fields that a stream has both in one server's view and in the cluster state. Sizes in bytes.
 
     `ordered`: only limits take messages away, and from its front, so that copies that end alike hold the same.
+    `declared`: the number of replicas that it gets back at the end of an evacuation; 0 if no evacuation gave it more.
     """
 
     account: str
     name: str
-    replicas: int
-    storage: str
-    placement: Json
-    max_bytes: int
-    limits: Json
-    created: str
-    messages: int
-    bytes: int
-    first_seq: int
-    last_seq: int
-    first_ts: str
-    last_ts: str
-    origin: str
-    group: GroupView
-    consumers: tuple[ConsumerView, ...]
+    group: GroupT
+    storage: str = "file"
+    placement: Json = dataclasses.field(default_factory=dict)
+    max_bytes: int = 0
+    limits: Json = dataclasses.field(default_factory=dict)
+    messages: int = 0
+    bytes: int = 0
+    first_seq: int = 0
+    last_seq: int = 0
+    created: str = ""
+    first_ts: str = ""
+    last_ts: str = ""
+    origin: str = ""
+    consumers: tuple[ConsumerT, ...] = ()
     ordered: bool = False
     declared: int = 0
-    raft_group: str = ""
-    traits: Traits = Traits()
+    traits: Traits = Traits()  # noqa: RUF009  it cannot change
     silent_origins: tuple[SilentOrigin, ...] = ()
+
+
+@dataclasses.dataclass(frozen=True)
+class StreamView(BaseStream[GroupView, ConsumerView]):
+    """A stream as one server has it: its own copy's sequences, not the leader's."""
+
+    replicas: int = 1
+    raft_group: str = ""
 
 
 class Page(t.NamedTuple):
@@ -119,28 +130,29 @@ def stream_view(account: str, raw: Json) -> StreamView:
     limits = {name: config[name] for name in ("max_msgs", "max_bytes", "max_consumers") if config.get(name, -1) > 0}
     origin = "mirror" if config.get("mirror") else "sources" if config.get("sources") else ""
     return StreamView(
-        account,
-        raw.get("name") or config["name"],
-        int(config.get("num_replicas") or 1),
-        config.get("storage") or "file",
-        config.get("placement") or {},
-        max(int(config.get("max_bytes") or 0), 0),
-        limits,
-        raw.get("created") or "",
-        state.messages,
-        state.bytes,
-        state.first_seq,
-        state.last_seq,
-        state.first_ts,
-        state.last_ts,
-        origin,
-        group_view(raw.get("cluster")),
-        tuple(_consumer_view(consumer, config) for consumer in raw.get("consumer_detail") or ()),
-        config.get("retention", "limits") == "limits" and not any(config.get(name, 0) > 0 for name in _THINNING),
-        _declared(config),
-        str(raw.get("stream_raft_group") or ""),
-        traits_of(config),
-        tuple(_silent_origins(raw)),
+        account=account,
+        name=raw.get("name") or config["name"],
+        replicas=int(config.get("num_replicas") or 1),
+        storage=config.get("storage") or "file",
+        placement=config.get("placement") or {},
+        max_bytes=max(int(config.get("max_bytes") or 0), 0),
+        limits=limits,
+        created=raw.get("created") or "",
+        messages=state.messages,
+        bytes=state.bytes,
+        first_seq=state.first_seq,
+        last_seq=state.last_seq,
+        first_ts=state.first_ts,
+        last_ts=state.last_ts,
+        origin=origin,
+        group=group_view(raw.get("cluster")),
+        consumers=tuple(_consumer_view(consumer, config) for consumer in raw.get("consumer_detail") or ()),
+        ordered=config.get("retention", "limits") == "limits"
+        and not any(config.get(name, 0) > 0 for name in _THINNING),
+        declared=_declared(config),
+        raft_group=str(raw.get("stream_raft_group") or ""),
+        traits=traits_of(config),
+        silent_origins=tuple(_silent_origins(raw)),
     )
 
 
