@@ -14,7 +14,7 @@ from ..._base.text import count
 from ..._nats.answers import EXCLUDE
 from ..findings.disks import room_refusals, without_room
 from ..picture.inventory import Inventory, lists_its_streams
-from ..picture.model import Consumer, Picture, Server, Stream
+from ..picture.model import Consumer, Picture, Server, Stream, key_of
 from ..placement import destinations, fits, takers, why_not
 from ..quorum import Group
 from ..release_lines import can_evacuate, oldest_line, series
@@ -311,7 +311,7 @@ def replicas_of(item: Stream | Consumer) -> int:
 def alone(picture: Picture, peers: Peers) -> frozenset[tuple[str, str]]:
     """Streams that only `peers` have, or whose durable consumers only they have; account and name."""
     return frozenset(
-        (item.account, _stream_of(item))
+        key_of(item)[:2]
         for item in picture.groups()
         if getattr(item, "durable", True)
         and item.group.peers & peers
@@ -367,12 +367,8 @@ def next_steps(picture: Picture, peers: Peers, marks: Marks, *, everything: bool
     begun = [
         step for step in found if step.do not in (RAISE, MOVE) or step.item.kind == "consumer" or step.item.declared
     ]
-    busy = {(step.item.account, _stream_of(step.item)) for step in begun}
+    busy = {key_of(step.item)[:2] for step in begun}
     return begun + [step for step in found if step not in begun][: max(_MOST - len(busy), 0)]
-
-
-def _stream_of(item: Stream | Consumer) -> str:
-    return item.stream if isinstance(item, Consumer) else item.name
 
 
 def _of_stream(picture: Picture, stream: Stream, peers: Peers, marks: Marks, everything: bool) -> list[Step]:

@@ -14,7 +14,7 @@ from ..._nats.errors import NO_CONSUMER, NO_TIER, ApiError, RequestTimeoutError
 from ..errors import NotWholeError
 from ..findings.disks import hindrance, went_off_meanwhile, writes_stopped
 from ..picture.inventory import lists_its_streams
-from ..picture.model import Consumer, Picture, Server, Stream
+from ..picture.model import Consumer, Picture, Server, Stream, key_of
 from ..picture.views import DECLARED, Json
 from ..release_lines import oldest_line, stepdown_takes_placement
 from ..watch import Watch
@@ -127,7 +127,7 @@ class Mover:
         tiers and limits allow it.
         """
         self._tried = True
-        streams = dict.fromkeys((one.account, one.stream if isinstance(one, Consumer) else one.name) for one in items)
+        streams = dict.fromkeys(key_of(one)[:2] for one in items)
         for account, stream in streams:
             request = {"stream_name": stream, "config": _TRIAL_CONFIG, "action": "create"}
             try:

@@ -14,7 +14,7 @@ from ..._base import shapes
 from ..._base.shapes import parse_json, too_new
 from ..._snapshot.states import State
 from ..errors import LastPictureError
-from .model import Picture, of_entry
+from .model import Picture, key_of, of_entry
 
 HeldKey = tuple[str, str, str]
 
@@ -166,12 +166,4 @@ class LastPicture:
 
 def live_keys(picture: Picture) -> set[HeldKey]:
     """Account, stream and consumer (empty for the stream itself) of all items with a live copy."""
-    return {
-        (
-            item.account,
-            item.name if item.kind == "stream" else getattr(item, "stream", ""),
-            "" if item.kind == "stream" else item.name,
-        )
-        for item in picture.groups()
-        if any(replica.alive for replica in item.group.replicas)
-    }
+    return {key_of(item) for item in picture.groups() if any(replica.alive for replica in item.group.replicas)}

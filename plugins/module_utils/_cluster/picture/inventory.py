@@ -15,7 +15,7 @@ from ..._nats.pages import Lister, read_names
 from ..._snapshot.states import Key, State
 from ..findings.losses import Earlier
 from .holdings import AccountNames, Held, LastPicture, live_keys
-from .model import Picture
+from .model import Picture, key_of
 
 
 @dataclasses.dataclass(frozen=True)
@@ -62,11 +62,9 @@ def of_servers(picture: Picture, peer: str) -> list[Held]:
     for item in picture.groups():
         live = {replica.peer for replica in item.group.replicas if replica.alive}
         if peer in item.group.peers and live <= {peer}:
-            stream = item.name if item.kind == "stream" else getattr(item, "stream", "")
-            consumer = item.name if item.kind == "consumer" else ""
             last = getattr(item, "last_seq", None)
             ephemeral = not getattr(item, "durable", True)
-            found.append(Held(item.account, stream, consumer, "servers", last_seq=last, ephemeral=ephemeral))
+            found.append(Held(*key_of(item), "servers", last_seq=last, ephemeral=ephemeral))
     return found
 
 

@@ -184,6 +184,11 @@ class Stream(BaseStream[Group, Consumer]):
         return found[1] if found and found[1] not in {one.name for one in self.consumers} else ""
 
 
+def key_of(item: Stream | Consumer) -> tuple[str, str, str]:
+    """The names of its account, stream and consumer. The last one is empty for a stream."""
+    return (item.account, item.name, "") if isinstance(item, Stream) else (item.account, item.stream, item.name)
+
+
 # ------------------------------------------------------------
 # How far a stream is, or was: from live servers, or from an earlier result; pure.
 
