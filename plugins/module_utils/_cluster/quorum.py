@@ -75,13 +75,20 @@ class Group:
     def has_quorum(self) -> bool:
         return self.live >= self.needed
 
+    @property
+    def leader_seq(self) -> int:
+        """The last sequence of the leader; 0 if it is not known."""
+        return next((replica.last_seq or 0 for replica in self.replicas if replica.peer == self.leader), 0)
+
+    def lagging(self, target: int) -> str:
+        """The replicas that have not reached a sequence, for a message; empty if all have."""
+        late = [one for one in self.replicas if (one.last_seq or 0) < target]
+        return ", ".join(f"{one.name or one.peer} is at sequence {one.last_seq or 0} of {target}" for one in late)
+
     @functools.cached_property
     def behind(self) -> tuple[Replica, ...]:
         """Live copies that lack a tenth of the messages, or any messages if the leader reports them as not current."""
-        leader = next((replica for replica in self.replicas if replica.peer == self.leader), None)
-        if leader is None or leader.last_seq is None:
-            return ()
-        last = leader.last_seq
+        last = self.leader_seq
         return tuple(
             replica
             for replica in self.replicas

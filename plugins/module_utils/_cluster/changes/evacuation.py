@@ -474,14 +474,7 @@ def _lack(label: str, group: Group, marks: Marks) -> str:
         return f"{len(group.replicas)} of {count(group.wanted, 'replica')}"
     if len(group.replicas) > group.wanted or group.desired:
         return "move in progress"
-    last = next(one.last_seq for one in group.replicas if one.peer == group.leader) or 0
-    target = marks.sequences.setdefault((label, group.peers), last)
-    late = [
-        f"{one.name} is at sequence {one.last_seq or 0} of {target}"
-        for one in group.replicas
-        if (one.last_seq or 0) < target
-    ]
-    return ", ".join(late)
+    return group.lagging(marks.sequences.setdefault((label, group.peers), group.leader_seq))
 
 
 # ------------------------------------------------------------

@@ -13,7 +13,6 @@ from ..._base.progress import meter
 from ..._base.waiting import Deadline
 from ..picture.model import Consumer, Picture, Stream
 from ..placement import replacements
-from ..quorum import Group
 from ..release_lines import stalled_by_own_leader
 from ..watch import Watch
 
@@ -41,14 +40,6 @@ class Progress:
         return not self.pending
 
 
-def _lagging(group: Group, targets: Targets, label: str) -> str:
-    """Copies that have not reached the sequence that the leader had at the first look."""
-    last = next((replica.last_seq for replica in group.replicas if replica.peer == group.leader), None)
-    target = targets.setdefault(label, last or 0)
-    late = [one for one in group.replicas if one.alive and (one.last_seq is None or one.last_seq < target)]
-    return ", ".join(f"{one.name or one.peer} is at sequence {one.last_seq or 0} of {target}" for one in late)
-
-
 def _why(picture: Picture, stream: Stream, item: Stream | Consumer, peer: str, targets: Targets) -> tuple[str, bool]:
     """Why an item is not whole (empty if it is whole), and whether waiting cannot help."""
     group = item.group
@@ -74,7 +65,7 @@ def _why(picture: Picture, stream: Stream, item: Stream | Consumer, peer: str, t
         return (f"{text}: {old}" if old else text), bool(old)
     if group.desired:
         return (group.desired.get("status") or {}).get("description") or "move in progress", False
-    return (_lagging(group, targets, item.label) if item.kind == "stream" else ""), False
+    return (group.lagging(targets.setdefault(item.label, group.leader_seq)) if item.kind == "stream" else ""), False
 
 
 def progress(picture: Picture, peer: str, targets: Targets) -> Progress:

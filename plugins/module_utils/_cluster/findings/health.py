@@ -363,10 +363,9 @@ def _copies(picture: Picture, stream: Stream, item: Item) -> Found:
         detail = f"The {item.kind} has {have} of {group.wanted} replicas, {states}."
         yield Finding(f"{item.kind}_missing_replicas", WARNING, label, detail, _make_replicas(picture, stream, item))
     for replica in group.behind:
-        last = next((one.last_seq for one in group.replicas if one.peer == group.leader), 0)
         detail = (
             f"The replica on {replica.name or replica.peer} is at sequence {replica.last_seq}, but the leader is "
-            f"at {last}."
+            f"at {group.leader_seq}."
         )
         remedy = (
             hindrance(picture, group.peers)
