@@ -70,11 +70,8 @@ async def _look(watch: Watch) -> Picture:
             break
         meter.wait("Waiting for the survivors to detect the loss of the meta leader")
         await watch.sleep(_BELIEF_INTERVAL)
-        again = await watch.look()
-        absent = picture.absent & again.absent
-        picture = dataclasses.replace(
-            again, looks=picture.looks + 1, watched=picture.watched + _BELIEF_INTERVAL, absent=absent, trusted=True
-        )
+        again = requests.continued(picture, await watch.look())
+        picture = dataclasses.replace(again, watched=picture.watched + _BELIEF_INTERVAL)
     meter.wait("")
     return picture
 

@@ -111,13 +111,6 @@ def some_of(labels: t.Iterable[str], most: int = 20) -> str:
 # The reasons to refuse a change of the membership, each with its arithmetic; pure.
 
 
-def several_domains(picture: Picture) -> Refusal:
-    """More than one meta group answers, and the option domain is not set."""
-    others = ", ".join(repr(domain) for domain in picture.other_domains)
-    why = f"Servers in other JetStream domains also responded ({others}). Set domain to select one."
-    return Refusal("several_meta_groups", why)
-
-
 def shared_name(picture: Picture) -> Refusal:
     """Servers with the same name share a peer id, so their votes cannot be counted."""
     why = (
@@ -127,16 +120,22 @@ def shared_name(picture: Picture) -> Refusal:
     return Refusal("ambiguous_server", why)
 
 
+def ambiguity_refusals(picture: Picture) -> t.Iterator[Refusal]:
+    """More than one meta group answers and the option domain is not set, or servers share a name."""
+    if picture.ambiguous:
+        others = ", ".join(repr(domain) for domain in picture.other_domains)
+        why = f"Servers in other JetStream domains also responded ({others}). Set domain to select one."
+        yield Refusal("several_meta_groups", why)
+    if picture.duplicates:
+        yield shared_name(picture)
+
+
 def quorum_refusals(picture: Picture) -> list[Refusal]:
     """The reasons to refuse any change. The live voters are counted; what a leader says does not matter."""
     meta = picture.meta
     if meta is None:
         return [Refusal("not_clustered", "This server is not part of a JetStream cluster: it has no meta group.")]
-    found = []
-    if picture.ambiguous:
-        found.append(several_domains(picture))
-    if picture.duplicates:
-        found.append(shared_name(picture))
+    found = list(ambiguity_refusals(picture))
     if not meta.has_quorum:
         dead = picture.names(meta.members - picture.alive)
         claim = f" Some servers still report a stale leader ({picture.names(meta.claims)})." if meta.claims else ""

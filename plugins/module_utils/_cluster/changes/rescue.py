@@ -20,10 +20,10 @@ from .plan import (
     FENCE,
     Plan,
     Refusal,
+    ambiguity_refusals,
     connected_to,
     meta_facts,
-    several_domains,
-    shared_name,
+    quorum_refusals,
     some_of,
     unlisted_refusals,
 )
@@ -104,17 +104,13 @@ def plan_rescue(
     meta, line = picture.meta, oldest_line(picture)
     facts, nobody = meta_facts(picture), Server("")
     if meta is None:
-        why = "This server is not part of a JetStream cluster: it has no meta group."
-        return Rescue(Plan(nobody, True, (Refusal("not_clustered", why),)), 0)
+        return Rescue(Plan(nobody, True, tuple(quorum_refusals(picture))), 0)
     if meta.has_quorum and meta.leader:
         return Rescue(Plan(nobody, False, arithmetic=facts), meta.needed)
     refusals: list[Refusal] = []
     if not can_rescue(line):
         refusals.append(Refusal("unsupported_by_server", recovery_without_rescue(line)))
-    if picture.ambiguous:
-        refusals.append(several_domains(picture))
-    if picture.duplicates:
-        refusals.append(shared_name(picture))
+    refusals.extend(ambiguity_refusals(picture))
     if meta.claims:
         why = f"Some survivors still report a meta leader ({picture.names(meta.claims)}). Run this again in 30 seconds."
         refusals.append(Refusal("leader_known", why))
@@ -195,30 +191,24 @@ def _known(picture: Picture, known: KnownStates | None, accept_stale: bool, refu
         )
         return [Note("not_compared", text, cause="no_known_states")]
     stale, absent = behind(picture, known)
-    warnings = []
-    if stale:
-        if accept_stale:
-            warnings += [
-                one.reworded(f"The survivors have stale data: {one}. Newer messages are lost.") for one in stale
-            ]
-        else:
-            text = f"The survivors have stale data: {some_of(stale)}."
-            more = (
-                "A rescue would roll the cluster back. Start a dead server with its disk instead, or set accept_stale."
-            )
-            refusals.append(Refusal("stale_survivor", f"{text} {more}"))
-    if absent:
-        if accept_stale:
-            warnings += [
+    if accept_stale:
+        return [
+            *(one.reworded(f"The survivors have stale data: {one}. Newer messages are lost.") for one in stale),
+            *(
                 one.reworded(f"No survivor has a replica of {one}. Restore the stream after the rescue.")
                 for one in absent
-            ]
-        else:
-            text = f"No survivor has a replica of {some_of(absent)}."
-            more = (
-                "Such streams were stored only on dead servers, were deleted, or are newer than the survivors' "
-                "data. If they were deleted, set them to 0 in known_states. To continue without them, set "
-                "accept_stale, and restore them later."
-            )
-            refusals.append(Refusal("stale_survivor", f"{text} {more}"))
-    return warnings
+            ),
+        ]
+    if stale:
+        text = f"The survivors have stale data: {some_of(stale)}."
+        more = "A rescue would roll the cluster back. Start a dead server with its disk instead, or set accept_stale."
+        refusals.append(Refusal("stale_survivor", f"{text} {more}"))
+    if absent:
+        text = f"No survivor has a replica of {some_of(absent)}."
+        more = (
+            "Such streams were stored only on dead servers, were deleted, or are newer than the survivors' "
+            "data. If they were deleted, set them to 0 in known_states. To continue without them, set "
+            "accept_stale, and restore them later."
+        )
+        refusals.append(Refusal("stale_survivor", f"{text} {more}"))
+    return []
