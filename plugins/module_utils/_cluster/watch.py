@@ -7,13 +7,16 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import dataclasses
 import time
 import typing as t
 
 from .._base.progress import meter
 from .._nats.answers import Sample
+from .._nats.connect import connect
 from .._nats.errors import NatsError
+from .._nats.options import Options
 from .._nats.system import System
 from .picture.build import make_picture
 from .picture.hosts import Hosts, hosts_of
@@ -162,3 +165,15 @@ class Watch:
             await self.sleep(min(interval, need * scale - watched))
             picture = await self.look()
             absent, looks = absent & picture.absent, looks + 1
+
+
+async def open_watch(options: Options, stack: contextlib.AsyncExitStack) -> Watch:
+    """Connect as the system account. `stack` closes this connection, and those that the watch opens later."""
+
+    async def open_one(address: str | None = None) -> System:
+        own = dataclasses.replace(options, servers=(address,)) if address else options
+        connection = await connect(own, waits=not address)
+        stack.push_async_callback(connection.close)
+        return System(connection)
+
+    return Watch(await open_one(), reopen=open_one)

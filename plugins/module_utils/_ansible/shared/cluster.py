@@ -16,13 +16,10 @@ from ..._cluster.changes.plan import Plan, Refusal, connected_to
 from ..._cluster.changes.wait import watch_until
 from ..._cluster.errors import NotClusteredError
 from ..._cluster.picture.model import Picture
-from ..._cluster.watch import Watch
-from ..._nats import connect as nats_connect
+from ..._cluster.watch import Watch, open_watch
 from ..._nats.answers import peer_id
 from ..._nats.connect import connect_once
-from ..._nats.connection import Connection
 from ..._nats.errors import NatsError
-from ..._nats.system import System
 from ..argspec import PROGRESS, ArgumentSpec
 from ..module import Context
 from .sentences import cut
@@ -54,18 +51,8 @@ def wait_options(timeout: float) -> ArgumentSpec:
 @contextlib.asynccontextmanager
 async def watching(context: Context) -> t.AsyncIterator[Watch]:
     """A watch over a connection of the system account. If its server dies, it connects to another one."""
-    opened: list[Connection] = []
-
-    async def open_one(address: str | None = None) -> System:
-        options = dataclasses.replace(context.connection, servers=(address,)) if address else context.connection
-        opened.append(await nats_connect.connect(options, waits=not address))
-        return System(opened[-1])
-
-    try:
-        yield Watch(await open_one(), reopen=open_one)
-    finally:
-        for connection in opened:
-            await connection.close()
+    async with contextlib.AsyncExitStack() as stack:
+        yield await open_watch(context.connection, stack)
 
 
 @contextlib.asynccontextmanager

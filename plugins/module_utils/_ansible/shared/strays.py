@@ -7,22 +7,17 @@
 from __future__ import annotations
 
 import contextlib
-import dataclasses
 import typing as t
 
 from ..._base.connection_options import INHERITED
 from ..._base.notes import Note
-from ..._cluster.errors import UnknownDomainError
 from ..._cluster.findings import strays
 from ..._cluster.picture.inventory import list_streams
 from ..._cluster.picture.model import Picture
-from ..._cluster.watch import Watch
-from ..._nats.connect import connect
-from ..._nats.connection import Connection
+from ..._cluster.watch import Watch, open_watch
 from ..._nats.errors import NatsError
 from ..._nats.options import make_options
 from ..._nats.session import Session
-from ..._nats.system import System
 from ..._restore.model import Orphan, StrayCopy
 from ..._snapshot.states import Key, State
 from ..module import Context
@@ -101,31 +96,12 @@ async def watching_strays(context: Context, session: Session) -> t.AsyncIterator
     if "context" not in given:
         given = {**{key: getattr(context.connection, key) for key in INHERITED}, **given}
     options = make_options(given)
-    opened: list[Connection] = []
-
-    async def open_one(address: str | None = None) -> System:
-        opened.append(
-            await connect(dataclasses.replace(options, servers=(address,)) if address else options, waits=not address)
-        )
-        return System(opened[-1])
-
-    try:
+    async with contextlib.AsyncExitStack() as stack:
         try:
-            seen = _Seen(Watch(await open_one(), reopen=open_one), session)
+            seen = _Seen(await open_watch(options, stack), session)
             await seen.start()
-        except (NatsError, UnknownDomainError) as exc:
-            yield (
-                None,
-                (
-                    Note(
-                        "not_compared",
-                        f"Could not check for diverged replicas with the credentials in the system option: {exc}",
-                        cause="stray_copies",
-                    ),
-                ),
-            )
+        except NatsError as exc:
+            text = f"Could not check for diverged replicas with the credentials in the system option: {exc}"
+            yield None, (Note("not_compared", text, cause="stray_copies"),)
         else:
             yield seen, ()
-    finally:
-        for connection in opened:
-            await connection.close()
