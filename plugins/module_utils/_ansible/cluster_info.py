@@ -147,12 +147,8 @@ async def _strays(context: Context, watch: Watch, picture: Picture, interval: fl
     async def found_in(now: Picture) -> dict[Key, strays.Stray]:
         return strays.strays_in(now, await unassigned_streams(context, now))
 
-    async def look() -> dict[Key, strays.Stray]:
-        return await found_in(await watch.look())
-
-    if not interval:
-        return []  # a single sample confirms nothing
-    return list((await strays.lasting(await found_in(picture), look, watch.sleep, interval)).values())
+    found, _last = await strays.lasting(watch, picture, found_in, interval)
+    return list(found.values())
 
 
 def _lists_streams(given: t.Any) -> bool:

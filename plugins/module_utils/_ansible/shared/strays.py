@@ -37,14 +37,7 @@ class _Seen:
 
     async def start(self) -> None:
         """Look until it is clear which streams have some."""
-        picture = await self._watch.look()
-
-        async def look() -> dict[Key, strays.Stray]:
-            nonlocal picture
-            picture = await self._watch.look()
-            return await self._strays(picture)
-
-        found = await strays.lasting(await self._strays(picture), look, self._watch.sleep, _INTERVAL)
+        found, picture = await strays.lasting(self._watch, await self._watch.look(), self._strays, _INTERVAL)
         own = self._account(picture)
         self._confirmed = {name for account, name in found if account == own}
         self.at_risk = tuple(

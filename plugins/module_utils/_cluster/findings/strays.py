@@ -18,7 +18,7 @@ from ..._base.text import count
 from ..._snapshot.states import Key
 from ..picture.model import Copy, Picture, Stream
 from ..picture.views import Json
-from ..watch import Sleep
+from ..watch import Watch
 from .finding import CRITICAL, Finding
 
 AHEAD, LEFT_OVER = "stream_copy_ahead", "stream_left_over"
@@ -136,16 +136,18 @@ def _log_lengths(picture: Picture, peers: t.Iterable[str]) -> tuple[int, list[in
 
 
 async def lasting(
-    found: dict[Key, Stray], look: t.Callable[[], t.Awaitable[dict[Key, Stray]]], sleep: Sleep, interval: float
-) -> dict[Key, Stray]:
-    """Those of `found` that further looks confirm. Without an `interval` there is only one look, and no result."""
+    watch: Watch, picture: Picture, find: t.Callable[[Picture], t.Awaitable[dict[Key, Stray]]], interval: float
+) -> tuple[dict[Key, Stray], Picture]:
+    """What `find` finds in `picture` and further looks confirm, and the last look. Without an `interval`, nothing."""
+    found = await find(picture) if interval else {}
     for pause in _PAUSES:
-        if not (found and interval):
-            return {}
-        await sleep(min(interval, pause))
-        now = await look()
+        if not found:
+            break
+        await watch.sleep(min(interval, pause))
+        picture = await watch.look()
+        now = await find(picture)
         found = {key: now[key] for key in sorted(found) if key in now and found[key].lasts(now[key])}
-    return found
+    return found, picture
 
 
 def values(picture: Picture, stray: Stray) -> Json:
