@@ -50,31 +50,12 @@ def _placement(preferred: str | None, line: Line) -> dict[str, t.Any] | None:
     return {"placement": {"preferred": preferred}} if preferred else None
 
 
-def _warning(context: Context, cause: str, text: str) -> Note:
+def _outcome(context: Context, before: str, after: str, cause: str = "", warning: str = "") -> Outcome:
     stream, consumer = context.params["stream"] or "", context.params["consumer"] or ""
-    return Note("leader_differs", text, cause=cause, stream=stream, consumer=consumer)
-
-
-def _outcome(context: Context, what: str, before: str, after: str) -> Outcome:
-    preferred = context.params["preferred"]
     values = {"previous_leader": before, "leader": after}
     diff = {"before": {"leader": before}, "after": {"leader": after}}
-    warnings = []
-    if preferred and after not in (preferred, ""):
-        warnings.append(
-            _warning(
-                context,
-                "not_preferred",
-                f"The leader of {what} is {after}, not the preferred server {preferred}. Run again to retry.",
-            )
-        )
-    return Outcome(before != after, values, diff, tuple(warnings))
-
-
-def _unchanged(leader: str, warning: Note | None = None) -> Outcome:
-    values = {"previous_leader": leader, "leader": leader}
-    diff = {"before": {"leader": leader}, "after": {"leader": leader}}
-    return Outcome(False, values, diff, (warning,) if warning else ())
+    note = Note("leader_differs", warning, cause=cause, stream=stream, consumer=consumer)
+    return Outcome(before != after, values, diff, (note,) if warning else ())
 
 
 async def stepdown(context: Context) -> Outcome:
@@ -112,25 +93,21 @@ async def _meta_with_leader(context: Context, watch: Watch, picture: Picture, be
     if preferred:
         live = sorted(picture.server(peer).label for peer in (meta.voters if meta else ()))
         if preferred == before:
-            return _unchanged(before)
+            return _outcome(context, before, before)
         if preferred not in live:
             text = f"preferred {preferred!r} is not a live member of the meta group. Live members: {', '.join(live)}."
             raise ClusterError(text, error="unknown_server")
     elif meta and len(meta.voters) < 2:
-        return _unchanged(
-            before,
-            _warning(
-                context, "no_candidate", f"{before} is the only live member, so no other server can become leader."
-            ),
-        )
+        text = f"{before} is the only live member, so no other server can become leader."
+        return _outcome(context, before, before, "no_candidate", text)
     if context.check_mode:
-        return _outcome(context, "the meta group", before, preferred or "another server")
+        return _outcome(context, before, preferred or "another server")
     try:
         await watch.system.call("META.LEADER.STEPDOWN", request, what="meta leader step-down")
     except RequestTimeoutError:
         pass  # the new leader is read back below; the request is not sent twice
     params = context.params
-    after, moved = await watch_until(
+    after, _moved = await watch_until(
         watch,
         lambda now: _meta_leader(now) not in ("", before),
         timeout=params["wait_timeout"],
@@ -138,12 +115,16 @@ async def _meta_with_leader(context: Context, watch: Watch, picture: Picture, be
         light=True,
         waiting="Waiting for a new meta leader",
     )
-    return _finish(context, "the meta group", before, _meta_leader(after), moved)
+    return _finish(context, "the meta group", before, _meta_leader(after))
 
 
-def _finish(context: Context, what: str, before: str, after: str, moved: bool) -> Outcome:
-    if moved or after == before:
-        return _outcome(context, what, before, after)
+def _finish(context: Context, what: str, before: str, after: str) -> Outcome:
+    preferred = context.params["preferred"]
+    if preferred and after not in (preferred, ""):
+        text = f"The leader of {what} is {after}, not the preferred server {preferred}. Run again to retry."
+        return _outcome(context, before, after, "not_preferred", text)
+    if after:
+        return _outcome(context, before, after)
     seconds = context.params["wait_timeout"]
     text = (
         f"{before} stepped down, but {what} has no leader after {seconds:g} s. Run jetstream_cluster_info to find "
@@ -163,14 +144,8 @@ async def _of_stream(context: Context) -> Outcome:
         await connection.close()
 
 
-async def _cluster(context: Context, api: JetStream, timeout: float | None = None) -> dict[str, t.Any]:
+async def _cluster(api: JetStream, subject: str, what: str, timeout: float | None = None) -> dict[str, t.Any]:
     """`cluster` of the stream or consumer. Raises an error if it does not exist, or on a standalone server."""
-    stream, consumer = context.params["stream"], context.params["consumer"]
-    check_stream_name(stream)
-    if consumer:
-        subject, what = f"CONSUMER.INFO.{stream}.{consumer}", f"consumer {stream} > {consumer}"
-    else:
-        subject, what = f"STREAM.INFO.{stream}", f"stream {stream}"
     found = (await api.call(subject, what=what, timeout=timeout)).get("cluster")
     if not found:
         raise ClusterError(
@@ -184,17 +159,17 @@ async def _with_api(context: Context, api: JetStream) -> Outcome:
     stream, consumer, preferred = params["stream"], params["consumer"], params["preferred"]
     kind = "CONSUMER" if consumer else "STREAM"
     what = f"consumer {stream} > {consumer}" if consumer else f"stream {stream}"
-    cluster = await _cluster(context, api)
+    target = f"{stream}.{consumer}" if consumer else stream
+    check_stream_name(stream)
+    cluster = await _cluster(api, f"{kind}.INFO.{target}", what)
     before = str(cluster.get("leader") or "")
     request = _placement(preferred, api.line)
     others = [peer["name"] for peer in cluster.get("replicas") or ()]
     if not others:
-        return _unchanged(
-            before,
-            _warning(context, "no_candidate", f"{what} has only one replica, so no other server can become leader."),
-        )
+        text = f"{what} has only one replica, so no other server can become leader."
+        return _outcome(context, before, before, "no_candidate", text)
     if preferred and preferred == before:
-        return _unchanged(before)
+        return _outcome(context, before, before)
     if preferred and preferred not in others:
         text = (
             f"preferred {preferred!r} has no replica of {what}. Servers with a replica: "
@@ -206,23 +181,22 @@ async def _with_api(context: Context, api: JetStream) -> Outcome:
             f"Cannot step down: {what} has no leader. Run jetstream_cluster_info to find the cause.", error="no_leader"
         )
     if context.check_mode:
-        return _outcome(context, what, before, preferred or "another server")
-    target = f"{stream}.{consumer}" if consumer else stream
+        return _outcome(context, before, preferred or "another server")
     try:
         await api.call(f"{kind}.LEADER.STEPDOWN.{target}", request, what=f"leader step-down for {what}")
     except RequestTimeoutError:
         pass  # the new leader is read back below; the request is not sent twice
     with meter.waiting(f"Waiting for a new leader of {what}"):
-        after = await _read_leader(context, api, before)
-    return _finish(context, what, before, after, after not in ("", before))
+        after = await _read_leader(context, api, f"{kind}.INFO.{target}", what, before)
+    return _finish(context, what, before, after)
 
 
-async def _read_leader(context: Context, api: JetStream, before: str) -> str:
+async def _read_leader(context: Context, api: JetStream, subject: str, what: str, before: str) -> str:
     """The new leader; the old one or nobody if the time is over."""
 
     async def leader() -> str:
         try:
-            return str((await _cluster(context, api, _SHORT)).get("leader") or "")
+            return str((await _cluster(api, subject, what, _SHORT)).get("leader") or "")
         except (RequestTimeoutError, ApiError):
             return ""
 
