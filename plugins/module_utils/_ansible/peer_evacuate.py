@@ -29,7 +29,7 @@ from .._cluster.changes.evacuation import (
     with_updates,
 )
 from .._cluster.changes.mover import TRIAL, Mover
-from .._cluster.changes.plan import Plan, some_of
+from .._cluster.changes.plan import Plan, reasons_of, some_of
 from .._cluster.changes.wait import Progress, progress, watch_until
 from .._cluster.errors import NotWholeError
 from .._cluster.findings.disks import check_disk, hindrance, went_off_meanwhile, writes_stopped
@@ -50,7 +50,6 @@ from .shared.membership import (
     left_degraded,
     not_a_member,
     progress_values,
-    reasons_of,
     server_named,
     settled,
     show_progress,
@@ -141,7 +140,8 @@ async def _by_steps(
     """Move streams one by one. The module does each step itself, so it always waits for the end."""
     params, values = context.params, dict(planned.values)
     failure = None
-    async with moving(context, watch, picture, targets, everything=not params["only_copies"]) as mover:
+    async with contextlib.AsyncExitStack() as stack:
+        mover = Mover(watch, targets, Accounts(context, picture, stack).api, everything=not params["only_copies"])
         try:
             after = await mover.run(picture, timeout=params["wait_timeout"], interval=params["wait_interval"])
             servers = [after.server(one.peer) for one in targets]
@@ -343,15 +343,6 @@ def _subjects(api: JetStream, stream: Stream, *, raised: bool) -> t.Iterator[str
         if consumer.durable:
             for verb in ("INFO", "CREATE", "LEADER.STEPDOWN"):
                 yield f"{api.prefix}.CONSUMER.{verb}.{stream.name}.{consumer.name}"
-
-
-@contextlib.asynccontextmanager
-async def moving(
-    context: Context, watch: Watch, picture: Picture, targets: t.Sequence[Server], *, everything: bool
-) -> t.AsyncIterator[Mover]:
-    """The mover of the streams, with connections to their accounts."""
-    async with contextlib.AsyncExitStack() as stack:
-        yield Mover(watch, targets, Accounts(context, picture, stack).api, everything=everything)
 
 
 def evacuation_sentence(outcome: Outcome, check: bool) -> str:

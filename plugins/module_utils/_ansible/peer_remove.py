@@ -15,7 +15,7 @@ from .._base.progress import meter
 from .._base.text import count
 from .._cluster import release_lines
 from .._cluster.changes import requests
-from .._cluster.changes.plan import Plan
+from .._cluster.changes.plan import Plan, reasons_of
 from .._cluster.changes.removal import only_accepted, plan_removal, plan_stream_removal
 from .._cluster.changes.wait import Progress, Targets, progress, watch_until
 from .._cluster.errors import ClusterError, NotWholeError, RefusedError
@@ -43,7 +43,6 @@ from .shared.membership import (
     not_a_member,
     not_whole,
     progress_values,
-    reasons_of,
     server_named,
     settled,
     show_progress,

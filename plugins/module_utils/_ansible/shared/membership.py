@@ -11,7 +11,7 @@ import typing as t
 from ..._base.notes import Note, located
 from ..._base.progress import meter
 from ..._base.text import is_or_are, streams_or_consumers
-from ..._cluster.changes.plan import Refusal, resolve, some_of
+from ..._cluster.changes.plan import Refusal, reasons_of, resolve
 from ..._cluster.changes.wait import Progress
 from ..._cluster.errors import RefusedError
 from ..._cluster.picture.model import Picture, Server
@@ -89,7 +89,3 @@ def show_progress(pending: dict[str, str]) -> None:
 
 def progress_values(state: Progress) -> dict[str, t.Any]:
     return {"whole": state.whole, "pending": state.pending, "degraded": sorted(state.excused), "reasons": state.excused}
-
-
-def reasons_of(pending: dict[str, str]) -> str:
-    return some_of((f"{label} ({why})" for label, why in sorted(pending.items())), 10)

@@ -11,6 +11,7 @@ import typing as t
 from ..._base.progress import meter
 from ..._nats.api import JetStream
 from ..._nats.errors import NO_CONSUMER, NO_TIER, ApiError, RequestTimeoutError
+from ..._nats.metadata import with_note, without_note
 from ..errors import NotWholeError
 from ..findings.disks import hindrance, went_off_meanwhile, writes_stopped
 from ..picture.inventory import lists_its_streams
@@ -33,7 +34,7 @@ from .evacuation import (
     next_steps,
     remember,
 )
-from .plan import some_of
+from .plan import reasons_of, some_of
 from .wait import Targets, progress
 
 #: The JetStream API of an account, by its name.
@@ -90,7 +91,7 @@ class Mover:
                 return picture
             spent = self._watch.clock() - started
             missing = {step.item.label: step.why for step in steps} or unproven
-            meter.wait(f"Still on {self._label}: {_reasons(missing)}")
+            meter.wait(f"Still on {self._label}: {reasons_of(missing)}")
             refused = bool(steps) and all(len(self._failed.get(step.item.label, ())) >= _TRIES for step in steps)
             if off or refused or spent >= timeout or writes_stopped(picture):
                 why = self._late(picture, steps, spent)
@@ -102,7 +103,7 @@ class Mover:
                 if unproven:
                     why = self._not_whole(picture, unproven)
                 if off:
-                    why = went_off_meanwhile(off[0], _reasons(unproven))
+                    why = went_off_meanwhile(off[0], reasons_of(unproven))
                 raise NotWholeError(why, changed=self.changed, values={"unproven": unproven})
             begin = [step.item for step in steps if step.do == RAISE]
             if begin and not self._tried:
@@ -154,7 +155,7 @@ class Mover:
                 f"{keep_free(self._label)}"
             )
         return (
-            f"The evacuation of {self._label} is incomplete after {spent:.0f} s: {_reasons(why)}. No data was "
+            f"The evacuation of {self._label} is incomplete after {spent:.0f} s: {reasons_of(why)}. No data was "
             f"lost. Do not stop {self._label} yet: the replicas there are still needed. "
             f"{f'{cause} Then run' if cause else 'Run'} this again to resume the evacuation and restore the "
             "original replica counts."
@@ -163,7 +164,7 @@ class Mover:
     def _not_whole(self, picture: Picture, unproven: t.Mapping[str, str]) -> str:
         cause = hindrance(picture, picture.alive)
         return (
-            f"Data moved off {self._label} is incomplete on the other servers: {_reasons(unproven)}. Keep the disk "
+            f"Data moved off {self._label} is incomplete on the other servers: {reasons_of(unproven)}. Keep the disk "
             f"of {self._label}. {cause + ' ' if cause else ''}If this persists, restore the affected streams from "
             "a backup."
         )
@@ -190,7 +191,7 @@ class Mover:
 
     async def _raise(self, api: JetStream, _picture: Picture, step: Step) -> None:
         item = step.item
-        config = await self._config(api, item)
+        config: Json = (await api.call(_subject(item, "INFO"), what=item.label))["config"]
         now = int(config.get("num_replicas") or 0)
         if now >= step.copies or (isinstance(item, Consumer) and not now):
             # The look was early. A consumer without a number follows its stream; with one, it never would again.
@@ -228,10 +229,6 @@ class Mover:
             subject, {"server": picture.server(step.peer).name}, what=f"move stream {item.label}"
         )
 
-    async def _config(self, api: JetStream, item: Stream | Consumer) -> Json:
-        config: Json = (await api.call(_subject(item, "INFO"), what=item.label))["config"]
-        return config
-
     async def _update(self, api: JetStream, item: Stream | Consumer, config: Json) -> None:
         if isinstance(item, Stream):
             await api.update_stream(config)
@@ -249,11 +246,5 @@ def _subject(item: Stream | Consumer, verb: str) -> str:
 
 def _with(config: Json, replicas: int, declared: str) -> Json:
     """The configuration with that many replicas, and a note of the old number (`declared`), if there is one."""
-    metadata = {key: value for key, value in (config.get("metadata") or {}).items() if key != DECLARED}
-    if declared:
-        metadata[DECLARED] = declared
-    return {**config, "num_replicas": replicas, "metadata": metadata}
-
-
-def _reasons(reasons: t.Mapping[str, str]) -> str:
-    return some_of((f"{label} ({why})" for label, why in sorted(reasons.items())), 10)
+    config = without_note({**config, "num_replicas": replicas}, DECLARED)
+    return with_note(config, DECLARED, declared) if declared else config

@@ -107,6 +107,11 @@ def some_of(labels: t.Iterable[str], most: int = 20) -> str:
     return text.listing(labels, most)
 
 
+def reasons_of(reasons: t.Mapping[str, str]) -> str:
+    """The first labels in alphabetical order, each with its reason."""
+    return some_of((f"{label} ({why})" for label, why in sorted(reasons.items())), 10)
+
+
 # ------------------------------------------------------------
 # The reasons to refuse a change of the membership, each with its arithmetic; pure.
 
