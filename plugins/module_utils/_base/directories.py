@@ -21,8 +21,9 @@ from .files import (
     AnyPath,
     FileError,
     Kind,
+    closing,
     copy_file,
-    explained,
+    explaining,
     make_directories,
     make_directory,
     open_directory,
@@ -44,21 +45,16 @@ _SYNC_FILE_RANGE_WRITE = 2
 
 @contextlib.contextmanager
 def directory(path: AnyPath, *, follow: bool = True, within: int | None = None) -> t.Iterator[int]:
-    """Open a directory as `writing.open_directory` does, and close it at the end of the block."""
-    descriptor = open_directory(path, follow=follow, within=within)
-    try:
+    """Open a directory as `files.open_directory` does, and close it at the end of the block."""
+    with closing(open_directory(path, follow=follow, within=within)) as descriptor:
         yield descriptor
-    finally:
-        os.close(descriptor)
 
 
 def make_hidden(prefix: str, within: int, like: os.stat_result | None = None) -> str:
     """Create a directory of mode 0700 with a random name, and return the name. `like`: as in `make_directory`."""
     name = f"{prefix}{secrets.token_hex(8)}"
-    try:
+    with explaining(name, within):
         make_directory(name, within=within, like=like)
-    except OSError as exc:
-        raise explained(exc, name, within) from exc
     return name
 
 
@@ -80,7 +76,7 @@ def remove_tree(name: str, within: int) -> None:
     """
     if name in ("", ".", "..") or "/" in name:
         raise FileError(errno.EINVAL, "it is not a valid file or directory name", name, "Nothing was removed")
-    try:
+    with explaining(name, within):
         if not stat.S_ISDIR(os.stat(name, dir_fd=within, follow_symlinks=False).st_mode):
             os.unlink(name, dir_fd=within)
             return
@@ -88,8 +84,6 @@ def remove_tree(name: str, within: int) -> None:
             for entry in os.listdir(inner):
                 remove_tree(entry, inner)
         os.rmdir(name, dir_fd=within)
-    except OSError as exc:
-        raise explained(exc, name, within) from exc
 
 
 def remove_path(path: str) -> None:

@@ -136,6 +136,15 @@ def _require_regular(found: os.stat_result, path: str) -> None:
     raise FileError(errno.EINVAL, "it is not a regular file", path)
 
 
+@contextlib.contextmanager
+def closing(descriptor: int) -> t.Iterator[int]:
+    """Close a descriptor at the end of the block."""
+    try:
+        yield descriptor
+    finally:
+        os.close(descriptor)
+
+
 def open_descriptor(path: str | os.PathLike[str], kind: Kind) -> int:
     """Open a regular file and return its descriptor.
 
@@ -246,11 +255,8 @@ def read_end(path: str | os.PathLike[str], kind: Kind, size: int) -> bytes:
 
 def file_size(path: str | os.PathLike[str], kind: Kind) -> int:
     """Return the size in bytes of a file that `open_file` would open."""
-    descriptor = open_descriptor(path, kind)
-    try:
+    with closing(open_descriptor(path, kind)) as descriptor:
         return os.fstat(descriptor).st_size
-    finally:
-        os.close(descriptor)
 
 
 def bytes_in(path: str) -> int:
@@ -372,24 +378,18 @@ def _new_entry(
         yield path, within, None
         return
     # The owner can replace the parent at any time. The one that decides has to be the one that gets the entry.
-    opened = open_directory(parent or ".", within=within)
-    try:
+    with closing(open_directory(parent or ".", within=within)) as opened:
         yield name, opened, owner_to_keep(like or os.fstat(opened))
-    finally:
-        os.close(opened)
 
 
 def _open_new(path: AnyPath, flags: int, within: int | None, like: os.stat_result | None) -> int:
-    try:
-        with _new_entry(path, within, like) as (name, parent, owner):
-            make = functools.partial(os.open, name, flags, 0o600, dir_fd=parent)
-            if owner is None:
-                return make()
-            descriptor = create_as(owner, make)
-            hand_over(descriptor, owner)
-            return descriptor
-    except OSError as exc:
-        raise explained(exc, path, within) from exc
+    with explaining(path, within), _new_entry(path, within, like) as (name, parent, owner):
+        make = functools.partial(os.open, name, flags, 0o600, dir_fd=parent)
+        if owner is None:
+            return make()
+        descriptor = create_as(owner, make)
+        hand_over(descriptor, owner)
+        return descriptor
 
 
 def create(
@@ -407,11 +407,8 @@ def make_directory(path: AnyPath, *, within: int | None = None, like: os.stat_re
             make()
             return
         create_as(owner, make)
-        made = open_directory(name, follow=False, within=parent)
-        try:
+        with closing(open_directory(name, follow=False, within=parent)) as made:
             hand_over(made, owner)
-        finally:
-            os.close(made)
 
 
 def make_directories(path: str) -> None:
@@ -441,10 +438,8 @@ def make_link(target: str, name: str, within: int) -> None:
 def open_emptied(path: AnyPath) -> int:
     """Empty a file, or create it, and return a descriptor that appends to it. A link is replaced by the file."""
     replace_file(path, b"")
-    try:
+    with explaining(path):
         return os.open(path, os.O_WRONLY | os.O_APPEND | os.O_CLOEXEC | os.O_NOFOLLOW)
-    except OSError as exc:
-        raise explained(exc, path) from exc
 
 
 def replace_files(texts: t.Mapping[str, str]) -> None:
@@ -464,14 +459,11 @@ def write_all(descriptor: int, content: bytes | memoryview) -> None:
 
 def write_chunks(path: AnyPath, chunks: t.Iterable[bytes], *, sync: bool) -> None:
     """Create a file from chunks. Errors of their source pass as they are."""
-    descriptor = create(path)
-    try:
+    with closing(create(path)) as descriptor:
         for chunk in chunks:
             write_all(descriptor, chunk)
         if sync:
             os.fsync(descriptor)
-    finally:
-        os.close(descriptor)
 
 
 def write_new(
@@ -484,17 +476,12 @@ def write_new(
     like: os.stat_result | None = None,
 ) -> None:
     """Create a file with this content. `like`: as in `_new_entry`."""
-    descriptor = create(path, within=within, like=like)
-    try:
+    with closing(create(path, within=within, like=like)) as descriptor, explaining(path):
         write_all(descriptor, content)
         if mode is not None:
             os.fchmod(descriptor, mode)
         if sync:
             os.fsync(descriptor)
-    except OSError as exc:
-        raise explained(exc, path) from exc
-    finally:
-        os.close(descriptor)
 
 
 def temporary_name(name: str) -> str:
@@ -527,8 +514,7 @@ def replace_file(
     - `mode`: permissions of the file, if others may read it. If all may, it keeps the owner of the old file.
     """
     parent, name = os.path.split(os.path.abspath(path))
-    offset = os.dup(within) if within is not None else open_directory(parent)
-    try:
+    with closing(os.dup(within) if within is not None else open_directory(parent)) as offset:
         found = os.fstat(offset)
         if same is not None and same != (found.st_dev, found.st_ino):
             text = "the directory was replaced during this run"
@@ -544,8 +530,6 @@ def replace_file(
             with contextlib.suppress(OSError):
                 os.unlink(temporary, dir_fd=offset)
             raise FileError(exc.errno or 0, explained(exc, path).strerror or str(exc), os.fspath(path)) from exc
-    finally:
-        os.close(offset)
 
 
 def _owned_file(name: str, within: int) -> os.stat_result | None:
@@ -592,10 +576,8 @@ def take_lock(descriptor: int, *, shared: bool = False) -> None:
 
 def open_existing_lock(path: AnyPath) -> int:
     """Open the lock file of another run. Raises FileNotFoundError and FileError."""
-    try:
+    with explaining(path):
         descriptor = os.open(path, os.O_RDWR | os.O_NOFOLLOW | os.O_NONBLOCK | os.O_CLOEXEC)
-    except OSError as exc:
-        raise explained(exc, path) from exc
     if not stat.S_ISREG(os.fstat(descriptor).st_mode):
         os.close(descriptor)
         raise FileError(errno.EINVAL, "it is not a regular file", os.fspath(path))
@@ -604,18 +586,9 @@ def open_existing_lock(path: AnyPath) -> int:
 
 def copy_file(source: AnyPath, target: AnyPath, kind: Kind) -> None:
     """Copy the regular file `source` to the new file `target`."""
-    reader = open_descriptor(source, kind)
-    try:
-        writer = create(target)
-        try:
-            while block := os.read(reader, 1 << 20):
-                write_all(writer, block)
-        except OSError as exc:
-            raise explained(exc, target) from exc
-        finally:
-            os.close(writer)
-    finally:
-        os.close(reader)
+    with closing(open_descriptor(source, kind)) as reader, closing(create(target)) as writer, explaining(target):
+        while block := os.read(reader, 1 << 20):
+            write_all(writer, block)
 
 
 def create_file(path: AnyPath) -> t.BinaryIO:
@@ -627,18 +600,14 @@ def scratch_file(parent: AnyPath, prefix: str) -> t.Any:
     """Open a temporary file that disappears when it is closed. Its `name` is a number if it has no name."""
     # With /proc, another process can open the file through this process, so it needs no name.
     maker = tempfile.TemporaryFile if os.path.isdir("/proc/self/fd") else tempfile.NamedTemporaryFile
-    try:
+    with explaining(parent):
         return maker(prefix=prefix, dir=parent)
-    except OSError as exc:
-        raise explained(exc, parent) from exc
 
 
 def scratch_directory(parent: AnyPath, prefix: str) -> str:
     """Create a directory of mode 0700 with a random name, and return its path."""
-    try:
+    with explaining(parent):
         return tempfile.mkdtemp(prefix=prefix, dir=parent)
-    except OSError as exc:
-        raise explained(exc, parent) from exc
 
 
 def sync(path: AnyPath) -> None:
@@ -647,12 +616,8 @@ def sync(path: AnyPath) -> None:
         descriptor = open_directory(path, follow=False)
     else:
         descriptor = open_descriptor(path, ANY)
-    try:
+    with closing(descriptor), explaining(path):
         os.fsync(descriptor)
-    except OSError as exc:
-        raise explained(exc, path) from exc
-    finally:
-        os.close(descriptor)
 
 
 # ------------------------------------------------------------
@@ -694,6 +659,15 @@ def explained(exc: OSError, path: str | os.PathLike[str], within: int | None = N
         with contextlib.suppress(OSError):  # without /proc, the name has to do
             name = os.path.join(os.readlink(f"/proc/self/fd/{within}"), name)
     return FileError(exc.errno or 0, why(exc, name), name)
+
+
+@contextlib.contextmanager
+def explaining(path: AnyPath, within: int | None = None) -> t.Iterator[None]:
+    """Raise each OSError of the block as `explained` returns it."""
+    try:
+        yield
+    except OSError as exc:
+        raise explained(exc, path, within) from exc
 
 
 def read_error(exc: OSError, path: str | os.PathLike[str], within: int | None = None) -> OSError:

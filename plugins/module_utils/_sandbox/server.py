@@ -24,6 +24,7 @@ from .._base.directories import lacking_room, remove_path, temporary_directory
 from .._base.files import (
     LOG_FILE,
     SMALL,
+    closing,
     create,
     open_existing_lock,
     open_lock,
@@ -205,11 +206,8 @@ class LocalServer:
             self._scratch = Scratch(self._parent)
             config = os.path.join(self.directory, "server.json")
             write_new(config, json.dumps(self._config()).encode())
-            log = create(os.path.join(self.directory, "log"), append=True)
-            try:
+            with closing(create(os.path.join(self.directory, "log"), append=True)) as log:
                 self._child = Child([program, "-c", config], log)
-            finally:
-                os.close(log)
             self._scratch.note_child(self._child.pid)
         except OSError as exc:
             raise ServerError(
@@ -417,15 +415,12 @@ def _was_debris(path: str) -> bool:
         found = os.lstat(path)
         if not stat.S_ISDIR(found.st_mode) or found.st_uid != os.geteuid() or found.st_mode & 0o077:
             return False
-        lock = open_existing_lock(os.path.join(path, _LOCK))
-        try:
+        with closing(open_existing_lock(os.path.join(path, _LOCK))) as lock:
             take_lock(lock)
             if not exists(os.path.join(path, _PID)):
                 return False  # Its owner is about to take the lock.
             _end_child(path)
             _remove(path)
-        finally:
-            os.close(lock)
     except OSError:
         return False  # Its owner lives, it is not ours, or it is gone.
     return True
