@@ -7,11 +7,10 @@
 from __future__ import annotations
 
 import contextlib
-import os
 import time
 import typing as t
 
-from .files import AnyPath, open_directory, take_lock
+from .files import AnyPath, closing, open_directory, take_lock
 
 # Open until the process ends. The system then closes them.
 _held: list[int] = []
@@ -34,15 +33,11 @@ def is_held(path: AnyPath) -> bool:
         descriptor = open_directory(path, follow=False)
     except FileNotFoundError:
         return False
-    try:
-        take_lock(descriptor)
-    except BlockingIOError:
-        return True
-    except OSError:
-        return False  # This file system has no such locks.
-    finally:
-        os.close(descriptor)
-    return False
+    with closing(descriptor):
+        try:
+            return not _try_lock(descriptor)
+        except OSError:
+            return False  # This file system has no such locks.
 
 
 @contextlib.contextmanager
@@ -51,13 +46,11 @@ def locked_directory(path: AnyPath, seconds: float) -> t.Iterator[bool]:
 
     Yields false if another run still has the lock after so many seconds. A run that is stopped keeps it for ever.
     """
-    descriptor, end = open_directory(path), time.monotonic() + seconds
-    try:
+    with closing(open_directory(path)) as descriptor:
+        end = time.monotonic() + seconds
         while not (locked := _try_lock(descriptor)) and time.monotonic() < end:
             time.sleep(0.05)
         yield locked
-    finally:
-        os.close(descriptor)
 
 
 def _try_lock(descriptor: int) -> bool:

@@ -18,7 +18,8 @@ import tarfile
 import typing as t
 
 from .._base.directories import lacking_room, remove_path
-from .._base.files import ANY, copy_file, make_directories, make_directory, open_directory, open_file, take_lock
+from .._base.files import ANY, copy_file, make_directories, make_directory, open_file
+from .._base.locks import locked_directory
 from .._base.lookup import exists, files_below, is_dir, names_in
 from .._base.times import now
 from .._nats.errors import NatsError
@@ -84,17 +85,12 @@ def require_space(store: str, directory: str) -> None:
 @contextlib.contextmanager
 def locked(store: str) -> t.Iterator[None]:
     """Exclude other wipes and copies, which would leave a running copy incomplete. A module can outlive its play."""
-    descriptor = open_directory(store)
-    try:
-        try:
-            take_lock(descriptor)
-        except BlockingIOError as exc:
+    with locked_directory(store, 0) as acquired:
+        if not acquired:
             raise ServerStoreError(
                 f"Another run is copying or wiping {store}. Wait until it ends, then run again.", error="locked"
-            ) from exc
+            )
         yield
-    finally:
-        os.close(descriptor)
 
 
 def move_aside(store: str) -> str:
