@@ -10,23 +10,9 @@ import re
 import typing as t
 
 from .._base.shapes import moment_or_nothing
+from .fields import CONSUMER_FIELDS, STREAM_FIELDS
 
-_WHOLE = (
-    "max_consumers max_msgs max_bytes max_age max_msgs_per_subject max_msg_size num_replicas duplicate_window first_seq"
-    " subject_delete_marker_ttl"
-).split()
-_FLAGS = (
-    "no_ack allow_direct mirror_direct sealed deny_delete deny_purge allow_rollup_hdrs discard_new_per_subject"
-    " allow_msg_ttl allow_msg_counter allow_atomic allow_msg_schedules allow_batched"
-).split()
-_TEXTS = ("name", "description", "template_owner", "persist_mode")
-_CHOICES = {
-    "retention": ("limits", "interest", "workqueue"),
-    "discard": ("old", "new"),
-    "storage": ("file", "memory"),
-    "compression": ("none", "s2"),
-}
-_OBJECTS = ("republish", "subject_transform", "consumer_limits")
+_CHOICES = ("retention", "discard", "storage", "compression")
 _COUNTS = ("messages", "bytes", "first_seq", "last_seq", "consumer_count", "num_deleted", "num_subjects")
 _TIMES = ("first_ts", "last_ts")
 _SPACE = re.compile(r"[\s\x00]")
@@ -85,18 +71,27 @@ _Rule = tuple[t.Optional[type], t.Callable[[t.Any], bool], str]
 _NUMBER: _Rule = (None, _whole, "an integer (durations are in nanoseconds)")
 _FLAG: _Rule = (bool, lambda value: isinstance(value, bool), "true or false")
 _TEXT: _Rule = (str, _text, "a string")
-_METADATA: _Rule = (None, _metadata, "a mapping of strings")
+_BY_KIND: dict[str, _Rule] = {
+    **dict.fromkeys(("number", "limit", "size", "duration"), _NUMBER),
+    **dict.fromkeys(("text", "choice", "time"), _TEXT),
+    "flag": _FLAG,
+    "texts": (None, _texts, "a list of strings"),
+    "durations": (None, lambda value: isinstance(value, list) and all(map(_whole, value)), "a list of integers"),
+    "mapping": (dict, _mapping, "a mapping"),
+    "labels": (None, _metadata, "a mapping of strings"),
+}
 _STREAM: dict[str, _Rule] = {
-    **dict.fromkeys(_WHOLE, _NUMBER),
-    **dict.fromkeys(_FLAGS, _FLAG),
-    **dict.fromkeys(_TEXTS, _TEXT),
-    **dict.fromkeys(_OBJECTS, (dict, _mapping, "a mapping")),
-    **{key: (None, words.__contains__, f"one of {', '.join(words)}") for key, words in _CHOICES.items()},
+    **{field.name: _BY_KIND[field.kind] for field in STREAM_FIELDS if field.kind in _BY_KIND},
+    **{
+        field.name: (None, field.choices.__contains__, f"one of {', '.join(field.choices)}")
+        for field in STREAM_FIELDS
+        if field.name in _CHOICES
+    },
+    **dict.fromkeys(("name", "template_owner"), _TEXT),
     "subjects": (None, _subjects, "a list of valid subjects"),
     "sources": (None, _origins, "a list of stream sources, each with a name"),
     "mirror": (None, _origin, "a stream source with a name"),
     "placement": (None, _placement, "a mapping with cluster and tags"),
-    "metadata": _METADATA,
 }
 _ANY_WORDS: dict[str, _Rule] = {
     **_STREAM,
@@ -125,22 +120,10 @@ def wrong_in_config(config: t.Mapping[str, t.Any], *, choices: bool = True) -> s
     return f"{unset} is None, not a string or a list of strings" if unset else _first_wrong(config, _ANY_WORDS)
 
 
-_CONSUMER_TEXTS = (
-    "name durable_name description deliver_subject deliver_group deliver_policy ack_policy replay_policy filter_subject"
-    " opt_start_time sample_freq pause_until priority_policy"
-).split()
-_CONSUMER_WHOLE = (
-    "num_replicas inactive_threshold ack_wait max_deliver max_ack_pending max_waiting opt_start_seq idle_heartbeat"
-    " max_batch max_bytes max_expires rate_limit_bps priority_timeout"
-).split()
-_CONSUMER_FLAGS = ("flow_control", "headers_only", "mem_storage", "direct")
 _CONSUMER: dict[str, _Rule] = {
-    **dict.fromkeys(_CONSUMER_TEXTS, _TEXT),
-    **dict.fromkeys(_CONSUMER_WHOLE, _NUMBER),
-    **dict.fromkeys(_CONSUMER_FLAGS, _FLAG),
-    **dict.fromkeys(("filter_subjects", "priority_groups"), (None, _texts, "a list of strings")),
-    "metadata": _METADATA,
-    "backoff": (None, lambda value: isinstance(value, list) and all(map(_whole, value)), "a list of integers"),
+    **{field.name: _BY_KIND[field.kind] for field in CONSUMER_FIELDS},
+    **dict.fromkeys(("name", "durable_name", "filter_subject"), _TEXT),
+    "direct": _FLAG,
 }
 
 
