@@ -73,10 +73,6 @@ class Api(t.Protocol):
         self, subject: str, request: Json | None = None, *, timeout: float | None = None, what: str = ""
     ) -> Json: ...
 
-
-class Streams(Api, t.Protocol):
-    """The part of `api.JetStream` that is used here."""
-
     @property
     def linked(self) -> bool: ...
     @property
@@ -114,7 +110,7 @@ def _json_size(value: t.Any) -> int:
 class Link:
     """The requests of one JetStream client whose answers can be large. Each method can raise TooLargeError."""
 
-    def __init__(self, js: Streams) -> None:
+    def __init__(self, js: Api) -> None:
         self._js = js
         self._deliveries = Deliveries(js)
         self._known: dict[str, _Known] = {}
