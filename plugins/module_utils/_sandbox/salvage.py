@@ -155,9 +155,7 @@ async def salvage(root: str, into: Destination, streams: t.Sequence[Stored], opt
         for directory in sorted({one.account for one in streams}):
             own = [one for one in streams if one.account == directory]
             copy = os.path.join(staging.stage, directory)
-            await in_thread(functools.partial(_copy, root, copy, own))
-            name = account_name(options, directory)
-            results += [Salvaged(name, one) for one in await _serve(copy, directory, name, own, into, options)]
+            results += await _serve(root, copy, own, into, options)
             remove_path(copy)
     return results
 
@@ -197,11 +195,7 @@ async def plan_salvage(
             continue
         scratch = Scratch(temporary_directory())
         try:
-            copy = os.path.join(scratch.path, directory)
-            await in_thread(functools.partial(_copy, root, copy, own))
-            results += [
-                Salvaged(name, one) for one in await _serve(copy, directory, name, own, into, options, check=True)
-            ]
+            results += await _serve(root, os.path.join(scratch.path, directory), own, into, options, check=True)
         finally:
             scratch.remove()
     return results
@@ -218,39 +212,36 @@ def _copy(root: str, copy: str, streams: t.Sequence[Stored], stop: t.Callable[[]
                     with_one_replica(os.path.join(copy, one.path), one.stream, one.consumers)
 
 
+def _server(store: str, account: str, options: SalvageOptions) -> LocalServer:
+    """A private server for one account, with the key of an encrypted store."""
+    jetstream = {"key": options.key, "cipher": options.cipher or "chachapoly"} if options.key else {}
+    return LocalServer(
+        options.binary, store, (account,), start_timeout=options.start_timeout, options={"jetstream": jetstream}
+    )
+
+
 async def _serve(
+    root: str,
     copy: str,
-    directory: str,
-    name: str,
     streams: t.Sequence[Stored],
     into: Destination,
     options: SalvageOptions,
     *,
     check: bool = False,
-) -> list[StreamResult]:
-    """Back up one account's streams from a private server on their copy."""
-    jetstream: dict[str, t.Any] = {"store_dir": copy}
-    if options.key:
-        jetstream.update(key=options.key, cipher=options.cipher or "chachapoly")
+) -> list[Salvaged]:
+    """Copy one account's streams, and back them up from a private server on the copy."""
+    await in_thread(functools.partial(_copy, root, copy, streams))
+    directory = streams[0].account
+    name = account_name(options, directory)
     target = into.place(name)
     async with (
-        LocalServer(
-            options.binary,
-            copy,
-            (directory,),
-            start_timeout=options.start_timeout,
-            options={"jetstream": jetstream},
-        ) as server,
+        _server(copy, directory, options) as server,
         Session(make_options(server.connection(directory))) as session,
     ):
         there = {info.name for info in (await session.js.streams()).items}
         wanted = tuple(one.stream for one in streams if one.stream in there)
         absent = [
-            failed(
-                one.stream,
-                os.path.join(target, one.stream),
-                _refused(one, server),
-            )
+            Salvaged(name, failed(one.stream, os.path.join(target, one.stream), _refused(one, server)))
             for one in streams
             if one.stream not in there
         ]
@@ -258,7 +249,7 @@ async def _serve(
             return absent
         done = await into.back_up(session, name, AccountOptions(streams=wanted), check=check)
     stored = {one.stream: one for one in streams}
-    return [*(without_index(result, stored[result.stream]) for result in done), *absent]
+    return [*(Salvaged(name, without_index(result, stored[result.stream])) for result in done), *absent]
 
 
 def _refused(one: Stored, server: LocalServer) -> BackupError:
@@ -404,13 +395,7 @@ async def _refused_as_replicated(root: str, streams: t.Sequence[Stored], options
     scratch = Scratch(temporary_directory())
     try:
         _copy_configurations(root, scratch.path, streams)
-        async with LocalServer(
-            options.binary,
-            scratch.path,
-            (streams[0].account,),
-            start_timeout=options.start_timeout,
-            options={"jetstream": {"key": options.key, "cipher": options.cipher or "chachapoly"}},
-        ) as server:
+        async with _server(scratch.path, streams[0].account, options) as server:
             log = server.log(_LINES)
     finally:
         scratch.remove()
