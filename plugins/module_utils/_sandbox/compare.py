@@ -17,7 +17,7 @@ from .._repository.checks.records import last_check, why_suspect
 from .._repository.checks.suspect import Suspicion
 from .._repository.manifest import ConsumerRecord
 from .._restore.verify.counts import held_sequences
-from .._snapshot.check.fingerprint import Fields, Fingerprint, Part, fields, parts, retrace
+from .._snapshot.check.fingerprint import Fields, Fingerprint, fields, parts, retrace
 from .._snapshot.ranges import Ranges
 from .._snapshot.reader import open_snapshot
 from .readback import Readback, Stored
@@ -64,7 +64,7 @@ def read_and_compare(
     snapshot = open_snapshot(data, known=backup.known_bytes)
     found = _Differences(held_sequences(info.state))
     stored = found.counted(readback.messages(info.config, info.state))
-    for ours, theirs in _merged(fields(snapshot, stop), stored):
+    for ours, theirs in _merge(fields(snapshot, stop), stored, lambda message: message[0]):
         found.compare(ours, theirs)
     return Reading(found.messages, found.size, tuple(found.named), found.count, found.gone)
 
@@ -73,19 +73,12 @@ def _folded(
     fingerprint: Fingerprint, readback: Readback, info: StreamInfo, stop: t.Callable[[], bool]
 ) -> tuple[bool, int, int]:
     same, messages, size = True, 0, 0
-    for one, other in _paired(fingerprint.parts(stop), parts(readback.messages(info.config, info.state))):
+    restored = parts(readback.messages(info.config, info.state))
+    for one, other in _merge(fingerprint.parts(stop), restored, lambda part: part.number):
         same = same and one == other
         if other is not None:
             messages, size = messages + other.messages, size + other.size
     return same, messages, size
-
-
-def _paired(ours: t.Iterator[Part], theirs: t.Iterator[Part]) -> t.Iterator[tuple[Part | None, Part | None]]:
-    return _merge(ours, theirs, lambda part: part.number)
-
-
-def _merged(ours: t.Iterator[Fields], theirs: t.Iterator[t.Any]) -> t.Iterator[tuple[Fields | None, Fields | None]]:
-    return _merge(ours, theirs, lambda message: message[0])
 
 
 T = t.TypeVar("T")
