@@ -13,15 +13,14 @@ import dataclasses
 import re
 import typing as t
 
+from .._base.times import SECOND
 from .._nats.errors import OptionsError
 from .._nats.fields import STREAM_FIELDS, Field
 from .._nats.model import Json
-from .._nats.normal import Change, changes, normal_stream
+from .._nats.normal import WINDOW, Change, changes, normal_stream
 from .._nats.release_lines import Line
 from .declaration import parsed
 
-_SECOND = 1_000_000_000
-_WINDOW = 120 * _SECOND
 _NAME = re.compile(r"[A-Za-z0-9_-]+")
 #: The most revisions of a key. Clients refuse more.
 MOST_HISTORY = 64
@@ -51,29 +50,19 @@ _FOLLOWS = {
 }
 
 
-def _option(name: str, stream_field: str = "", **other: t.Any) -> Field:
-    return dataclasses.replace(_STREAM[stream_field or name], name=name, **other)
+def _option(name: str, **other: t.Any) -> Field:
+    return dataclasses.replace(_STREAM[STREAM_NAMES.get(name, name)], name=name, **other)
 
 
-_OBJECT_OPTIONS = (
-    _option("description"),
-    _option("ttl", "max_age"),
-    _option("max_bucket_size", "max_bytes"),
-    _option("storage"),
-    _option("replicas", "num_replicas"),
-    _option("placement"),
-    _COMPRESSION,
-    _option("metadata"),
-)
 _KV_OPTIONS = (
     _option("description"),
-    _option("history", "max_msgs_per_subject", kind="number", default=1),
-    _option("ttl", "max_age"),
-    _option("limit_marker_ttl", "subject_delete_marker_ttl"),
-    _option("max_value_size", "max_msg_size"),
-    _option("max_bucket_size", "max_bytes"),
+    _option("history", kind="number", default=1),
+    _option("ttl"),
+    _option("limit_marker_ttl"),
+    _option("max_value_size"),
+    _option("max_bucket_size"),
     _option("storage"),
-    _option("replicas", "num_replicas"),
+    _option("replicas"),
     _option("placement"),
     _COMPRESSION,
     _option("mirror", fields=(*_STREAM["mirror"].fields, _DOMAIN)),
@@ -81,6 +70,8 @@ _KV_OPTIONS = (
     _option("republish"),
     _option("metadata"),
 )
+_COMMON = ("description", "ttl", "max_bucket_size", "storage", "replicas", "placement", "compression", "metadata")
+_OBJECT_OPTIONS = tuple(one for one in _KV_OPTIONS if one.name in _COMMON)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -160,7 +151,7 @@ def _check(kind: BucketKind, options: Json) -> None:
     history, marker = options.get("history", 1), options.get("limit_marker_ttl", 0)
     if not 1 <= history <= MOST_HISTORY:
         raise OptionsError(f"history must be 1 to {MOST_HISTORY} revisions per key, not {history}.")
-    if 0 < marker < _SECOND:
+    if 0 < marker < SECOND:
         raise OptionsError("limit_marker_ttl must be at least 1s.")
     if options.get("mirror") and options.get("sources"):
         raise OptionsError(f"The {kind.title} can have a mirror or sources, but not both.")
@@ -187,7 +178,7 @@ def _with_companions(kind: BucketKind, bucket: str, found: Json, live: Json | No
     """Add the stream fields that clients derive from an option. Of a live stream, only if the option changes."""
     age = found.get("max_age", 0)
     if live is None or ("max_age" in found and age != live.get("max_age", 0)):
-        found["duplicate_window"] = min(_WINDOW, age or _WINDOW)
+        found["duplicate_window"] = min(WINDOW, age or WINDOW)
     if found.get("subject_delete_marker_ttl"):
         found["allow_msg_ttl"] = True
     if found.get("mirror") and (live is None or not live.get("mirror")):
