@@ -19,7 +19,7 @@ import typing as t
 from ..._base.shapes import stamped
 from ..._nats.api import JetStream
 from ..._nats.errors import CONSUMER_NOT_FOUND, ApiError, PermissionDeniedError
-from ..._nats.metadata import STAND_IN, without_note
+from ..._nats.metadata import STAND_IN, has_note, with_note, without_note
 from ..._nats.model import ConsumerInfo, Json, StreamInfo
 from ..._repository.formats import require_known
 from ..._restore.live.configuration import before_sealing
@@ -78,15 +78,14 @@ def record_of(stream: StreamInfo, name: str) -> Record | None:
 async def remember(js: JetStream, stream: StreamInfo, name: str, record: Record) -> None:
     """Write the note."""
     note = json.dumps(stamped(dataclasses.asdict(record)))
-    metadata = {**(stream.config.get("metadata") or {}), _NOTE + name: note}
-    await js.update_stream(before_sealing({**stream.config, "metadata": metadata}))
+    await js.update_stream(before_sealing(with_note(stream.config, _NOTE + name, note)))
 
 
 async def forget(js: JetStream, stream: str, name: str) -> None:
     """Remove the consumer that stood in, then the note."""
     await remove_consumer(js, stream, stand_in_name(name))
     config = (await js.stream_info(stream)).config
-    if _NOTE + name in (config.get("metadata") or {}):
+    if has_note(config, _NOTE + name):
         await js.update_stream(before_sealing(without_note(config, _NOTE + name)))
 
 
