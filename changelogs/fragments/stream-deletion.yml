@@ -15,3 +15,5 @@ bugfixes:
   - >-
     sites - a rejoin or switchover checks that the mirror fits before it deletes the former origin. A failover fails if
     the old site accepted messages behind its fence. A resumed promotion waits for its replicas.
+  - >-
+    sites - warn with ``jobs_at_risk`` that a mirror can purge a replica of an interest stream on 2.11 and 2.12.

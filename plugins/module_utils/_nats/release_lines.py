@@ -211,6 +211,11 @@ class Line:
         return self.version < (2, 15, 0)
 
     @property
+    def mirror_purges_interest(self) -> bool:
+        """The consumer of a mirror makes one replica of an interest stream purge itself (`checkInterestState`)."""
+        return (2, 11, 0) <= self.version < (2, 14, 0)
+
+    @property
     def durable_mirrors(self) -> bool:
         """A mirror of a queue copies with a durable consumer, if both have this version. The queue waits for it."""
         return self.version >= (2, 14, 0)

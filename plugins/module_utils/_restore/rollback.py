@@ -70,7 +70,7 @@ async def create_empty(
     js, name, unsealed = replaced.session.js, replaced.stream, {**config, "sealed": False}
     clients = [one for one in consumers if not (one.config.get("sourcing") or one.config.get("direct"))]
     first = REPLACING.close(unsealed) if config.get("subjects") else unsealed
-    if clients and replaced.saved:
+    if replaced.saved and (clients or first != unsealed):
         first = with_note(first, MARKER, RestoreLock(js, name).marker)  # so that a later run starts over
     try:
         await js.create_stream(first)

@@ -16,6 +16,7 @@ from .._repository.errors import ConflictError
 from .._repository.local.open_data import require_digest
 from .._repository.local.safety import KEPT, REPLACED
 from .._repository.results import RestoreResult
+from .._snapshot.errors import FormatError
 from .errors import OccupiedError
 from .execute import Attempt, Execution
 from .job import RestoreJob
@@ -135,10 +136,10 @@ class Run:
         """Undo the phase that has failed. Returns the phase to go on with, or raises."""
         if self._execution is not None:
             await self._execution.undo_phase(failure)
+        if isinstance(failure, (ApiError, FormatError)):
+            await require_digest(self._job.backup)  # the server or the sender may have met damage before the hash did
         if not isinstance(failure, NatsError):
             raise failure
-        if isinstance(failure, ApiError):
-            await require_digest(self._job.backup)  # the server may have met damage before this run did
         if isinstance(failure, ConflictError) and self._job.options.on_conflict == "merge" and not self._merges:
             # An application can have created the stream meanwhile. Then there is something to merge into.
             found = await self._js.find_stream(self._job.name)

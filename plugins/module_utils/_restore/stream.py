@@ -78,7 +78,7 @@ async def restore_stream(
 
 async def _protect_orphans(session: Session, job: RestoreJob) -> None:
     """Raise RestoreError if the restore would change anything while other streams have unsaved orphaned replicas."""
-    refusal = refusal_for(job.name, job.target.orphans)
+    refusal = refusal_for(job.name, job.target.orphans, job.options.accept_loss_of)
     # In check mode, because even the trial streams of a preflight extend the meta log.
     if refusal and (await _after_unfinished_merges(session, dataclasses.replace(job, check=True))).changed:
         raise refusal

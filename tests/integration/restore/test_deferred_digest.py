@@ -17,7 +17,7 @@ from typing import Any
 import google_crc32c
 import pytest
 
-from chaos.driver import kill_at
+from chaos.driver import drive, kill_at
 from integration.faults import MIB, api, fill, publish, wait_deleted, wait_until
 from servers import Cluster, Endpoint, Options, Server, oracle
 from servers.ansible import collections_path, run_module
@@ -326,3 +326,15 @@ def test_a_backup_without_the_library_has_no_crc(scene: Scene, tmp_path: Path) -
     assert not succeeded("jetstream_stream_backup", args)["changed"]
     other = {**args, "path": str(back_up(scene.server, tmp_path / "other"))}
     assert not succeeded("jetstream_stream_backup", other, env=env)["changed"]
+
+
+@pytest.mark.min_server("2.15")
+def test_damage_that_the_sender_of_small_chunks_meets_first(scene: Scene) -> None:
+    def damage(point: Any, _running: Any) -> str:
+        if point.name.endswith("announce:STREAM.RESTORE#1"):
+            with data_of(scene.backup).open("r+b") as file:
+                file.write(bytes(64))
+        return ""
+
+    assert_refused(drive("stream_restore", scene.args(chunk_size=1024), damage))
+    assert oracle.stream_names(scene.server) == []

@@ -146,8 +146,10 @@ def test_a_stream_that_is_created_before_the_restore_is_kept(make_server: MakeSe
     with before_each(server, RESTORE, Eager(server, CONFIG, publishes=True).once, times=1) as login:
         result = run_module("jetstream_stream", {**login, **options})
     assert (result["failed"], result["now"]) == (True, "another stream"), result
+    assert run_module("jetstream_stream", {**server.connection(), **options})["error"] == "restore_unfinished"
     advised = json.loads(result["msg"].partition(" -a '")[2].rpartition("'")[0])
     run_module("jetstream_stream_restore", {**advised, **server.connection(), "safety_path": options["backup_path"]})
+    assert run_module("jetstream_stream", {**server.connection(), **options})["status"] == "recreated"
     assert len(oracle.dump(server, "A")) == 4
 
 

@@ -17,7 +17,10 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._declared.apply.
     Rules,
     StreamPlan,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._declared.apply.stream import apply_stream, plan_stream
+from ansible_collections.natsops.jetstream.plugins.module_utils._declared.apply.stream import (
+    carry_out_stream,
+    plan_stream,
+)
 from ansible_collections.natsops.jetstream.plugins.module_utils._declared.declaration import parsed
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.api import JetStream
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors import NatsError
@@ -55,7 +58,7 @@ async def plan(js: JetStream, name: str, declared: dict[str, Any] | None, **rule
 async def make(js: JetStream, name: str, declared: dict[str, Any] | None, **rules: Any) -> StreamPlan:
     """Plan, apply, and see that a second run has nothing to do."""
     first = await plan(js, name, declared, **rules)
-    await apply_stream(js, first, Rules(**rules))
+    await carry_out_stream(js, first, Rules(**rules))
     again = await plan(js, name, declared, **rules)
     assert (again.action, again.changes) == ("none", ())
     return first
@@ -311,7 +314,7 @@ async def test_a_change_by_somebody_else_is_seen(js: JetStream, reader: Reader) 
     planned = await plan(js, "SHARED", {"max_msgs": 10})
     await reader.ask("STREAM.UPDATE.SHARED", {"name": "SHARED", "subjects": ["SHARED.>"], "description": "theirs"})
     with pytest.raises(ApplyError, match="stream SHARED") as refused:
-        await apply_stream(js, planned, Rules())
+        await carry_out_stream(js, planned, Rules())
     assert refused.value.error == "changed_meanwhile"
     assert (await reader.ask("STREAM.INFO.SHARED"))["config"]["description"] == "theirs"
 

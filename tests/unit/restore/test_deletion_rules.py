@@ -29,6 +29,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._restore.model i
 from ansible_collections.natsops.jetstream.plugins.module_utils._restore.preflight.relax import Requests
 from ansible_collections.natsops.jetstream.plugins.module_utils._restore.preflight.requests import choose_requests
 from ansible_collections.natsops.jetstream.plugins.module_utils._restore.safety_backup import ReplacedStream
+from ansible_collections.natsops.jetstream.plugins.module_utils._sites.promotion import takeover
 
 CONFIG = {"name": "A", "subjects": ["a.>"]}
 OPEN = StreamInfo(CONFIG, StreamState(), "2026-01-01T00:00:00Z")
@@ -93,3 +94,11 @@ async def test_a_rollback_sends_the_planned_format_and_sizes(form: str) -> None:
     chosen = await choose_requests(AsyncMock(line=Line.of("2.15.3")), job, plan)
     assert [(one.restore["max_bytes"], one.restore["num_replicas"]) for one in chosen.ways] == [(700, 1), (-1, 1)]
     assert (chosen.requests.need.format, chosen.requests.rewrite) == (form, form == "V1")
+
+
+async def test_a_resumed_promotion_waits_for_the_replicas_of_its_restore(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(takeover, "wait_for_scale_up", wait := AsyncMock(return_value={}))
+    work = takeover.TakeOver(AsyncMock(js=AsyncMock(line=Line.of("2.15.3"))), AsyncMock(), [], AsyncMock())
+    await work.complete(AsyncMock(info=OPEN, promotion=SimpleNamespace(state="promoted")))
+    await work.finish([])
+    assert wait.call_args.args[1] == [OPEN]

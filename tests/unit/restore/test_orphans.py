@@ -34,7 +34,11 @@ def orphan(account="APP", replica=REPLICA):
 
 def refusal(found, directory, stream="RESTORED", discarded=(), accepted=()):
     options = RestoreOptions(strays=SimpleNamespace(at_risk=(found,)), accept_loss_of=accepted)
-    return refusal_for(stream, asyncio.run(orphans_at_risk(options, str(directory), discarded)))
+    return refusal_for(stream, asyncio.run(orphans_at_risk(options, str(directory), discarded)), accepted)
+
+
+def test_the_refusal_names_a_misspelled_entry(tmp_path):
+    assert refusal(orphan("OTHER"), tmp_path, accepted=("OTEHR > S",)).message == Mentions("OTHER > S", "OTEHR > S")
 
 
 def test_the_refusal_names_the_replica_its_server_and_the_remedies(tmp_path):

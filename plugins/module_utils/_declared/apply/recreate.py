@@ -151,7 +151,7 @@ async def recreate(js: JetStream, plan: StreamPlan, rules: Rules) -> Applied:
     async with rolling_back(lambda: old):
         if live is not None:
             async with RestoreLock(js, plan.name):
-                await _delete(old, live, plan.wanted, plan)
+                await _delete(old, live, plan.wanted, plan, rules.safety)
         saved = old.saved
         if saved is None or not plan.brings_back:
             await _begin_empty(old, request(plan.wanted))
@@ -164,7 +164,7 @@ async def recreate(js: JetStream, plan: StreamPlan, rules: Rules) -> Applied:
     return Applied(None, old.directory.address(saved.path), notes)
 
 
-async def _delete(old: ReplacedStream, live: StreamInfo, wanted: Json, plan: StreamPlan) -> None:
+async def _delete(old: ReplacedStream, live: StreamInfo, wanted: Json, plan: StreamPlan, root: SafetyRoot) -> None:
     """Let the server try an empty stream with the new configuration, then delete the old one."""
     js, target = old.session.js, Target({}, Listing(()))
     await end_reservation(js, live.name)  # that of a killed run can have the name of the trial stream
@@ -173,6 +173,7 @@ async def _delete(old: ReplacedStream, live: StreamInfo, wanted: Json, plan: Str
     if old.saved is None:
         # Only a killed run needs this backup, and an empty stream requires no permission or directory for one.
         with contextlib.suppress(BackupError):
+            check_safety_root(root)
             await old.save(live)
     with contextlib.suppress(*(() if live.last_seq else (PermissionDeniedError,))):
         target = await look_at_target(js)

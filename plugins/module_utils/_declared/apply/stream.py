@@ -26,6 +26,7 @@ from ..._nats.normal import Change, changes, normal_stream
 from ..._nats.subjects import check_stream_name
 from ..._nats.unfinished import with_own_subjects
 from ..._repository.checks.backup import Backup
+from ..._repository.checks.compare import went_back
 from ..._repository.errors import VerificationError
 from ..._repository.manifest import source_key
 from ..._restore.live.fence import give_subjects_back
@@ -37,23 +38,11 @@ from ..desired import Comparison, compare_stream
 from ..limits import compared
 from .claims import Claim, Release
 from .consumer_checks import claims_after, unclaimed
-from .model import UNKNOWN, Applied, ApplyError, Loss, Rules, StreamPlan, Unknown, lost_json, require_consent
+from .model import UNKNOWN, Applied, Loss, Rules, StreamPlan, Unknown, require_consent
 from .recreate import brings_back, check_recreation, check_removal, recreate, remove_stream, unfinished
 from .replicas import MOVING, wait_for_stream
 from .stream_checks import body, check_stream, refused, require_mirror_stays, require_whole
 
-__all__ = [
-    "UNKNOWN",
-    "ApplyError",
-    "Loss",
-    "Rules",
-    "StreamPlan",
-    "Unknown",
-    "apply_stream",
-    "carry_out_stream",
-    "lost_json",
-    "plan_stream",
-]
 #: Seconds until every server of a cluster shows an update.
 _SETTLED = 5.0
 #: What a server does only to a stream that exists.
@@ -160,6 +149,11 @@ async def _plan_again(
         text = f"{why} Leave {listing(one.name for one in impossible)} unchanged, or set recreate: backup."
         remedy = "The stream is then backed up, deleted, and restored with the new configuration."
         raise refused(plan.name, f"{text} {remedy}", error="update_impossible")
+    left = None if rules.force else await unfinished(js, plan.name, rules.safety)
+    if left is not None and left.manifest and went_back(left.manifest, live.state, live.config):
+        text = f"another client created it after an earlier run had deleted it. Its old messages are in {left.path}."
+        remedy = "Restore that safety backup with on_conflict: merge, or set force to continue without them."
+        raise refused(plan.name, f"{text} {remedy}", error="restore_unfinished")
     held = live.state.messages
     comes = await brings_back(js, live.state, wanted, tuple(impossible))
     if live.last_seq:
@@ -174,13 +168,8 @@ async def _plan_again(
     return dataclasses.replace(plan, action="recreate", losses=lost, brings_back=comes)
 
 
-async def apply_stream(js: JetStream, plan: StreamPlan, rules: Rules) -> StreamInfo | None:
-    """Carry out a plan. Returns the stream as it is now, `None` if it is absent. Raises if it is not as planned."""
-    return (await carry_out_stream(js, plan, rules)).info
-
-
 async def carry_out_stream(js: JetStream, plan: StreamPlan, rules: Rules) -> Applied:
-    """`apply_stream`, with the backup that was made and the warnings of a restore."""
+    """Carry out a plan. Raises if the stream is not as planned afterwards."""
     if plan.wanted is None:
         if plan.live is not None:
             return await remove_stream(js, plan.live, rules)

@@ -65,18 +65,21 @@ def _contains(path: str, orphan: Orphan, stop: t.Callable[[], bool]) -> bool:
     return backup.valid and all(has_all(state, copy) for copy in orphan.copies)
 
 
-def refusal_for(stream: str, orphans: t.Sequence[Orphan]) -> RestoreError | None:
+def refusal_for(stream: str, orphans: t.Sequence[Orphan], accepted: t.Iterable[str]) -> RestoreError | None:
     """The error for a restore that changes `stream`, if it could lose messages of other streams."""
     unsaved = [one.values for one in orphans if not (one.expendable or one.is_of(stream))]
     if not unsaved:
         return None
     servers = listing(sorted({one["server"] for one in unsaved}))
     names = listing([f"{one['name']} ({count(one['messages'], 'message')})" for one in unsaved])
+    # Such an entry is no error by itself: its replica is gone when the same command runs again.
+    unmatched = sorted(set(accepted) - {one.values[key] for one in orphans for key in ("account", "name")})
+    hint = f" These entries match no orphaned replica: {listing(unmatched)}." if unmatched else ""
     return RestoreError(
         f"Cannot restore stream {stream}: any restore can make {servers} delete orphaned replicas whose messages are "
         f"in no verified backup: {names}. Salvage them with jetstream_salvage and replicated: true, then restore the "
         "salvaged backups. The assess runbook prints the commands. If they are saved elsewhere or not needed, name "
-        "them in accept_loss_of.",
+        f"them in accept_loss_of.{hint}",
         error="stray_copy",
         values={"stray_copies": [one.values for one in orphans]},
     )

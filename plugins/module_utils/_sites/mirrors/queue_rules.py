@@ -18,6 +18,7 @@ from array import array
 from ..._base.notes import Note
 from ..._base.text import count, listing
 from ..._cluster.findings.finding import CRITICAL, INFO, WARNING, Finding
+from ..._nats.account_limits import replicas_of
 from ..._nats.model import ConsumerInfo, Json, StoredMessage, StreamInfo
 from ..._nats.release_lines import Line
 from ..._nats.subjects import covers, filters_of, overlaps, takes
@@ -205,7 +206,10 @@ def replaying(mirror: str, consumers: t.Iterable[ConsumerInfo | CarriedConsumer]
 
 
 def blocked_notes(origin: Json, consumers: t.Iterable[ConsumerInfo | CarriedConsumer], line: Line) -> list[Note]:
-    """Warnings about the workers whose filters the server compares with that of the mirror at each declaration."""
+    """Warnings about what a mirror does to a queue on older servers: to its replicas, or to workers with filters."""
+    if origin.get("retention") == "interest" and replicas_of(origin) > 1 and line.mirror_purges_interest:
+        text = f"on nats-server {line}, a mirror can make one replica delete all unprocessed messages."
+        return [about(origin["name"], "jobs_at_risk", "replica_purged", f"{text} Exclude it, or upgrade to 2.14.")]
     text = (
         f"nats-server {line} rejects redeclaring this consumer while its work queue has a mirror (10100). Have the "
         "application bind to it by name, or upgrade to 2.14."

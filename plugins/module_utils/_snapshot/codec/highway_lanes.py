@@ -18,7 +18,6 @@ from .highway import MUL0, MUL1, last_packet
 
 _PACKET = 32
 _TABLE = 256
-_LANE = 8
 # For two lanes, the places that their bytes come from.
 _ZIPPED = (3, 12, 2, 5, 14, 1, 15, 0, 11, 4, 10, 13, 9, 6, 8, 7)
 # For the last rounds: lanes 2, 3, 0 and 1, with their halves exchanged.
