@@ -11,7 +11,6 @@ import contextlib
 import dataclasses
 import typing as t
 
-from .._base.paths import is_address
 from .._base.text import count
 from .._base.threads import in_thread
 from .._nats.errors import ApiError, NatsError
@@ -253,7 +252,7 @@ class _FailedReplacement:
         if not replaced.path:
             return f"{states[now]}.{why} The original stream had {held}. There is no safety backup."
         address = replaced.directory.address(replaced.path)
-        where, host = f"Its safety backup is {address}", "" if is_address(address) else " on this host"
+        where, host = f"Its safety backup is {address}", " on this host" if address == replaced.path else ""
         if replaced.merges:
             return f"{states[now]}.{why} The original stream had {held}. {where}. Run again{host} to restore it."
         # A replacement would delete the messages of the other client.

@@ -235,7 +235,7 @@ class ReplacedStream:
             async with self._watched(js, fenced, new or {}):
                 now = await self._find(js)
                 if now is not None and not self.options.discards:
-                    self._require_fence_held(fenced, now)
+                    await self._require_fence_held(js, fenced, now)
                 self.deleting = True
                 if now is not None:
                     await delete_if_there(js, self.stream, now)
@@ -305,8 +305,7 @@ class ReplacedStream:
             # Consumers can go on forever. After the first catch-up, they get some messages again.
             complete = look and self.saved and info.last_seq <= self.saved.state.last_seq
             if complete or not self._wanted(info) or not await self.catch_up(js, info):
-                return info
-        await self._require_origins_keep(js, t.cast("StreamInfo", info))
+                break
         return info
 
     def _require_consent(self, info: StreamInfo) -> None:
@@ -323,30 +322,25 @@ class ReplacedStream:
             why = f"it received messages after sequence {seen} during this run"
             raise self._refusal(why, "Stop its publishers", "changed_meanwhile")
 
-    async def _require_origins_keep(self, js: JetStream, info: StreamInfo) -> None:
-        """The stream outgrows its safety backups. Only warn if the missing messages can be copied again."""
-        if accepts_publishers(info.config):
-            why = "its safety backup cannot keep up, and the server rejected the update that blocks publishers"
-            raise self._refusal(why, "Stop its publishers")
-        if queues := await queue_origins(js, info.config):
-            why = f"its safety backup cannot keep up with the messages that it takes from queue {listing(queues)}"
-            raise self._refusal(why, "Stop the publishers of that queue")
-        last = t.cast("Backup", self.saved).state.last_seq
-        text = (
-            f"stream {self.stream} continued mirroring or sourcing until it was deleted. Messages after sequence "
-            f"{last} are not in safety backup {self.directory.address(self.path)}, but the origin streams have them."
-        )
-        if adds_itself(info.config):
-            self.notes.append(Note("safety_backup_behind", text, stream=self.stream, sequences=(last + 1, None)))
-
-    def _require_fence_held(self, fenced: StreamInfo, now: StreamInfo) -> None:
+    async def _require_fence_held(self, js: JetStream, fenced: StreamInfo, now: StreamInfo) -> None:
         """Right before the deletion: raise unless the checks and the safety backup cover every published message."""
         if accepts_publishers(now.config) and not accepts_publishers(fenced.config):
             raise self._reopened()
-        # Origins still have what a copy lacks, and schedules run again.
-        only_copies = adds_itself(now.config) and not accepts_publishers(now.config)
-        if now.last_seq > (self.saved.state.last_seq if self.saved else fenced.last_seq) and not only_copies:
-            raise self._refusal("it still receives messages", "Stop its publishers")
+        last = self.saved.state.last_seq if self.saved else fenced.last_seq
+        if now.last_seq <= last:
+            return
+        if accepts_publishers(now.config) or not adds_itself(now.config):
+            raise self._refusal("it receives messages faster than they can be backed up", "Stop its publishers")
+        # Schedules run again, and origins still have what a copy lacks, except for queues. A merge checks those first.
+        if self.saved and not self.merges:
+            if queues := await queue_origins(js, now.config):
+                why = f"its safety backup cannot keep up with the messages that it takes from queue {listing(queues)}"
+                raise self._refusal(why, "Stop the publishers of that queue")
+            text = (
+                f"stream {self.stream} continued mirroring or sourcing until it was deleted. Messages after sequence "
+                f"{last} are not in safety backup {self.directory.address(self.path)}, but its origins have them."
+            )
+            self.notes.append(Note("safety_backup_behind", text, stream=self.stream, sequences=(last + 1, None)))
 
     @contextlib.asynccontextmanager
     async def _watched(self, js: JetStream, fenced: StreamInfo, new: Json) -> t.AsyncIterator[None]:

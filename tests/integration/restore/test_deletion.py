@@ -201,3 +201,22 @@ def test_a_rollback_fits_a_full_quota_at_once(make_server: MakeServer, tmp_path:
     assert result["now"] == "old stream put back", result
     assert [one for one in later if "server_space" in one or one.endswith("announce:STREAM.RESTORE#3")] == []
     assert (oracle.dump(server, "A"), oracle.stream_info(server, "A")["config"]["max_bytes"]) == (before, 1 << 20)
+
+
+@pytest.mark.parametrize("retention", ["limits", "workqueue"])
+def test_a_copy_that_arrives_after_the_safety_backup(make_server: MakeServer, tmp_path: Path, retention: str) -> None:
+    """A queue deletes the message once it is copied, so the stream has to stay."""
+    server, sent = make_server(), []
+    rounds.create_stream(server, "ORIGIN", retention=retention)
+    _module, options = prepare(server, "recreate", tmp_path, {**CONFIG, "sources": [{"name": "ORIGIN"}]})
+
+    def publish(point: Point, _running: Any) -> str:
+        if point.name.startswith("repository.safety.write") and not sent:
+            sent.append(rounds.publish(server, "ORIGIN.x", b"4"))
+            rounds.wait_messages(server, "A", 4)
+        return ""
+
+    result = drive("stream", {**server.connection(), **options}, publish)
+    assert result.get("error") == ("stream_busy" if retention == "workqueue" else None), result
+    rounds.wait_messages(server, "A", 4)
+    assert rounds.messages(server, "A") == 4

@@ -16,11 +16,13 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._nats.model impo
     StreamInfo,
     StreamState,
 )
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.release_lines import Line
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.manifest import ConsumerRecord
 from ansible_collections.natsops.jetstream.plugins.module_utils._sites.mirrors import queue_rules
 from ansible_collections.natsops.jetstream.plugins.module_utils._sites.mirrors.queue_rules import (
     GoneJobs,
     arriving,
+    blocked_notes,
     uncovered,
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._sites.mirrors.unmirrored import Choice
@@ -161,3 +163,9 @@ def test_what_a_setup_left_out_on_purpose() -> None:
     choice = Choice(["A*"], ["TMP*"], STORED)
     cases = [("B", EARLY), ("TMP", LATE), ("B", LATE), ("A_REFUSED", EARLY), ("B", "")]
     assert [choice.left_out(*one) for one in cases] == [True, True, False, False, False]
+
+
+@pytest.mark.parametrize(("version", "replicas", "warns"), [("2.12.15", 3, 1), ("2.12.15", 1, 0), ("2.14.10", 3, 0)])
+def test_a_mirror_can_purge_a_replica_of_an_interest_stream(version, replicas, warns):
+    notes = blocked_notes({"name": "J", "retention": "interest", "num_replicas": replicas}, [], Line.of(version))
+    assert [(one.kind, one.cause) for one in notes] == [("jobs_at_risk", "replica_purged")] * warns

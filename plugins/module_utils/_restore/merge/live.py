@@ -82,9 +82,9 @@ class MergedStream(ReplacedStream):
             )
         return info
 
-    def _require_fence_held(self, fenced: StreamInfo, now: StreamInfo) -> None:
+    async def _require_fence_held(self, js: JetStream, fenced: StreamInfo, now: StreamInfo) -> None:
         """The merged stream must not lack a change of a setting either."""
-        super()._require_fence_held(fenced, now)
+        await super()._require_fence_held(js, fenced, now)
         if compare.config_differences(t.cast("StreamInfo", self.old).config, unfenced(now.config)):
             why = "another client changed its configuration during this run"
             raise self._refusal(why, "Inspect the stream", "changed_meanwhile")
