@@ -131,10 +131,7 @@ def conclude(facts: Facts) -> Draft:
     report["warnings"] = module_warnings(rejoined or preview)
     if switched:
         back: Facts = {**facts, "here": facts["there"], "there": facts["here"]}
-        first, changed, details = report["results"], report["changed"], report["details"]
         sites.add_takeover(report, back, switched, "site_switch")
-        report["results"] = [*first, *report["results"], *sites.demotions(back, switched)]
-        report.update({"changed": changed or report["changed"], "details": {**details, **report["details"]}})
     failed = [sentence_of(one) for one in (rejoined, switched) if has_failed(one)]
     if facts.get("failure") or failed:
         report.update({"failure": facts.get("failure") or failed[0], "acted": bool(rejoined)})

@@ -10,9 +10,9 @@ import typing as t
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 
-from .report import Draft, module_warnings
+from .report import Draft
 from .shared import cluster, sites
-from .shared.modules import SITE_FAILOVER, Ask, ran
+from .shared.modules import SITE_FAILOVER, Ask
 from .shared.runbook import Runbook
 from .shared.sites import DemotionVariables, TakeoverDecision, TakeoverFacts
 
@@ -77,33 +77,17 @@ def decide(facts: Facts) -> Decision:
 def conclude(facts: Facts) -> Draft:
     """The report."""
     decision = facts.get("decision", {})
-    preview = ran(facts.get("preview"))
-    done = sites.with_refused(facts)
     there = decision.get("there") or ""
     facts = {**facts, "there": there}
-    again = {"site_failover_confirm": there}
-    report: Draft = {"verb": "site_failover", "changed": False}
-    report.update({"plan": decision.get("plan") or [], "evidence": decision.get("evidence") or []})
-    report["streams"] = sites.rows(facts, (done or preview).get("streams") or ())
-    if done:
-        success = f"Failed over from {there} to {facts['here']}."
-        sites.add_takeover(report, facts, done, "site_failover")
-        sites.add_ending(report, facts, done, success=success, back=f"When {there} is online again")
-    if facts.get("failure"):
-        report.update({"failure": facts["failure"], "acted": bool(done)})
-    if done or facts.get("failure"):
-        return sites.close(report, facts, done)
-    report["warnings"] = [*(decision.get("warnings") or ()), *module_warnings(preview)]
-    if not decision["plan"]:
-        report.update({"outcome": "nothing_to_do", "sentence": str(preview["msg"])})
-    elif not decision["confirmed"]:
-        off = "" if decision["answers"] else f" Make sure that all servers of {there} are stopped and cannot restart."
-        text = f"{preview['msg']} Nothing was changed yet.{off}"
-        report.update({"outcome": "planned", "sentence": f"{text} Then run the command under next." if off else text})
-        report["next"] = [commands.run("site_failover", again)]
-    else:
-        report.update({"outcome": "planned", "changed": True, "sentence": str(preview["msg"])})
-    return sites.close(report, facts, preview)
+    stop = f"Make sure that all servers of {there} are stopped and cannot restart. Then run the command under next."
+    report, seen = sites.takeover_report(
+        "site_failover",
+        facts,
+        success=f"Failed over from {there} to {facts.get('here')}.",
+        back=f"When {there} is online again",
+        advice="" if decision.get("answers") else stop,
+    )
+    return sites.close(report, facts, seen)
 
 
 RUNBOOK = Runbook(look, conclude, stats={"there": ""})

@@ -6,12 +6,10 @@
 
 from __future__ import annotations
 
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
-
-from .report import Draft, module_warnings
+from .report import Draft
 from .shared import cluster, sites, verdict
 from .shared.modules import SITE_INFO, SITE_SWITCH, Ask, ran
-from .shared.results import SiteInfo, Takeover
+from .shared.results import SiteInfo
 from .shared.runbook import Runbook
 from .shared.sites import DemotionVariables, TakeoverDecision, TakeoverFacts
 
@@ -57,39 +55,14 @@ def decide(facts: Facts) -> TakeoverDecision:
 
 def conclude(facts: Facts) -> Draft:
     """The report."""
-    decision = facts.get("decision", {})
-    preview = ran(facts.get("preview"))
-    done = sites.with_refused(facts)
     here, there = facts.get("here"), facts.get("there")
-    again = {"site_switch_confirm": there}
-    report: Draft = {"verb": "site_switch", "plan": decision.get("plan") or [], "changed": False}
-    report["streams"] = sites.rows(facts, (done or preview).get("streams") or ())
-    if done:
-        success = f"{here} is now the active site, and {there} is the standby."
-        sites.add_takeover(report, facts, done, "site_switch")
-        sites.add_ending(report, facts, done, success=success, back="To fail back")
-        report["results"] += sites.demotions(facts, done)
-    if facts.get("failure"):
-        report.update({"failure": facts["failure"], "acted": bool(done)})
-    if done or facts.get("failure"):
-        return _close(report, facts, done)
-    report["warnings"] = module_warnings(preview)
-    if not decision["plan"]:
-        report.update({"outcome": "nothing_to_do", "sentence": f"{here} is already the active site. {preview['msg']}"})
-    elif not decision["confirmed"]:
-        report.update(
-            {
-                "outcome": "planned",
-                "sentence": f"{preview['msg']} Nothing was changed yet. To confirm, run the command under next.",
-                "next": [commands.run("site_switch", again)],
-            }
-        )
-    else:
-        report.update({"outcome": "planned", "changed": True, "sentence": str(preview["msg"])})
-    return _close(report, facts, preview)
-
-
-def _close(report: Draft, facts: Facts, seen: Takeover) -> Draft:
+    report, seen = sites.takeover_report(
+        "site_switch",
+        facts,
+        success=f"{here} is now the active site, and {there} is the standby.",
+        back="To fail back",
+        idle=f"{here} is already the active site. ",
+    )
     findings = ran(facts.get("mirrors")).get("findings") or ()
     bare = [name for one in findings if one["id"] == "stream_not_mirrored" for name in one["objects"]]
     why = sites.why_unseen(facts.get("mirrors"))

@@ -10,6 +10,7 @@ from ..report import Draft, Json, ResultEntry
 from . import cluster, given_up, loss
 from .facts import ClusterFacts
 
+CONFIRM = "To confirm, run the command under next."
 _CHANGES = ("done", "held", "restored", "released", "moved", "transferred")
 
 
@@ -38,9 +39,9 @@ def of_recovery(verb: str, facts: loss.LossFacts, again: Json, results: list[Res
     return of_run(verb, facts, again, results, restored=given_up.restored(recovered), **details)
 
 
-def unconfirmed(summary: str, command: str, advice: str = "To confirm, run the command under next.") -> Draft:
+def unconfirmed(summary: str, command: str, advice: str = CONFIRM) -> Draft:
     """The outcome of a run that stops at its plan. `command` confirms it."""
-    sentence = f"{summary} Nothing was changed yet. {advice}"
+    sentence = f"{summary} Nothing was changed yet. {advice}".rstrip()
     return {"outcome": "planned", "changed": False, "sentence": sentence, "next": [command]}
 
 

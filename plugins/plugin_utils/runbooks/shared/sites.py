@@ -25,7 +25,7 @@ from ..report import (
     result_entry,
     sentence_of,
 )
-from . import verdict
+from . import drafts, verdict
 from .facts import BaseDecision, BaseFacts, Output
 from .loss import unreadable
 from .modules import INFO, Ask, checked, has_failed, ran
@@ -295,25 +295,50 @@ def losses(facts: SiteFacts, done: Takeover) -> list[Loss]:
 
 def add_takeover(report: Draft, facts: SiteFacts, done: Takeover, verb: str) -> None:
     """Add what a failover or switch did to its report."""
-    report["results"] = results(facts, done)
+    report["results"] = [*report.get("results", []), *results(facts, done), *demotions(facts, done)]
     report["lost"] = losses(facts, done)
-    report["changed"] = bool(done.get("changed"))
+    report["changed"] |= bool(done.get("changed"))
     report["warnings"] = [*report.get("warnings", []), *module_warnings(done)]
-    report["details"] = {verb: {key: done[key] for key in ("streams", "again", "lost") if key in done}}
+    report.setdefault("details", {})[verb] = {key: done[key] for key in ("streams", "again", "lost") if key in done}
     if any(one["action"] == "promoted" for one in done.get("streams") or ()):
         report["warnings"].append(WINDOW.format(there=facts["there"]))
     if has_failed(done):
         report.update({"failure": sentence_of(done), "acted": True})
 
 
-def add_ending(report: Draft, facts: SiteFacts, done: Takeover, *, success: str, back: str) -> None:
-    """Add the outcome of a takeover, and the next command. `success` begins its sentence, and `back` the way back."""
-    if has_failed(done):
-        report["next"] = [commands.run(report["verb"], {f"{report['verb']}_confirm": facts["there"]})]
+def takeover_report(
+    verb: str, facts: TakeoverFacts, *, success: str, back: str, idle: str = "", advice: str = drafts.CONFIRM
+) -> tuple[Draft, Takeover]:
+    """The report of a failover or switchover, and the module result for `close`.
+
+    `success` and `idle` begin the summary of a completed run, and of one without a plan. `back` introduces the
+    failback command. `advice` ends the summary of an unconfirmed plan.
+    """
+    decision, preview, done = facts.get("decision", {}), ran(facts.get("preview")), with_refused(facts)
+    again = {f"{verb}_confirm": facts.get("there")}
+    report: Draft = {"verb": verb, "changed": False}
+    report.update({"plan": decision.get("plan") or [], "evidence": decision.get("evidence") or []})
+    report["streams"] = rows(facts, (done or preview).get("streams") or ())
+    if done:
+        add_takeover(report, facts, done, verb)
+        if has_failed(done):
+            report["next"] = [commands.run(verb, again)]
+        else:
+            report["next"] = [f"# {back}: {commands.run('site_failback', {})}"]
+            report["sentence"] = f"{success} {module_sentence(done, facts['here'])}"
+            report["outcome"] = "done" if done["changed"] else "nothing_to_do"
+    if facts.get("failure"):
+        report.update({"failure": facts["failure"], "acted": bool(done)})
+    if done or facts.get("failure"):
+        return report, done
+    report["warnings"] = [*(decision.get("warnings") or ()), *module_warnings(preview)]
+    if not decision["plan"]:
+        report.update({"outcome": "nothing_to_do", "sentence": f"{idle}{preview['msg']}"})
+    elif decision["confirmed"]:
+        report.update(drafts.predicted(str(preview["msg"])))
     else:
-        report["next"] = [f"# {back}: {commands.run('site_failback', {})}"]
-        report["sentence"] = f"{success} {module_sentence(done, facts['here'])}"
-        report["outcome"] = "done" if done["changed"] else "nothing_to_do"
+        report.update(drafts.unconfirmed(preview["msg"], commands.run(verb, again), advice))
+    return report, preview
 
 
 def rows(facts: SiteFacts, streams: t.Iterable[PromotedStream]) -> list[Json]:
