@@ -14,7 +14,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.text impor
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 
 from .report import Draft, Json, ResultEntry, module_warnings, result_entry, sentence_of
-from .shared import cluster, sites
+from .shared import cluster, drafts, sites
 from .shared.facts import BaseDecision
 from .shared.modules import SITE_REJOIN, Ask, has_failed, ran
 from .shared.results import Rejoin, Takeover
@@ -147,7 +147,7 @@ def conclude(facts: Facts) -> Draft:
             text = f"{there} already mirrors the streams of {here}."
         report.update({"outcome": "nothing_to_do", "sentence": text, "changed": False})
     elif not rejoined:
-        _planned(report, decision, preview, again, str(there))
+        report.update(_planned(decision, preview, again, str(there)))
     elif switched:
         text = f"Failed back to {there}. {here} is now the standby site. {sites.module_sentence(switched, there)}"
         if rejoined["diverged_messages"]:
@@ -166,7 +166,7 @@ def _saved(facts: Facts, rejoined: Rejoin) -> list[tuple[str, str, str]]:
     return [(name, "done", f"only on {facts['there']}: {text}") for name, text in diverged(facts, rejoined)[:_SHOWN]]
 
 
-def _planned(report: Draft, decision: Decision, preview: Rejoin, again: Json, there: str) -> None:
+def _planned(decision: Decision, preview: Rejoin, again: Json, there: str) -> Draft:
     rejoins = [one for one in decision["plan"] if one["step"] == "rejoin"]
     number = count(len(decision["streams"] or rejoins), "stream")
     own = int(preview.get("diverged_messages") or 0)
@@ -174,12 +174,8 @@ def _planned(report: Draft, decision: Decision, preview: Rejoin, again: Json, th
     if own:
         text += f" {count(own, 'message')} {is_or_are(own)} only on {there} and would be backed up first."
     if decision["confirmed"]:
-        report.update({"outcome": "planned", "changed": True, "sentence": text})
-        return
-    report["next"] = [commands.run("site_failback", again)]
-    report.update(
-        {"outcome": "planned", "sentence": f"{text} Nothing was changed yet. To confirm, run the command under next."}
-    )
+        return drafts.predicted(text)
+    return drafts.unconfirmed(text, commands.run("site_failback", again))
 
 
 def _rejoined(facts: Facts, done: Rejoin) -> list[ResultEntry]:

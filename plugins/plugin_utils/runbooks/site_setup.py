@@ -11,7 +11,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices im
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 
 from .report import Draft, ResultEntry, Step, module_warnings, result_entry, sentence_of
-from .shared import sites, verdict
+from .shared import drafts, sites, verdict
 from .shared.facts import BaseDecision
 from .shared.modules import SITE_MIRROR, Ask, has_failed, ran
 from .shared.repository import store_login
@@ -81,14 +81,8 @@ def conclude(facts: Facts) -> Draft:
         report["sentence"] = f"Set up mirroring of {number} {where}. {done['msg']}"
         report["outcome"] = "done" if done["changed"] else "nothing_to_do"
     elif decision["plan"]:
-        report.update(
-            {
-                "outcome": "planned",
-                "changed": True,
-                "sentence": f"{preview['msg']} Nothing was changed yet.",
-                "next": [],
-            }
-        )
+        report.update(drafts.predicted(f"{preview['msg']} Nothing was changed yet."))
+        report["next"] = []
     else:
         report.update({"outcome": "nothing_to_do", "sentence": f"Mirroring of {number} {where} is already set up."})
     bare = [sites.label(facts, one["stream"]) for one in seen.get("refused") or ()]
