@@ -87,13 +87,9 @@ def conclude(facts: Facts) -> Draft:
         for one in streams
     ]
     left = decision.get("left") or []
-    if left and not sites.why_unseen(facts.get("back")):
-        report["warnings"] = [_without(facts, left)]
-    report["warnings"] = [*report.get("warnings", []), *(text for run in runs for text in _warnings(run))]
-    if not runs:
-        report["warnings"] += [
-            text for side in (facts.get("forth"), facts.get("back")) for text in _warnings(ran(side))
-        ]
+    report["warnings"] = [_without(facts, left)] if left and not sites.why_unseen(facts.get("back")) else []
+    previews = [ran(facts.get("forth")), ran(facts.get("back"))]
+    report["warnings"] += [text for run in runs or previews for text in _warnings(run)]
     failed = [sentence_of(run) for run in runs if has_failed(run)]
     if facts.get("failure") or failed:
         report.update({"failure": facts.get("failure") or failed[0], "acted": bool(runs)})
