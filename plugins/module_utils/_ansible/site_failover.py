@@ -66,19 +66,13 @@ async def _failover(context: Context, root: SafetyRoot) -> Outcome:
         async with OtherSite(ways) as other:
             work = Failover(session, bucket, members, other, options)
             results = await work.run(check=context.check_mode)
-    values = {
+    values: dict[str, t.Any] = {
         "other_site": {"name": work.site, "answers": work.answers},
         "confirm": "" if work.answers else work.site,
-        **totals(results),
     }
-    return Outcome(
-        any(one.changed for one in results),
-        values,
-        diff_of(results),
-        (*selector.warnings("mirror"), *all_warnings(results, domain)),
-        failure_of(results, work.failure),
-        promoted_sentence(results, values["confirm"], check=context.check_mode, took=context.took),
-    )
+    warnings = (*selector.warnings("mirror"), *all_warnings(results, domain))
+    sentence = promoted_sentence(results, values["confirm"], check=context.check_mode, took=context.took)
+    return outcome_of(results, warnings, sentence, work.failure, **values)
 
 
 @contextlib.asynccontextmanager
@@ -97,23 +91,23 @@ async def _this_site(options: Options) -> t.AsyncIterator[Session]:
         ) from exc
 
 
-def totals(results: t.Sequence[Promoted]) -> dict[str, t.Any]:
-    """The results of all streams, and their sums."""
+def outcome_of(
+    results: t.Sequence[Promoted], warnings: tuple[str, ...], sentence: str, failure: NatsError | None, **own: t.Any
+) -> Outcome:
+    """The results of all streams with their sums, after a module's `own` values. The diff shows the subjects."""
     lost = [one.lost for one in results if one.lost is not None]
-    return {
+    values = {
+        **own,
         "streams": [one.to_json() for one in results],
         "again": sum(one.again for one in results),
         "lost": {"exact": all(one.exact for one in lost), "messages": sum(one.messages for one in lost)},
     }
-
-
-def diff_of(results: t.Iterable[Promoted]) -> dict[str, t.Any]:
-    """Which streams take which subjects, before and after."""
     moved = [one for one in results if one.action == "promoted"]
-    return {
+    diff = {
         "before": {one.stream: {"mirror_of": one.origin} for one in moved},
         "after": {one.stream: {"subjects": list(one.subjects)} for one in moved},
     }
+    return Outcome(any(one.changed for one in results), values, diff, warnings, failure_of(results, failure), sentence)
 
 
 def failure_of(results: t.Sequence[Promoted], failure: NatsError | None) -> Exception | None:

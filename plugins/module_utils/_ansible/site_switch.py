@@ -15,7 +15,7 @@ from .module import Context, Outcome
 from .shared.demotion import DEMOTION, both_sites
 from .shared.safety import with_safety
 from .shared.site import ORIGIN
-from .site_failover import diff_of, failure_of, switched_sentence, totals
+from .site_failover import outcome_of, switched_sentence
 
 SWITCH = ORIGIN.merge(ArgumentSpec({"catch_up_timeout": {"type": "float", "default": 60.0}, **DEMOTION}))
 
@@ -31,11 +31,5 @@ async def _switch(context: Context, root: SafetyRoot) -> Outcome:
         domain = domain_apart(both.here.js, both.members)
         work = Switch(both.here, both.there, both.bucket, both.members, root=root)
         results = await work.run(both.demotion, context.params["catch_up_timeout"], check=context.check_mode)
-    return Outcome(
-        any(one.changed for one in results),
-        totals(results),
-        diff_of(results),
-        (*both.warnings, *all_warnings(results, domain), *both.demotion.warnings),
-        failure_of(results, None),
-        switched_sentence(results, check=context.check_mode, took=context.took),
-    )
+    warnings = (*both.warnings, *all_warnings(results, domain), *both.demotion.warnings)
+    return outcome_of(results, warnings, switched_sentence(results, check=context.check_mode, took=context.took), None)
