@@ -13,6 +13,8 @@ import typing as t
 
 from .._base.notes import Note
 
+T = t.TypeVar("T")
+
 
 class NatsError(Exception):
     """Base of all errors in this file. `str(error)` is a sentence for people."""
@@ -234,3 +236,13 @@ def with_remedy(exc: ApiError, purpose: str = "") -> ApiError:
         return exc
     text = " ".join(filter(None, (f"{exc.message}.", purpose, f"{remedy}, then run again.")))
     return ApiError(text, err_code=exc.err_code, code=exc.code, description=exc.description)
+
+
+async def or_none(request: t.Awaitable[T], expected: str | int) -> T | None:
+    """The response to a request; `None` if the server returns the ApiError with this `error` or `err_code`."""
+    try:
+        return await request
+    except ApiError as exc:
+        if expected in (exc.error, exc.err_code):
+            return None
+        raise

@@ -16,7 +16,7 @@ from .._base.text import count
 from .._base.times import parse_ns
 from .._nats.api import JetStream
 from .._nats.deleted import stream_and_deleted
-from .._nats.errors import ApiError, PermissionDeniedError, TooLargeError
+from .._nats.errors import ApiError, PermissionDeniedError, TooLargeError, or_none
 from .._nats.fence import noted_positions, unfenced_config
 from .._nats.model import Json, StoredMessage, StreamInfo, StreamState
 from .._nats.subjects import filters_of
@@ -288,12 +288,9 @@ async def difference_of(origin: Content, mirror: Content) -> Difference:
     difference = compare(_present(origin), _present(mirror))
     if not needs_second_answer(difference):
         return difference
-    try:
-        again = await content_of(origin.js, origin.info.name)
-    except ApiError as exc:
-        if exc.error == "stream_not_found":
-            return difference
-        raise
+    again = await or_none(content_of(origin.js, origin.info.name), "stream_not_found")
+    if again is None:
+        return difference
     difference = compare(_present(origin), _present(mirror), _present(again))
     return dataclasses.replace(difference, gaps=difference.gaps.without(await expired(again, mirror)))
 

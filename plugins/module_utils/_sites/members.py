@@ -12,7 +12,7 @@ import typing as t
 
 from .._base.times import ZERO, now
 from .._nats.api import JetStream
-from .._nats.errors import NatsError, OptionsError, RequestTimeoutError
+from .._nats.errors import NatsError, OptionsError, RequestTimeoutError, or_none
 from .._nats.fence import is_fenced, unfenced_config, unfenced_consumer
 from .._nats.kv import Bucket, deleted
 from .._nats.listing import subject_pages
@@ -193,12 +193,12 @@ class SiteBucket(Bucket):
 
     async def stream_record(self, stream: str) -> tuple[StreamRecord | None, int]:
         """Return the last look at the origin of a mirror, and the revision for `store`. `(None, 0)` if none."""
-        record, revision = await self._read("stream", stream)
+        record, revision = await self._entry(key_of("stream", stream))
         return t.cast("StreamRecord | None", record), revision
 
     async def promotion(self, stream: str) -> tuple[Promotion | None, int]:
         """Return how far the promotion of a mirror is, and the revision for `store`. `(None, 0)` if none."""
-        record, revision = await self._read("promoted", stream)
+        record, revision = await self._entry(key_of("promoted", stream))
         return t.cast("Promotion | None", record), revision
 
     async def store(self, record: Record, revision: int) -> int:
@@ -224,16 +224,8 @@ class SiteBucket(Bucket):
         """Return all promotions, by the names of the former mirrors."""
         return t.cast("dict[str, Promotion]", await self._all("promoted"))
 
-    async def _read(self, kind: Kind, stream: str) -> tuple[Record | None, int]:
-        return await self._entry(key_of(kind, stream))
-
     async def _entry(self, key: str) -> tuple[Record | None, int]:
-        try:
-            message = await self.newest(key)
-        except NatsError as exc:
-            if exc.error == "stream_not_found":
-                return None, 0
-            raise
+        message = await or_none(self.newest(key), "stream_not_found")
         if message is None:
             return None, 0
         return (None if deleted(message) else parse(key, message.data)), message.sequence

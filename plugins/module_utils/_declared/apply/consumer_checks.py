@@ -15,7 +15,7 @@ from ..._base.notes import Note
 from ..._base.text import count, listing
 from ..._base.times import parse_ns
 from ..._nats.api import JetStream
-from ..._nats.errors import ApiError, PermissionDeniedError, TooLargeError
+from ..._nats.errors import ApiError, PermissionDeniedError, TooLargeError, or_none
 from ..._nats.fields import CONSUMER_FIELDS
 from ..._nats.known_fields import UnsupportedField, unsupported_consumer_fields, unsupported_consumer_values
 from ..._nats.model import ConsumerInfo, Json, StreamInfo, is_queue
@@ -117,7 +117,9 @@ async def _check_queue(js: JetStream, stream: StreamInfo, wanted: Json, *, parti
         await _require_no_copy(js, stream, name, mine)
     if not partitions:
         return
-    for other in await _others(js, stream.name):
+    # A new stream has no consumers, unless the plan for a whole account foresees some.
+    others = await or_none(js.consumers(stream.name), "stream_not_found")
+    for other in others.items if others else ():
         theirs = () if other.config.get("sourcing") else filters_of(other.config)
         both = [f"{left} and {right}" for left in mine for right in theirs if overlaps(left, right)]
         if other.name != name and both:
@@ -145,16 +147,6 @@ async def _require_no_copy(js: JetStream, stream: StreamInfo, name: str, filters
                     f"{text} Upgrade to 2.14 or newer, or remove that mirror or source first.",
                     code=10099,
                 )
-
-
-async def _others(js: JetStream, stream: str) -> tuple[ConsumerInfo, ...]:
-    """The consumers of a stream. A new one has none, unless the plan for a whole account foresees some."""
-    try:
-        return (await js.consumers(stream)).items
-    except ApiError as exc:
-        if exc.error == "stream_not_found":
-            return ()
-        raise
 
 
 async def _ask(js: JetStream, stream: StreamInfo, wanted: Json, left: t.Container[str]) -> None:

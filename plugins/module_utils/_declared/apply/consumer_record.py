@@ -18,7 +18,7 @@ import typing as t
 
 from ..._base.shapes import stamped
 from ..._nats.api import JetStream
-from ..._nats.errors import CONSUMER_NOT_FOUND, ApiError, PermissionDeniedError
+from ..._nats.errors import CONSUMER_NOT_FOUND, PermissionDeniedError, or_none
 from ..._nats.metadata import STAND_IN, has_note, with_note, without_note
 from ..._nats.model import ConsumerInfo, Json, StreamInfo
 from ..._repository.formats import require_known
@@ -29,21 +29,12 @@ _NOTE = "natsops.consumer."
 
 async def find_consumer(js: JetStream, stream: str, name: str) -> ConsumerInfo | None:
     """Return one consumer, or `None` if it does not exist."""
-    try:
-        return await js.consumer_info(stream, name)
-    except ApiError as exc:
-        if exc.err_code == CONSUMER_NOT_FOUND:
-            return None
-        raise
+    return await or_none(js.consumer_info(stream, name), CONSUMER_NOT_FOUND)
 
 
 async def remove_consumer(js: JetStream, stream: str, name: str) -> None:
     """Delete a consumer, if it exists."""
-    try:
-        await js.delete_consumer(stream, name)
-    except ApiError as exc:
-        if exc.err_code != CONSUMER_NOT_FOUND:
-            raise
+    await or_none(js.delete_consumer(stream, name), CONSUMER_NOT_FOUND)
 
 
 @dataclasses.dataclass(frozen=True)

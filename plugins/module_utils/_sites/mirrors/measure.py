@@ -14,7 +14,7 @@ import typing as t
 from ..._base.progress import meter
 from ..._cluster.findings.finding import Finding
 from ..._nats.api import JetStream
-from ..._nats.errors import ApiError, PermissionDeniedError, TooLargeError
+from ..._nats.errors import PermissionDeniedError, TooLargeError, or_none
 from ..._nats.model import is_queue
 from ..._snapshot.ranges import Ranges
 from ..content import Comparison, Content, content_of, difference_of
@@ -87,15 +87,6 @@ async def _with_jobs(seen: Seen, origin: Content, mirror: Content, patience: flo
     return Seen(seen.member, look, judge(look, patience), (*found, *kept_jobs(mirror, queue)), denied)
 
 
-async def _content(js: JetStream, name: str) -> Content | None:
-    try:
-        return await content_of(js, name)
-    except ApiError as exc:
-        if exc.error == "stream_not_found":
-            return None
-        raise
-
-
 async def _look(here: JetStream, reach: Reach, member: Member) -> tuple[Look, Content | None, Content | None]:
     """What was seen, and the messages of the origin and of the mirror."""
     there = reach.js
@@ -104,8 +95,8 @@ async def _look(here: JetStream, reach: Reach, member: Member) -> tuple[Look, Co
         heard = silence_of(info) if info else None
         return Look(member.origin_name, info, None, False, heard, way=reach.interrupted), None, None
     # The origin first: what it has now, the mirror must have a moment later.
-    first = await _content(there, member.origin_name)
-    mine = await _content(here, member.name)
+    first = await or_none(content_of(there, member.origin_name), "stream_not_found")
+    mine = await or_none(content_of(here, member.name), "stream_not_found")
     look = Look(
         member.origin_name,
         mine.info if mine else None,

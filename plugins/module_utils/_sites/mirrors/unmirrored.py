@@ -16,7 +16,7 @@ from ..._base.shapes import parse_json, stamped
 from ..._base.text import count
 from ..._cluster.findings.finding import INFO, WARNING, Finding
 from ..._nats.api import JetStream
-from ..._nats.errors import ApiError
+from ..._nats.errors import or_none
 from ..._nats.kv import StaleError, deleted
 from ..._nats.model import StreamInfo
 from ..._repository.formats import require_known
@@ -32,12 +32,7 @@ _SHAPE = s.record({"streams": s.listed(s.text), "exclude": s.listed(s.text), "ne
 async def _read(bucket: SiteBucket, api: str) -> tuple[Choice | None, int]:
     """The choice for the site at `api`, and its revision. Without a usable one, more streams are named."""
     key = key_of("setup", api)
-    try:
-        message = await bucket.newest(key)
-    except ApiError as exc:
-        if exc.error == "stream_not_found":
-            return None, 0
-        raise
+    message = await or_none(bucket.newest(key), "stream_not_found")
     if message is None or deleted(message):
         return None, message.sequence if message else 0
     try:

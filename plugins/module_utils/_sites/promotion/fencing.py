@@ -17,7 +17,7 @@ from ..._base.notes import Note
 from ..._base.text import listing
 from ..._base.waiting import until
 from ..._nats.api import JetStream
-from ..._nats.errors import CONSUMER_NOT_FOUND, ApiError, NatsError, PermissionDeniedError, RequestTimeoutError
+from ..._nats.errors import CONSUMER_NOT_FOUND, ApiError, NatsError, PermissionDeniedError, RequestTimeoutError, or_none
 from ..._nats.fence import fence_pause, fenced_config, held_config, takes_messages, unfenced_config, unfenced_consumer
 from ..._nats.model import ConsumerInfo, Json, StreamInfo
 from ..._repository.checks.compare import keeps_position
@@ -202,9 +202,6 @@ async def _pause(js: JetStream, info: StreamInfo) -> tuple[bool, Note | None]:
 
 
 async def _pause_until(js: JetStream, stream: str, name: str, end: str | None) -> None:
-    try:
-        request = {"pause_until": end} if end else {}
-        await js.call(f"CONSUMER.PAUSE.{stream}.{name}", request, what=f"pause consumer {stream} > {name}")
-    except ApiError as exc:
-        if exc.err_code != CONSUMER_NOT_FOUND:
-            raise
+    request = {"pause_until": end} if end else {}
+    pause = js.call(f"CONSUMER.PAUSE.{stream}.{name}", request, what=f"pause consumer {stream} > {name}")
+    await or_none(pause, CONSUMER_NOT_FOUND)
