@@ -16,7 +16,7 @@ from .._base.text import and_more, count, listing
 from .._declared.apply.account import AccountPlan, Done, carry_out, plan_account
 from .._declared.apply.model import ApplyError, ConsumerPlan, StreamPlan, lost_json
 from .._declared.apply.unit import Unit
-from .._declared.buckets import bucket_changes
+from .._declared.drift import shown_changes
 from .._declared.export import FoundStream, consumer_words, exported_stream
 from .._nats.model import Json
 from .._nats.normal import difference
@@ -215,10 +215,7 @@ def _of_stream(unit: Unit, step: StreamPlan, js: t.Any) -> tuple[Json, Json]:
         return exported_stream(FoundStream(step.live.config), js.line)[1], {}
     if step.action == "create" and unit.entry:
         return {}, dict(unit.entry.given)
-    changes = list(step.changes)
-    if unit.entry and unit.entry.kind:
-        changes = bucket_changes(unit.entry.kind, str(unit.entry.given["bucket"]), changes)
-    sides = difference(changes)
+    sides = shown_changes(unit.entry, step.changes) if unit.entry else difference(step.changes)
     return sides["before"], sides["after"]
 
 
