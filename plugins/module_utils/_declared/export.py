@@ -16,7 +16,7 @@ from .._nats.metadata import is_stand_in
 from .._nats.model import Json
 from .._nats.normal import EMPTY, declared_words, normal_consumer, normal_stream
 from .._nats.release_lines import Line
-from .buckets import KV, LISTS, BucketKind, bucket_of
+from .buckets import LISTS, bucket_of
 from .declaration import parsed, wanted_consumer, wanted_stream
 
 #: Texts that need no quotes: words that begin with a letter, as subjects and names do; durations and sizes.
@@ -70,18 +70,13 @@ def exported_stream(stream: FoundStream, line: Line) -> tuple[str, Json]:
     if bucket is None:
         place, entry = "streams", {"name": stream.name, **stream_words(stream.config, line)}
     else:
-        place, entry = list_of(bucket.kind), dict(bucket.options)
+        place, entry = next(name for name, kind in LISTS.items() if kind is bucket.kind), dict(bucket.options)
     if stream.consumers:
         limits = stream.config.get("consumer_limits")
         entry["consumers"] = [
             {"name": name, **consumer_words(name, config, limits)} for name, config in sorted(stream.consumers.items())
         ]
     return place, entry
-
-
-def list_of(kind: BucketKind | None) -> str:
-    """The list of a declared account that has the buckets of this kind."""
-    return "streams" if kind is None else "kv_buckets" if kind is KV else "object_buckets"
 
 
 def stream_words(config: Json, line: Line) -> Json:
