@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import typing as t
 
-from .._base.text import count, listing
+from .._base.text import count
 from .._declared.apply.consumer import carry_out_consumer, plan_consumer, unplanned_warnings
 from .._declared.apply.model import ConsumerPlan, Rules, lost_json
 from .._declared.declaration import parsed, wanted_consumer
@@ -24,7 +24,7 @@ from .argspec import PROGRESS, ArgumentSpec
 from .module import Context, Outcome
 from .shared.declared import DESIRED, options_of, rules_of
 from .shared.sentences import cut
-from .stream import DONE
+from .stream import DONE, headline
 
 CONSUMER = ArgumentSpec(
     {
@@ -155,20 +155,16 @@ def _lost(plan: ConsumerPlan, *, check: bool) -> str:
 
 
 def _sentence(plan: ConsumerPlan, start: int, *, check: bool) -> str:
-    what = f"consumer {cut(plan.stream.name)} > {cut(plan.name)}"
-    fields = f" ({listing((one.name for one in plan.changes), 5)})" if plan.changes else ""
+    done = headline(plan, f"consumer {cut(plan.stream.name)} > {cut(plan.name)}", check=check)
     waiting = count(plan.again, "unacknowledged message")
-    if plan.action == "none":
-        return f"C{what[1:]} is already absent." if plan.wanted is None else f"C{what[1:]} matches its declaration."
     if plan.action == "recreate":
         again = f" and redeliver{'' if check else 's'} {waiting}" if plan.again else ""
         goes_on = f"It {'would resume' if check else 'resumes'} at sequence {start}{again}."
-        return f"{'Would recreate' if check else 'Recreated'} {what}{fields}. {goes_on}"
+        return f"{done}. {goes_on}"
     if plan.action == "delete":
         open_ones = f", {waiting}" if plan.again else ""
         forgotten = (
             f" Its position (sequence {start}{open_ones}) {'would be' if check else 'was'} discarded." if start else ""
         )
-        return f"{'Would delete' if check else 'Deleted'} {what}.{forgotten}"
-    verb = {"create": ("Created", "Would create"), "update": ("Updated", "Would update")}[plan.action][check]
-    return f"{verb} {what}{fields}."
+        return f"{done}.{forgotten}"
+    return f"{done}."

@@ -9,7 +9,7 @@ from __future__ import annotations
 import typing as t
 
 from .._base.text import count, listing
-from .._declared.apply.model import Applied, StreamPlan, lost_json
+from .._declared.apply.model import Applied, ConsumerPlan, StreamPlan, lost_json
 from .._declared.apply.stream import carry_out_stream, plan_stream
 from .._declared.declaration import parsed, wanted_stream
 from .._declared.pasted import stream_options
@@ -116,26 +116,23 @@ def diff(plan: StreamPlan, line: Line, name: Json, words: t.Callable[[Json], Jso
     return {**header, "before": {} if plan.wanted else shown, "after": shown if plan.wanted else {}}
 
 
+def headline(plan: StreamPlan | ConsumerPlan, what: str, *, check: bool) -> str:
+    """The action and its fields, without a full stop. `what`: how to call the object."""
+    if plan.action == "none":
+        state = "is already absent" if plan.wanted is None else "matches its declaration"
+        return f"{what[0].upper()}{what[1:]} {state}"
+    verb = DONE[plan.action][check].replace("_", " ").capitalize()
+    fields = f" ({listing((one.name for one in plan.changes), 5)})" if plan.changes else ""
+    return f"{verb} {what}{fields}"
+
+
 def stream_sentence(plan: StreamPlan, done: Applied, *, check: bool, what: str = "") -> str:
     """One sentence about it. `what`: how to call it, if not as a stream."""
     what = what or f"stream {cut(plan.name)}"
-    if plan.action == "none":
-        return (
-            f"{what[0].upper()}{what[1:]} is already absent."
-            if plan.wanted is None
-            else f"{what[0].upper()}{what[1:]} matches its declaration."
-        )
-    verbs: t.Mapping[str, tuple[str, str]] = {
-        "create": ("Created", "Would create"),
-        "update": ("Updated", "Would update"),
-        "recreate": ("Recreated", "Would recreate"),
-        "delete": ("Deleted", "Would delete"),
-    }
-    fields = f" ({listing((one.name for one in plan.changes), 5)})" if plan.changes else ""
     gone = sum(loss.messages for loss in plan.losses)
     exact = len(plan.losses) == 1 and plan.losses[0].exact
     lost = f" with {'' if exact else 'up to '}{count(gone, 'message')}" if gone and plan.action == "delete" else ""
     if gone and plan.action != "delete":
         lost = f". This {'would remove' if check else 'removed'} {'' if exact else 'up to '}{count(gone, 'message')}"
     kept = f". The safety backup is in {done.backup}" if done.backup else ""
-    return f"{verbs[plan.action][check]} {what}{fields}{lost}{kept}."
+    return f"{headline(plan, what, check=check)}{lost}{kept}."
