@@ -6,17 +6,15 @@
 
 from __future__ import annotations
 
+import dataclasses
+
 from .._declared.apply.bucket import carry_out_bucket, of_bucket, plan_bucket
-from .._declared.apply.model import lost_json
 from .._declared.buckets import KV, OBJECT, BucketKind, bucket_words, in_bucket_words
-from .._nats.fields import ambiguous_durations
-from .._nats.model import Json
-from .._nats.normal import normal_stream
 from .argspec import PROGRESS, ArgumentSpec
 from .module import Context, Outcome
 from .shared.declared import DESIRED, options_of, rules_of
 from .shared.sentences import cut
-from .stream import DONE, diff, made, stream_sentence
+from .stream import made, outcome, stream_sentence
 
 
 def _spec(kind: BucketKind) -> ArgumentSpec:
@@ -46,22 +44,7 @@ async def _bucket(context: Context, kind: BucketKind) -> Outcome:
     )
     seen, check = of_bucket(kind, plan), context.check_mode
     bucket = seen.name
-    config = plan.wanted if check or done.info is None else normal_stream(done.info.config, line)
-    values: Json = {
-        "bucket": bucket,
-        "stream": plan.name,
-        "status": DONE[plan.action][check],
-        "config": bucket_words(kind, bucket, config) if config else {},
-        "changed_fields": [one.name for one in seen.changes],
-        "lost": [lost_json(loss) for loss in seen.losses],
-    }
-    if done.backup:
-        values["backup"] = done.backup
+    found = outcome(context, seen, done, line, "bucket", lambda whole: bucket_words(kind, bucket, whole))
+    values = {"bucket": bucket, "stream": plan.name, **found.values}
     sentence = stream_sentence(seen, done, check=check, what=f"{kind.title} {cut(bucket)}")
-    return Outcome(
-        changed=plan.action != "none",
-        values=values,
-        diff=diff(seen, line, {"bucket": bucket}, lambda whole: bucket_words(kind, bucket, whole)),
-        warnings=(*ambiguous_durations(params), *seen.warnings, *done.warnings),
-        sentence=in_bucket_words(kind, bucket, sentence),
-    )
+    return dataclasses.replace(found, values=values, sentence=in_bucket_words(kind, bucket, sentence))

@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import dataclasses
 import typing as t
 
 from .._base.text import count, listing
@@ -54,7 +55,11 @@ async def stream(context: Context) -> Outcome:
         lambda js: plan_stream(js, name, declared, rules),
         lambda js, plan: carry_out_stream(js, plan, rules),
     )
-    return outcome(plan, done, line, params, check=context.check_mode)
+    state = done.info.state if done.info else StreamState()
+    defaults = wanted_stream(name, {}, None, line)
+    found = outcome(context, plan, done, line, "name", lambda whole: declared_words(whole, STREAM_FIELDS, defaults))
+    values = {"stream": name, **found.values, "messages": state.messages, "consumers": state.consumer_count}
+    return dataclasses.replace(found, values=values, sentence=stream_sentence(plan, done, check=context.check_mode))
 
 
 async def made(
@@ -77,29 +82,24 @@ async def made(
         return plan, done, session.js.line
 
 
-def outcome(plan: StreamPlan, done: Applied, line: Line, params: t.Mapping[str, t.Any], *, check: bool) -> Outcome:
-    """What the module returns about a plan, carried out or not."""
-    status = DONE[plan.action][check]
-    config = plan.wanted if check or done.info is None else normal_stream(done.info.config, line)
-    state = done.info.state if done.info else StreamState()
-    defaults = wanted_stream(plan.name, {}, None, line)
+def outcome(
+    context: Context, plan: StreamPlan, done: Applied, line: Line, option: str, words: t.Callable[[Json], Json]
+) -> Outcome:
+    """What streams and buckets return about a plan, carried out or not. `option` has the name; `words`: see `diff`."""
+    config = plan.wanted if context.check_mode or done.info is None else normal_stream(done.info.config, line)
     values: Json = {
-        "stream": plan.name,
-        "status": status,
-        "config": declared_words(config, STREAM_FIELDS, defaults) if config else {},
+        "status": DONE[plan.action][context.check_mode],
+        "config": words(config) if config else {},
         "changed_fields": [one.name for one in plan.changes],
         "lost": [lost_json(loss) for loss in plan.losses],
-        "messages": state.messages,
-        "consumers": state.consumer_count,
     }
     if done.backup:
         values["backup"] = done.backup
     return Outcome(
         changed=plan.action != "none",
         values=values,
-        diff=diff(plan, line, {"name": plan.name}, lambda whole: declared_words(whole, STREAM_FIELDS, defaults)),
-        warnings=(*ambiguous_durations(params), *plan.warnings, *done.warnings),
-        sentence=stream_sentence(plan, done, check=check),
+        diff=diff(plan, line, {option: plan.name}, words),
+        warnings=(*ambiguous_durations(context.params), *plan.warnings, *done.warnings),
     )
 
 
