@@ -24,6 +24,7 @@ from ..._nats.release_lines import Line
 from ..._nats.subjects import covers, filters_of, overlaps, takes
 from ..._repository.checks.compare import may_give_up
 from ..._repository.manifest import ConsumerRecord
+from ..._restore.origins.sources import entries
 from ..._snapshot.ranges import Ranges
 from ..._snapshot.states import time_ns
 from ..content import expires, full
@@ -239,7 +240,7 @@ def arriving(config: Json, others: t.Mapping[str, Json]) -> list[str]:
     """
     others = {name: one for name, one in others.items() if name != config.get("name")}
     found = list(config.get("subjects") or ())
-    for source in copied_from(config):
+    for source in entries(config):
         other = None if source.get("external") else others.get(str(source.get("name")))
         theirs = arriving(other, others) if other else [">"]
         for transform in source.get("subject_transforms") or [{"src": source.get("filter_subject")}]:
@@ -249,11 +250,6 @@ def arriving(config: Json, others: t.Mapping[str, Json]) -> list[str]:
         untouched = [one for one in found if not covers(transform.get("src") or ">", one)]
         found = [*untouched, *(one for subject in found for one in _transformed(subject, transform))]
     return list(dict.fromkeys(found))
-
-
-def copied_from(config: Json) -> list[Json]:
-    """The sources of a stream, or what it mirrors."""
-    return [*(config.get("sources") or ()), *filter(None, [config.get("mirror")])]
 
 
 def uncovered(subjects: t.Iterable[str], consumers: t.Iterable[Json]) -> list[str]:

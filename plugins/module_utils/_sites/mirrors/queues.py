@@ -20,11 +20,12 @@ from ..._nats.subjects import filters_of, takes
 from ..._repository.checks.compare import keeps_position
 from ..._repository.manifest import ConsumerRecord
 from ..._restore.origins.followers import Owner
+from ..._restore.origins.sources import entries
 from ..._snapshot.ranges import Ranges
 from ..content import Content, delete
 from ..records import CarriedConsumer, QueueRecord, StreamRecord, worker_of
 from . import queue_rules as says
-from .queue_rules import GoneJobs, arriving, copied_from
+from .queue_rules import GoneJobs, arriving
 
 # So many subjects of stored jobs are enough to say that a consumer is missing.
 _MOST_NAMED = 10
@@ -40,14 +41,14 @@ async def subjects_of(
         return []
     config = unfenced_config(origin.config)
     others: dict[str, Json] = {origin.name: config}
-    waiting = copied_from(config)
+    waiting = entries(config)
     while waiting:
         source = waiting.pop()
         name = str(source.get("name"))
         found = None if source.get("external") or name in others else await js.find_stream(name)
         if found is not None:
             others[name] = unfenced_config(found.config)
-            waiting += copied_from(others[name])
+            waiting += entries(others[name])
     subjects = arriving(config, others)
     if new and workers and config.get("retention") == "workqueue" and origin.state.messages:
         async for page in subject_pages(js, origin.name, ">", f"subjects of {origin.name}"):
