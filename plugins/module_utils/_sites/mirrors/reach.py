@@ -118,8 +118,7 @@ class Reach:
         return Answer(js)
 
     async def _ask_over_link(self) -> Answer:
-        js = JetStream(self._here.connection)
-        js.prefix = self.api
+        js = self._here.at(self.api)
         timeout = min(_PATIENCE, self._here.connection.options.request_timeout)
         try:
             info = await js.call("INFO", timeout=timeout, what="the origin")
@@ -156,8 +155,7 @@ async def unreachable(reach: Reach, here: JetStream, streams: t.Sequence[str]) -
     A mirror makes a consumer at its origin. An empty request for one is always refused, and changes nothing. So any
     answer shows that the way is open.
     """
-    js = JetStream(here.connection)
-    js.prefix = reach.api
+    js = here.at(reach.api)
     timeout = min(_PATIENCE, here.connection.options.request_timeout)
 
     async def ask(stream: str) -> NatsError | None:
