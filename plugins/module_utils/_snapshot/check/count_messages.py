@@ -10,7 +10,6 @@ import base64
 import hashlib
 import re
 import struct
-from array import array
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -86,13 +85,10 @@ class Tally:
         packed = content["subjects"]
         subjects = None
         if packed is not None:
-            numbers = array("Q", base64.b64decode(packed))
-            subjects = {number.to_bytes(8, _ORDER) for number in numbers}
+            hashes = base64.b64decode(packed)
+            subjects = {hashes[at : at + 8] for at in range(0, len(hashes), 8)}
         pairs = {key: tuple(content[key]) if content[key] else None for key in ("first", "last")}
         return cls(**{**content, **pairs, "largest": tuple(content["largest"]), "subjects": subjects})
-
-
-_ORDER: Any = "little" if array("H", b"\1\0")[0] == 1 else "big"
 
 
 def _number(text: bytes) -> int:
@@ -188,10 +184,6 @@ def _explain(data: bytes, pos: int) -> None:
     raise FormatError("v2_entry_invalid", "an entry exceeds the maximum message size", str(pos))
 
 
-def _ignore(_place: RecordSpan) -> None:
-    pass
-
-
 def scan_records(
     data: bytes,
     least: int,
@@ -199,15 +191,14 @@ def scan_records(
     tally: Tally,
     first_seq: int = 0,
     spans: list[RecordSpan] | None = None,
-) -> tuple[int, int]:
-    """Count the messages of a V1 message block. Return (highest stored sequence, marks of deleted messages).
+) -> int:
+    """Count the messages of a V1 message block. Return the highest stored sequence.
 
     least: the lowest possible sequence. index: the block's part of the index; without it, all messages count that are
     not erased. places: receives the positions. Raises FormatError v1_record_invalid and v1_sequence.
     """
     unpack, pos, end = _RECORD.unpack_from, 0, len(data)
-    last, marks, subjects = least - 1, 0, tally.subjects
-    note = spans.append if spans is not None else _ignore
+    last, subjects = least - 1, tally.subjects
     count = size_all = plain = 0
     first_at = last_at = None
     largest, largest_at = tally.largest
@@ -221,10 +212,8 @@ def scan_records(
         content = length - _RECORD_LEAST - subject_size - (4 if with_header else 0)
         if content < 0 or length > _MOST_RECORD or stop > end:
             raise FormatError("v1_record_invalid", f"invalid record length {length}", str(pos))
-        if sequence >= _TOMBSTONE:
-            marks += 1 if sequence & _TOMBSTONE else 0
-        elif index is not None and (sequence < first_seq or not index.holds(sequence)):
-            pass
+        if sequence >= _TOMBSTONE or (index is not None and (sequence < first_seq or not index.holds(sequence))):
+            pass  # a tombstone, or an erased or deleted message
         elif sequence <= last:
             if sequence:
                 raise FormatError("v1_sequence", f"sequence {sequence} is out of order after {last}", str(pos))
@@ -233,7 +222,8 @@ def scan_records(
                 start = pos + _RECORD.size + subject_size
                 if int.from_bytes(data[start : start + 4], "little") > content:
                     raise FormatError("v1_record_invalid", "the headers are longer than their record", str(pos))
-            note(RecordSpan(sequence, pos, length, subject_size, bool(with_header)))
+            if spans is not None:
+                spans.append(RecordSpan(sequence, pos, length, subject_size, bool(with_header)))
             last = sequence
             last_at = sequence, time_ns
             first_at = first_at or last_at
@@ -246,4 +236,4 @@ def scan_records(
             plain += content + subject_size
         pos = stop
     tally.add(Tally(count, size_all, plain, first_at, last_at, (largest, largest_at), set()))
-    return last, marks
+    return last

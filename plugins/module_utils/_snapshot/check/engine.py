@@ -12,8 +12,7 @@ from typing import Callable
 
 from ..codec.highway import RecordSpan, bad_records
 from ..codec.s2 import Frame, decode_frame
-from ..v1.index import BlockIndex
-from .count_messages import Tally, scan_entries, scan_records
+from .count_messages import Tally, scan_entries
 
 #: Compiling takes a few seconds. For smaller files, plain Python is faster.
 WORTH_COMPILING = 64 * 1024 * 1024
@@ -29,7 +28,6 @@ class Engine:
     threads: bool
     decode: Callable[[Frame], bytes]
     scan_entries: Callable[[bytes, int, int, int, Tally], tuple[int, bool]]
-    scan_records: Callable[[bytes, int, BlockIndex | None, Tally, int, list[RecordSpan] | None], tuple[int, int]]
     bad_records: Callable[[bytes, list[RecordSpan], tuple[int, ...]], list[int]] = bad_records
 
 
@@ -42,14 +40,14 @@ def accelerated() -> Engine | None:
             loops = compiled.load()
             fast: Engine | None = None
             if loops:
-                fast = Engine("numba", True, loops.decode, loops.scan_entries, scan_records, loops.bad_records)
+                fast = Engine("numba", True, loops.decode, loops.scan_entries, loops.bad_records)
             _compiled.append(fast)
         return _compiled[0]
 
 
 _lock = threading.Lock()
 _compiled: list[Engine | None] = []
-PYTHON = Engine("python", False, decode_frame, scan_entries, scan_records)
+PYTHON = Engine("python", False, decode_frame, scan_entries)
 
 
 def choose(size: int) -> Engine:

@@ -393,7 +393,6 @@ class BlockChain:
     def __init__(self) -> None:
         self.problems: list[Problem] = []
         self.tally = Tally()
-        self.tombstones = 0
         self.hashed = 0
         self.bad: list[int] = []
 
@@ -403,7 +402,6 @@ class BlockChain:
             self.problems.append(_problem(result["error"]))
             return
         tally = Tally.from_json(result["tally"])
-        self.tombstones += result["marks"]
         self.hashed += result["hashed"]
         self.bad += result["bad"]
         last = self.tally.last

@@ -27,7 +27,7 @@ from ..data import MOST_BLOCK, TOO_LARGE, Allowance
 from ..errors import FormatError
 from ..v1.index import BlockIndex
 from ..v2.reader import read_numbers
-from .count_messages import MOST_SUBJECT, Tally
+from .count_messages import MOST_SUBJECT, Tally, scan_records
 from .engine import Engine, choose
 
 #: What a result holds of the segment's head and of its last entry, if that goes on: all that an entry can have before
@@ -68,7 +68,7 @@ def _decoded(task: dict[str, Any], engine: Engine) -> bytes:
 
 
 def _pieces(task: dict[str, Any], data: bytes, engine: Engine) -> dict[str, Any]:
-    tally, last, marks, expanded = Tally(), task["least"] - 1, 0, 0
+    tally, last, expanded = Tally(), task["least"] - 1, 0
     allowed = Allowance(task["most"])
     hashed, bad = 0, []
     for piece in task["pieces"]:
@@ -83,16 +83,14 @@ def _pieces(task: dict[str, Any], data: bytes, engine: Engine) -> dict[str, Any]
             key = piece.get("key")
             spans: list[RecordSpan] | None = None if key is None else []
             index = index_of(piece["index"])
-            last, more = engine.scan_records(content, last + 1, index, tally, task["first_seq"], spans)
-            marks += more
+            last = scan_records(content, last + 1, index, tally, task["first_seq"], spans)
             if spans:
                 hashed += len(spans)
                 bad += engine.bad_records(content, spans, tuple(key))[:_MOST_BAD]
         except FormatError as error:
             location = f"member {piece['name']}, byte {error.place}"
-            return {"error": [error.error, location, error.message], "tally": tally.hashed().to_json(), "marks": marks}
-    found = {"tally": tally.hashed().to_json(), "marks": marks, "expanded": expanded, "hashed": hashed, "bad": bad}
-    return {"error": None, **found}
+            return {"error": [error.error, location, error.message]}
+    return {"error": None, "tally": tally.hashed().to_json(), "expanded": expanded, "hashed": hashed, "bad": bad}
 
 
 def index_of(content: dict[str, Any] | None) -> BlockIndex | None:
