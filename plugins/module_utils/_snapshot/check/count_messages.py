@@ -9,23 +9,20 @@ from __future__ import annotations
 import base64
 import hashlib
 import re
-import struct
 from dataclasses import dataclass, field
 from typing import Any
 
 from ..codec.highway import RecordSpan
 from ..errors import FormatError
+from ..v1.blocks import MIN_RECORD
 from ..v1.index import BlockIndex
+from ..v1.reader import HAS_HEADER, MAX_RECORD, RECORD_HEAD, TOMBSTONE
 from ..v2.reader import read_numbers
 
 #: Maximum number of subjects that are counted. With more, a check only says that there are more.
 MOST_SUBJECTS = 100_000
 MOST_SUBJECT = 65535
 _MOST_CONTENT = 1 << 26
-_RECORD = struct.Struct("<IQqH")
-_RECORD_LEAST = _RECORD.size + 8
-_MOST_RECORD = 32 * 1024 * 1024
-_HAS_HEADER, _TOMBSTONE, _ERASED = 1 << 31, 1 << 62, 1 << 63
 # The five numbers before an entry's content. Each is a varint of a possible size; the time has no group.
 _NUMBERS = re.compile(
     rb"([\x80-\xff]{0,2}[\x00-\x7f])(?:[\x80-\xff]{0,8}[\x00-\x7f]|[\x80-\xff]{9}[\x00\x01])"
@@ -197,29 +194,29 @@ def scan_records(
     least: the lowest possible sequence. index: the block's part of the index; without it, all messages count that are
     not erased. places: receives the positions. Raises FormatError v1_record_invalid and v1_sequence.
     """
-    unpack, pos, end = _RECORD.unpack_from, 0, len(data)
+    unpack, pos, end = RECORD_HEAD.unpack_from, 0, len(data)
     last, subjects = least - 1, tally.subjects
     count = size_all = plain = 0
     first_at = last_at = None
     largest, largest_at = tally.largest
     while pos < end:
-        if end - pos < _RECORD_LEAST:
+        if end - pos < MIN_RECORD:
             raise FormatError("v1_record_invalid", f"the block ends {end - pos} bytes into a record", str(pos))
         length, sequence, time_ns, subject_size = unpack(data, pos)
-        with_header = length & _HAS_HEADER
-        length &= ~_HAS_HEADER
+        with_header = length & HAS_HEADER
+        length &= ~HAS_HEADER
         stop = pos + length
-        content = length - _RECORD_LEAST - subject_size - (4 if with_header else 0)
-        if content < 0 or length > _MOST_RECORD or stop > end:
+        content = length - MIN_RECORD - subject_size - (4 if with_header else 0)
+        if content < 0 or length > MAX_RECORD or stop > end:
             raise FormatError("v1_record_invalid", f"invalid record length {length}", str(pos))
-        if sequence >= _TOMBSTONE or (index is not None and (sequence < first_seq or not index.holds(sequence))):
+        if sequence >= TOMBSTONE or (index is not None and (sequence < first_seq or not index.holds(sequence))):
             pass  # a tombstone, or an erased or deleted message
         elif sequence <= last:
             if sequence:
                 raise FormatError("v1_sequence", f"sequence {sequence} is out of order after {last}", str(pos))
         else:
             if with_header:
-                start = pos + _RECORD.size + subject_size
+                start = pos + RECORD_HEAD.size + subject_size
                 if int.from_bytes(data[start : start + 4], "little") > content:
                     raise FormatError("v1_record_invalid", "the headers are longer than their record", str(pos))
             if spans is not None:
@@ -228,7 +225,7 @@ def scan_records(
             last_at = sequence, time_ns
             first_at = first_at or last_at
             if subjects is not None:
-                subjects.add(data[pos + _RECORD.size : pos + _RECORD.size + subject_size])
+                subjects.add(data[pos + RECORD_HEAD.size : pos + RECORD_HEAD.size + subject_size])
             if content > largest:
                 largest, largest_at = content, sequence
             count += 1

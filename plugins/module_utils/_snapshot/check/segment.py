@@ -25,6 +25,7 @@ from ..codec.highway import RecordSpan
 from ..codec.s2 import FrameParser
 from ..data import MOST_BLOCK, TOO_LARGE, Allowance
 from ..errors import FormatError
+from ..v1.blocks import COMPRESSED, HASH_SIZE
 from ..v1.index import BlockIndex
 from ..v2.reader import read_numbers
 from .count_messages import MOST_SUBJECT, Tally, scan_records
@@ -34,8 +35,6 @@ from .engine import Engine, choose
 #: its content.
 MARGIN = MOST_SUBJECT + 64
 _READ = 256 * 1024
-_COMPRESSED = b"cmp\x01"
-_HASH = 8
 _TIME = re.compile(rb"(?<=[\x00-\x7f])[\x80-\xff]{8}[\x01-\x7f]")
 _CHAIN = 3
 _MOST_TRIES = 20_000
@@ -77,7 +76,7 @@ def _pieces(task: dict[str, Any], data: bytes, engine: Engine) -> dict[str, Any]
         if not piece["is_block"]:
             continue
         try:
-            if content.startswith(_COMPRESSED):
+            if content.startswith(COMPRESSED):
                 content = _expanded(content, engine, allowed)
                 expanded += len(content)
             key = piece.get("key")
@@ -103,11 +102,11 @@ def index_of(content: dict[str, Any] | None) -> BlockIndex | None:
 
 def _expanded(content: bytes, engine: Engine, allowed: Allowance) -> bytes:
     """Decompress a block that its store had compressed. The hash of the last record follows the compressed part."""
-    pos = len(_COMPRESSED)
+    pos = len(COMPRESSED)
     while content[pos : pos + 1] >= b"\x80":
         pos += 1
     parser, block, own = FrameParser(), bytearray(), Allowance(MOST_BLOCK)
-    view = memoryview(content)[pos + 1 : -_HASH]
+    view = memoryview(content)[pos + 1 : -HASH_SIZE]
     try:
         for start in range(0, len(view), _READ):
             for frame in parser.feed(view[start : start + _READ]):
@@ -118,7 +117,7 @@ def _expanded(content: bytes, engine: Engine, allowed: Allowance) -> bytes:
     except FormatError as error:
         word = error.error if error.error == TOO_LARGE else "v1_record_invalid"
         raise FormatError(word, f"in a compressed block: {error.message}", "0") from None
-    return bytes(block + content[-_HASH:])
+    return bytes(block + content[-HASH_SIZE:])
 
 
 def _entries(task: dict[str, Any], data: bytes, engine: Engine) -> dict[str, Any]:

@@ -7,39 +7,31 @@
 from __future__ import annotations
 
 import os
-import struct
 from collections import deque
 from collections.abc import Iterator
-from typing import Any, Callable
+from typing import Any
 
 from ..._nats.model import StreamState
 from ..check.engine import choose
-from ..codec.s2 import Frame, FrameParser, Stop, decode_frame, frames_of
+from ..codec.s2 import Decode, Frame, FrameParser, Stop, decode_frame, frames_of
 from ..codec.varint import read_uvarint
 from ..data import MOST_BLOCK, Allowance, allowance
 from ..errors import FormatError
 from ..increments.chain import ChainSnapshot
 from ..ranges import HIGHEST, Ranges
 from ..reader import Snapshot
-from ..v1.blocks import block_number
+from ..v1.blocks import COMPRESSED, HASH_SIZE, MIN_RECORD, block_number
 from ..v1.index import StreamIndex
-from ..v1.reader import Member, TarWalker
+from ..v1.reader import ERASED, HAS_HEADER, RECORD_HEAD, TOMBSTONE, Member, TarWalker
 from ..v1.writer import V1Writer
 from ..v2.reader import Other, Sieve
 from ..v2.writer import V2Writer
 from .stream_meta import StreamMeta
 
-Decode = Callable[[Frame], bytes]
 _END = bytes(5)
 # Smaller blocks are joined, so that a snapshot does not have thousands of them.
 _WORTH_COPYING = 64 * 1024
 _STATE = ("messages", "bytes", "first_seq", "first_ts", "last_seq", "last_ts")
-_HEAD = struct.Struct("<IQqH")
-_HASH = 8
-_HAS_HEADER = 1 << 31
-_ERASED = 1 << 63
-_TOMBSTONE = 1 << 62
-_COMPRESSED = b"cmp\x01"
 _ALL = Ranges(((0, HIGHEST),))
 
 
@@ -290,22 +282,22 @@ class _Blocks:
 
     def _present(self, data: bytes, number: int, name: str) -> tuple[bytes, int]:
         """Return the records of the messages that are kept, and the last sequence of them."""
-        if data.startswith(_COMPRESSED):
+        if data.startswith(COMPRESSED):
             data = self._expanded(data)
         pos, end, last, newest = 0, len(data), 0, 0
         kept = []
         while pos < end:
-            if end - pos < _HEAD.size + _HASH:
+            if end - pos < MIN_RECORD:
                 raise FormatError(
                     "v1_record_invalid", "the block is truncated inside a record", f"member {name}, byte {pos}"
                 )
-            size, sequence, _time, _subject = _HEAD.unpack_from(data, pos)
-            size &= ~_HAS_HEADER
-            if not _HEAD.size + _HASH <= size <= end - pos:
+            size, sequence, _time, _subject = RECORD_HEAD.unpack_from(data, pos)
+            size &= ~HAS_HEADER
+            if not MIN_RECORD <= size <= end - pos:
                 raise FormatError("v1_record_invalid", f"invalid record length {size}", f"member {name}, byte {pos}")
-            if not sequence & _TOMBSTONE:
+            if not sequence & TOMBSTONE:
                 # Like a server, use the first record of a sequence.
-                first, last = sequence > last and not sequence & _ERASED, max(last, sequence & ~_ERASED)
+                first, last = sequence > last and not sequence & ERASED, max(last, sequence & ~ERASED)
                 if first and sequence in self._kept and self._index.holds(number, sequence):
                     kept.append(data[pos : pos + size])
                     newest = sequence
@@ -315,10 +307,10 @@ class _Blocks:
 
     def _expanded(self, data: bytes) -> bytes:
         """Decompress a block. The checksum of the last record follows the compressed part."""
-        pos = read_uvarint(data, len(_COMPRESSED))[1]
+        pos = read_uvarint(data, len(COMPRESSED))[1]
         frames, allowed, parts = FrameParser(), Allowance(MOST_BLOCK), []
-        for frame in frames.feed(memoryview(data)[pos:-_HASH]):
+        for frame in frames.feed(memoryview(data)[pos:-HASH_SIZE]):
             allowed.take(frame.raw_length, frame.place)
             parts.append(self._decode(frame))
         frames.finish()
-        return b"".join((*parts, data[-_HASH:]))
+        return b"".join((*parts, data[-HASH_SIZE:]))

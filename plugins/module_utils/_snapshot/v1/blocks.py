@@ -6,7 +6,6 @@
 
 from __future__ import annotations
 
-import struct
 from collections.abc import Iterator
 from typing import Any, NamedTuple, Union
 
@@ -16,19 +15,14 @@ from ..codec.varint import read_uvarint
 from ..data import MOST_BLOCK, MOST_TOMBSTONES, Allowance, Data, allowance, too_large
 from ..errors import FormatError
 from .index import StreamIndex
-from .reader import TarWalker
+from .reader import ERASED, HAS_HEADER, MAX_RECORD, RECORD_HEAD, TOMBSTONE, TarWalker
 
 _BLOCK = "msgs/", ".blk"
 Buffer = Union[bytes, bytearray, memoryview]
-_HEAD = struct.Struct("<IQqH")
-_HASH = 8
-_LEAST = _HEAD.size + _HASH
-_HAS_HEADER = 1 << 31
-_ERASED = 1 << 63
-_TOMBSTONE = 1 << 62
-_MOST_RECORD = 32 * 1024 * 1024
+HASH_SIZE = 8
+MIN_RECORD = RECORD_HEAD.size + HASH_SIZE
 # The head of a compressed block: a word, the algorithm S2, and the original size.
-_COMPRESSED = b"cmp\x01"
+COMPRESSED = b"cmp\x01"
 _LONGEST_HEAD = 4 + 10
 
 
@@ -145,7 +139,7 @@ class BlockParser:
         self.erasures: list[int] = []
         self._rest = b""
         self._last = 0
-        self._need = _LEAST
+        self._need = MIN_RECORD
         self._frames: FrameParser | None = None
         self._hash = b""
         self._started = False
@@ -163,7 +157,7 @@ class BlockParser:
             return
         # The last eight bytes are the hash of the last record. It is not compressed.
         data = self._hash + bytes(data)
-        data, self._hash = data[:-_HASH], data[-_HASH:]
+        data, self._hash = data[:-HASH_SIZE], data[-HASH_SIZE:]
         for frame in self._frames.feed(data):
             for allowed in filter(None, (self._expanded, self._allowed)):
                 allowed.take(frame.raw_length, f"member {self.name}")
@@ -182,10 +176,10 @@ class BlockParser:
 
     def _start(self, data: bytes) -> bytes:
         self._started = True
-        if not data.startswith(_COMPRESSED):
+        if not data.startswith(COMPRESSED):
             return data
         try:
-            _size, pos = read_uvarint(data, len(_COMPRESSED))
+            _size, pos = read_uvarint(data, len(COMPRESSED))
         except (IndexError, ValueError):
             raise self._invalid("a compressed block does not declare its size") from None
         self._frames = FrameParser()
@@ -195,31 +189,31 @@ class BlockParser:
         if self._rest:
             data = self._rest + data
         pos, end = 0, len(data)
-        unpack, least = _HEAD.unpack_from, _LEAST
+        unpack, least = RECORD_HEAD.unpack_from, MIN_RECORD
         while end - pos >= max(self._need, least):
             length, sequence, time_ns, subject_size = unpack(data, pos)
-            with_header = length & _HAS_HEADER
-            length &= ~_HAS_HEADER
+            with_header = length & HAS_HEADER
+            length &= ~HAS_HEADER
             smallest = least + subject_size + (4 if with_header else 0)
-            if not smallest <= length <= _MOST_RECORD:
+            if not smallest <= length <= MAX_RECORD:
                 self.offset += pos
                 raise self._invalid(f"invalid record length {length}")
             if length > end - pos:
                 self._need = length
                 break
             self._need = least
-            if sequence & _TOMBSTONE:
-                self.tombstones.append(sequence & ~_TOMBSTONE)
-            elif sequence & _ERASED or sequence <= self._last:
+            if sequence & TOMBSTONE:
+                self.tombstones.append(sequence & ~TOMBSTONE)
+            elif sequence & ERASED or sequence <= self._last:
                 # Like a server, use the first record of a sequence.
-                self._last = max(self._last, sequence & ~_ERASED)
-                self.erased = max(self.erased, (sequence & ~_ERASED, time_ns))
-                if sequence & _ERASED:
-                    self.erasures.append(sequence & ~_ERASED)
+                self._last = max(self._last, sequence & ~ERASED)
+                self.erased = max(self.erased, (sequence & ~ERASED, time_ns))
+                if sequence & ERASED:
+                    self.erasures.append(sequence & ~ERASED)
             else:
                 self._last = sequence
-                start = pos + _HEAD.size + subject_size
-                stop = pos + length - _HASH
+                start = pos + RECORD_HEAD.size + subject_size
+                stop = pos + length - HASH_SIZE
                 header = b""
                 if with_header:
                     size = int.from_bytes(data[start : start + 4], "little")
@@ -229,7 +223,7 @@ class BlockParser:
                         raise self._invalid(f"header length {size} does not fit record length {length}")
                     header = data[start : start + size]
                     start += size
-                subject = data[pos + _HEAD.size : pos + _HEAD.size + subject_size]
+                subject = data[pos + RECORD_HEAD.size : pos + RECORD_HEAD.size + subject_size]
                 yield Record(sequence, time_ns, subject, header, data[start:stop], length)
             pos += length
         self._rest = data[pos:]

@@ -17,7 +17,7 @@ from typing import Any, Callable
 from ..._base.times import format_ns
 from ..codec.varint import read_uvarint, read_varint
 from ..data import MOST_MEMBERS, MOST_SUBJECTS
-from .reader import decode_index
+from .reader import ERASED, decode_index
 
 _SET_MAGIC = 22
 _SET_HEAD = struct.Struct("<BBII")
@@ -27,7 +27,6 @@ _WORDS = {1: 64, 2: 32}
 _LAST_HASH = _CLOSING_HASH = 8
 _HEAD_NUMBERS = 6
 _BLOCK_HEAD = bytes((22, 1))
-_ERASED = 1 << 63
 
 
 @dataclass(frozen=True)
@@ -123,7 +122,7 @@ def _block_index(data: bytes) -> tuple[BlockIndex, int, int]:
     last, pos = read_uvarint(data, pos)
     last_ns, pos = read_varint(data, pos)
     count, pos = _counted(data, pos, len(data))
-    block = BlockIndex(first & ~_ERASED, last & ~_ERASED)
+    block = BlockIndex(first & ~ERASED, last & ~ERASED)
     pos += _LAST_HASH
     # The count includes deletions before the first message, which the list leaves out.
     while count and pos < len(data):

@@ -47,12 +47,11 @@ _INDEX_VERSIONS = range(1, 5)
 _CONSUMER_MAGIC = 22
 #: Bytes of msgs/index.db that contain the six numbers for decode_index.
 INDEX_HEAD = 2 + 6 * 10
-_RECORD_HEAD = struct.Struct("<IQqH")
-RECORD_HEAD = _RECORD_HEAD.size
-_HAS_HEADER = 1 << 31
-_ERASED = 1 << 63
-_TOMBSTONE = 1 << 62
-_MOST_RECORD = 32 * 1024 * 1024
+RECORD_HEAD = struct.Struct("<IQqH")
+HAS_HEADER = 1 << 31
+ERASED = 1 << 63
+TOMBSTONE = 1 << 62
+MAX_RECORD = 32 * 1024 * 1024
 
 
 # ------------------------------------------------------------
@@ -512,7 +511,7 @@ def decode_consumer_state(data: bytes, whole: bool = True) -> dict[str, Any] | N
             # The first version counts from the floor, and stores the next message to deliver.
             consumer += max(ack_consumer, 1) - 1
             stream += max(ack_stream, 1) - 1
-        if ack_stream >= _ERASED or stream >= _ERASED:
+        if ack_stream >= ERASED or stream >= ERASED:
             raise ValueError("sequences out of range")
         pending, pos = read_uvarint(data, pos)
         redelivered = None
@@ -547,17 +546,17 @@ def decode_first_record(data: bytes) -> dict[str, Any] | None:
 
     Return None if data is too short, or if the record marks a deleted message. Raises ValueError for an invalid record.
     """
-    if len(data) < RECORD_HEAD:
+    if len(data) < RECORD_HEAD.size:
         return None
-    length, sequence, time_ns, subject_size = _RECORD_HEAD.unpack_from(data)
-    length &= ~_HAS_HEADER
-    if not RECORD_HEAD + subject_size <= length <= _MOST_RECORD:
+    length, sequence, time_ns, subject_size = RECORD_HEAD.unpack_from(data)
+    length &= ~HAS_HEADER
+    if not RECORD_HEAD.size + subject_size <= length <= MAX_RECORD:
         raise ValueError("a message block does not start with a message")
-    if sequence & (_ERASED | _TOMBSTONE):
+    if sequence & (ERASED | TOMBSTONE):
         return None
-    if len(data) < RECORD_HEAD + subject_size or not sequence or not subject_size:
+    if len(data) < RECORD_HEAD.size + subject_size or not sequence or not subject_size:
         return None
-    subject = data[RECORD_HEAD : RECORD_HEAD + subject_size].decode("utf-8", "surrogateescape")
+    subject = data[RECORD_HEAD.size : RECORD_HEAD.size + subject_size].decode("utf-8", "surrogateescape")
     return {"sequence": sequence, "subject": subject, "time_ns": time_ns}
 
 

@@ -9,7 +9,6 @@ It has no msgs/index.db. Servers then build the index from the message blocks.
 
 from __future__ import annotations
 
-import struct
 from array import array
 from typing import Any, BinaryIO
 
@@ -21,10 +20,8 @@ from ..reader import Consumer
 from ..rewrite.stream_meta import StreamMeta
 from ..v2.reader import Message
 from .encode import TAR_BLOCK, encode_consumer_positions, meta_members, tar_member
+from .reader import ERASED, HAS_HEADER, RECORD_HEAD
 
-_HEAD = struct.Struct("<IQqH")
-_HAS_HEADER = 1 << 31
-_ERASED = 1 << 63
 _ROOM = bytes(HASH)
 #: Servers keep one block in memory at a time, and write at most 8 MiB into one.
 _BLOCK = 4 * 1024 * 1024
@@ -105,7 +102,7 @@ class V1Writer:
         self._flush()
         if state["last_seq"] > self._last:
             # The stream's last messages were deleted. An erased record keeps their place, and the time of the last one.
-            self._record(state["last_seq"] | _ERASED, parse_ns(state["last_ts"]), b"", b"", b"")
+            self._record(state["last_seq"] | ERASED, parse_ns(state["last_ts"]), b"", b"", b"")
             self._flush()
         for one in consumers:
             place = f"obs/{one.name}/"
@@ -115,13 +112,13 @@ class V1Writer:
         self._file.flush()
 
     def _record(self, sequence: int, time_ns: int, subject: bytes, header: bytes, payload: bytes) -> None:
-        size = _HEAD.size + len(subject) + len(payload) + HASH
+        size = RECORD_HEAD.size + len(subject) + len(payload) + HASH
         if header:
             size += 4 + len(header)
-            head = _HEAD.pack(size | _HAS_HEADER, sequence, time_ns, len(subject))
+            head = RECORD_HEAD.pack(size | HAS_HEADER, sequence, time_ns, len(subject))
             self._pieces += (head, subject, len(header).to_bytes(4, "little"), header, payload, _ROOM)
         else:
-            self._pieces += (_HEAD.pack(size, sequence, time_ns, len(subject)), subject, payload, _ROOM)
+            self._pieces += (RECORD_HEAD.pack(size, sequence, time_ns, len(subject)), subject, payload, _ROOM)
         self._rows.extend((self._size, size, len(subject), 1 if header else 0))
         self._size += size
 
