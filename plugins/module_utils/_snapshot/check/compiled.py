@@ -19,8 +19,7 @@ from ..codec.highway import bad_records as plain_bad_records
 from ..codec.kernels import COLUMNS, TOTALS
 from ..codec.s2 import COMPRESSED, Frame, raw_length
 from ..codec.signing import HASH, compiled_hashes
-from ..v2.reader import read_numbers
-from .count_messages import Tally
+from .count_messages import Tally, sequence_and_time
 from .count_messages import scan_entries as plain_scan_entries
 
 # Number of entries for one call. Their places are returned, so that Python can read the subjects.
@@ -70,7 +69,7 @@ class Loops:
             if not count:
                 break
             rows = spans[: count * COLUMNS]
-            first, last = _at(data, rows[0]), _at(data, rows[-COLUMNS])
+            first, last = sequence_and_time(data, rows[0]), sequence_and_time(data, rows[-COLUMNS])
             plain = content + names
             subjects = _subjects(data, rows) if tally.subjects is not None else None
             size = plain + 30 * count + 4 * with_header
@@ -85,11 +84,6 @@ class Loops:
 def _subjects(data: bytes, rows: array[int]) -> set[bytes]:
     by_hash = dict(zip(rows[3::COLUMNS], range(0, len(rows), COLUMNS)))
     return {data[rows[row + 1] : rows[row + 2]] for row in by_hash.values()}
-
-
-def _at(data: bytes, pos: int) -> tuple[int, int]:
-    _name, time_ns, sequence, _header, _payload, _pos = read_numbers(data, pos)
-    return sequence, time_ns
 
 
 def load() -> Loops | None:

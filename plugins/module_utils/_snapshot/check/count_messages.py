@@ -160,12 +160,11 @@ def scan_entries(data: bytes, pos: int, least: int, most: int, tally: Tally) -> 
         return pos, False
     finally:
         if count:
-            tally.add(
-                Tally(count, size_all, plain, _at(data, begin), _at(data, last_pos), (largest, largest_at), set())
-            )
+            first, last = sequence_and_time(data, begin), sequence_and_time(data, last_pos)
+            tally.add(Tally(count, size_all, plain, first, last, (largest, largest_at), set()))
 
 
-def _at(data: bytes, pos: int) -> tuple[int, int]:
+def sequence_and_time(data: bytes, pos: int) -> tuple[int, int]:
     _name, time_ns, sequence, _header, _payload, _pos = read_numbers(data, pos)
     return sequence, time_ns
 

@@ -16,14 +16,14 @@ from collections import deque
 from collections.abc import Iterable, Iterator
 from concurrent.futures import Future, wait
 from dataclasses import replace
-from typing import Any, Callable, Union, cast
+from typing import Any, Callable, cast
 
 from ..._base.text import count, is_or_are
 from ..._base.threads import processors
 from ..._base.times import format_ns, parse_ns
 from ..codec.highway import key_of
-from ..codec.s2 import Path
-from ..data import TOO_LARGE, Data, Moved, Remote, Window, ignore, most_decoded, pieces_of, size_of
+from ..codec.s2 import Path, Stop
+from ..data import TOO_LARGE, Data, Moved, Remote, Window, ignore, most_decoded, size_of
 from ..errors import FormatError
 from ..reader import Snapshot, open_snapshot
 from ..report import ERROR, WARNING, Problem, SnapshotReport
@@ -31,11 +31,10 @@ from ..v1.index import StreamIndex, decode_blocks
 from ..v2.reader import read_numbers
 from .count_messages import Tally
 from .engine import MOST_HASHED, Engine, accelerated, choose
-from .quick import QuickCheck, QuickTar, QuickV2, bounded
+from .quick import QuickCheck, QuickTar, QuickV2, bounded, raise_if_stopped
 from .segment import MARGIN, ranges, run_task
 from .workers import WORTH_A_PROCESS, hashing, shared_pool
 
-Stop = Union[Callable[[], bool], None]
 _SEGMENT = 4 * 1024 * 1024
 _MOST_PROBLEMS = 20
 # About the part of the time that the first pass takes.
@@ -69,7 +68,7 @@ def full_file(
     with hashing(path) as digest:
         report = _checked(path, stop, engine or choose(size), parallel, known, moved, hashed=False)
         while not wait([digest], timeout=0.5).done:
-            _asked(stop)
+            raise_if_stopped(stop)
         return replace(report, sha256=digest.result())
 
 
@@ -77,11 +76,7 @@ def _checked(
     path: Data, stop: Stop, engine: Engine, parallel: bool, known: int, moved: Moved, *, hashed: bool
 ) -> SnapshotReport:
     check = QuickCheck(whole=True, decode=engine.decode, hashed=hashed)
-    for data in pieces_of(path):
-        _asked(stop)
-        check.feed(data)
-        moved(len(data) * _QUICK_SHARE)
-    report = bounded(check.finish(), known)
+    report = bounded(check.read(path, stop, lambda size: moved(size * _QUICK_SHARE)), known)
     # The full check answers these two questions of the quick check.
     settled = tuple(problem for problem in report.problems if problem.id not in ("v2_end_unproven", "v2_count_low"))
     report = replace(report, problems=settled)
@@ -107,11 +102,6 @@ def _checked(
     return replace(found, problems=problems, engine=name)
 
 
-def _asked(stop: Stop) -> None:
-    if stop is not None and stop():
-        raise FormatError("stopped", "the verification was interrupted")
-
-
 class _Work:
     """The tasks of one check. They run here or in the pool, and their results come in order."""
 
@@ -134,7 +124,7 @@ class _Work:
         """Return (task, result) for each task in order. Several tasks run at the same time."""
         if not self.spread:
             for task in tasks:
-                _asked(self._stop)
+                raise_if_stopped(self._stop)
                 own = {**task, "content": self._window.read(task["start"], task["end"])} if self._window else task
                 yield self._done(own, run_task(own, self.engine))
             return
@@ -144,11 +134,11 @@ class _Work:
             for task in tasks:
                 waiting.append((task, pool.submit(task, self.engine)))
                 if len(waiting) > pool.size * 2:
-                    _asked(self._stop)
+                    raise_if_stopped(self._stop)
                     first, future = waiting.popleft()
                     yield self._done(first, future.result())
             while waiting:
-                _asked(self._stop)
+                raise_if_stopped(self._stop)
                 first, future = waiting.popleft()
                 yield self._done(first, future.result())
         finally:
@@ -278,10 +268,6 @@ def _block_task(work: _Work, pieces: list[dict[str, Any]], index: StreamIndex | 
 # Combine the results of a full check's segments in order, and prove that no byte between them was skipped.
 
 
-def _problem(error: list[str]) -> Problem:
-    return Problem(*error)
-
-
 class EntryChain:
     """The message entries of a V2 snapshot.
 
@@ -306,7 +292,7 @@ class EntryChain:
     ) -> None:
         """Add the result of the next segment."""
         if result.get("damaged"):
-            self.problems.append(_problem(result["error"]))
+            self.problems.append(Problem(*result["error"]))
             self._broken = True
         if self._broken or self._ended:
             return
@@ -334,7 +320,7 @@ class EntryChain:
         if tally.last:
             self.least = tally.last[0] + 1
         if result["error"]:
-            self.problems.append(_problem(result["error"]))
+            self.problems.append(Problem(*result["error"]))
             self._broken = True
         elif result["ended"]:
             self._end(result["next"])
@@ -399,7 +385,7 @@ class BlockChain:
     def add(self, result: dict[str, Any]) -> None:
         """Add the result of the next blocks."""
         if result["error"]:
-            self.problems.append(_problem(result["error"]))
+            self.problems.append(Problem(*result["error"]))
             return
         tally = Tally.from_json(result["tally"])
         self.hashed += result["hashed"]
@@ -448,12 +434,9 @@ def compare_v2(report: SnapshotReport, tally: Tally) -> SnapshotReport:
     """
     state, problems, found = report.state or {}, list(report.problems), tally.messages
     said = state.get("messages", 0)
-    if found < said:
+    if said and found != said:
         message = f"the message count is {found}, but the snapshot declares {said}"
-        problems.append(Problem("v2_count_low", "state.json", message, WARNING))
-    elif said and found > said:
-        message = f"the message count is {found}, but the snapshot declares {said}"
-        problems.append(Problem("v2_count_high", "state.json", message, WARNING))
+        problems.append(Problem("v2_count_low" if found < said else "v2_count_high", "state.json", message, WARNING))
     elif said:
         problems += _same_count(state, tally)
     return _counted(report, tally, problems)

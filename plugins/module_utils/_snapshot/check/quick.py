@@ -19,7 +19,7 @@ from dataclasses import replace
 from typing import Any, Callable
 
 from ..codec import crc32c
-from ..codec.s2 import STORED, Frame, FrameParser, check_stored, decode_frame
+from ..codec.s2 import STORED, Decode, Frame, FrameParser, Stop, check_stored, decode_frame
 from ..data import MOST_CONSUMER, TOO_LARGE, Data, Moved, allowance, ignore, most_decoded, pieces_of
 from ..errors import FormatError
 from ..report import WARNING, Problem, SnapshotReport
@@ -31,7 +31,6 @@ _MOST_PROBLEMS = 20
 _MOST_WAITING = 64
 _MOST_HASHING = 4
 _STOPPED = "the verification was interrupted"
-Decode = Callable[[Frame], bytes]
 _END_MARKER = bytes(5)
 _END = "end of the snapshot"
 # Decoded bytes of the end that are kept. They are enough for a last message of 2 MiB.
@@ -104,7 +103,8 @@ class QuickCheck:
         self._problems: list[Problem] = []
         self._broken = False
         self._waiting: list[Frame] = []
-        self._part: QuickTar | QuickV2 | None = None
+        #: None before the format is known.
+        self.parts: QuickTar | QuickV2 | None = None
         self._report: SnapshotReport | None = None
 
     def feed(self, data: bytes | bytearray | memoryview) -> None:
@@ -134,37 +134,40 @@ class QuickCheck:
         except FormatError as error:
             self._give_up(error)
 
+    def read(self, path: Data, stop: Stop, moved: Moved) -> SnapshotReport:
+        """Feed it a whole file, and return the report."""
+        for data in pieces_of(path):
+            raise_if_stopped(stop)
+            self.feed(data)
+            moved(len(data))
+        return self.finish()
+
     def finish(self) -> SnapshotReport:
         """Return the report. Repeated calls return the same report."""
         if self._report is None:
             if not self._broken:
                 try:
                     self._frames.finish()
-                    if self._part is None:
+                    if self.parts is None:
                         raise FormatError("not_an_archive", "the file is too short to be a snapshot", "byte 0")
-                    self._part.finish()
+                    self.parts.finish()
                 except FormatError as error:
                     self._give_up(error)
             sha256 = self._digest.hexdigest() if self._digest else ""
             report = SnapshotReport(None, self.size, sha256, self._raw_size, crc32c=self._crc)
             if any(problem.id == TOO_LARGE for problem in self._problems):
-                self._part = None  # Free the memory, because a repository can have many such files.
-            if self._part is not None:
-                self._problems += self._part.problems
-                report = self._part.describe(report)
+                self.parts = None  # Free the memory, because a repository can have many such files.
+            if self.parts is not None:
+                self._problems += self.parts.problems
+                report = self.parts.describe(report)
             self._report = replace(report, problems=tuple(self._problems[:_MOST_PROBLEMS]))
         return self._report
-
-    @property
-    def parts(self) -> QuickTar | QuickV2 | None:
-        """Details of the snapshot, or None before its format is known."""
-        return self._part
 
     def _frame(self, frame: Frame) -> None:
         if frame.kind == STORED:
             check_stored(frame)
-        if self._part is not None:
-            self._part.frame(frame)
+        if self.parts is not None:
+            self.parts.frame(frame)
             return
         # Blocks can be shorter than the word that identifies the format.
         self._waiting.append(frame)
@@ -173,16 +176,16 @@ class QuickCheck:
             if len(self._waiting) > _MOST_WAITING:
                 raise FormatError("not_an_archive", "the snapshot starts with empty chunks", frame.place)
             return
-        self._part = (QuickV2 if head.startswith(MAGIC) else QuickTar)(self._whole, self._decode)
+        self.parts = (QuickV2 if head.startswith(MAGIC) else QuickTar)(self._whole, self._decode)
         waiting, self._waiting = self._waiting, []
         for first in waiting:
-            self._part.frame(first)
+            self.parts.frame(first)
 
     def _give_up(self, error: FormatError) -> None:
         self._broken = True
         self._problems.append(Problem(error.error, error.place, error.message))
         if error.error == "not_an_archive":
-            self._part = None
+            self.parts = None
 
 
 def quick_file(
@@ -193,13 +196,12 @@ def quick_file(
     stop is called now and then; if it returns True, the check ends with FormatError "stopped". known: the bytes of the
     stream, by its state. They limit how much of the file is decoded. Without hashed, the report has no SHA-256.
     """
-    check = QuickCheck(hashed=hashed)
-    for data in pieces_of(path):
-        if stop is not None and stop():
-            raise FormatError("stopped", _STOPPED)
-        check.feed(data)
-        moved(len(data))
-    return settle_end(path, check.finish(), stop, known)
+    return settle_end(path, QuickCheck(hashed=hashed).read(path, stop, moved), stop, known)
+
+
+def raise_if_stopped(stop: Stop) -> None:
+    if stop is not None and stop():
+        raise FormatError("stopped", _STOPPED)
 
 
 def bounded(report: SnapshotReport, known: int) -> SnapshotReport:
@@ -257,28 +259,23 @@ class QuickTar:
 
     def __init__(self, whole: bool = False, decode: Decode = decode_frame) -> None:
         self._decode = decode
-        self._order = MemberOrder(whole)
-        self._walker = TarWalker(self._order.wants)
-
-    @property
-    def order(self) -> MemberOrder:
-        """The members so far."""
-        return self._order
+        self.order = MemberOrder(whole)
+        self._walker = TarWalker(self.order.wants)
 
     @property
     def problems(self) -> list[Problem]:
-        return self._order.problems
+        return self.order.problems
 
     def frame(self, frame: Frame) -> None:
         for member in self._walker.feed(frame.raw_length, lambda: self._decode(frame)):
-            self._order.accept(member)
+            self.order.accept(member)
 
     def finish(self) -> None:
         self._walker.finish()
-        self._order.finish()
+        self.order.finish()
 
     def describe(self, report: SnapshotReport) -> SnapshotReport:
-        order = self._order
+        order = self.order
         return replace(
             report,
             format="V1",
@@ -301,17 +298,12 @@ class QuickV2:
         self.problems: list[Problem] = []
         keep = MOST_CONSUMER if whole else _KEEP_OF_CONSUMER
         self._parser = EntryParser(headers=False, payloads=False, keep=keep)
-        self._order = EntryOrder()
+        self.order = EntryOrder()
         self._walking = True
         self._tail: deque[Frame] = deque()
         self._tail_size = 0
         self._frames = 0
         self._last: Entry | None = None
-
-    @property
-    def order(self) -> EntryOrder:
-        """The entries so far."""
-        return self._order
 
     def frame(self, frame: Frame) -> None:
         self._frames += 1
@@ -327,9 +319,9 @@ class QuickV2:
     def finish(self) -> None:
         if self._walking:
             self._parser.finish()
-            self._last = self._order.last
-            state = self._order.state
-            found = self._order.messages
+            self._last = self.order.last
+            state = self.order.state
+            found = self.order.messages
             if state and state["messages"] > found:
                 message = f"the message count is {found}, but the snapshot declares {state['messages']}"
                 self.problems.append(Problem("v2_count_low", "state.json", message, WARNING))
@@ -337,7 +329,7 @@ class QuickV2:
         self._search_end()
 
     def describe(self, report: SnapshotReport) -> SnapshotReport:
-        order = self._order
+        order = self.order
         complete = self._walking and self._parser.ended
         return replace(
             report,
@@ -353,9 +345,9 @@ class QuickV2:
 
     def _walk(self, data: bytes) -> None:
         for entry in self._parser.feed(data):
-            self._order.accept(entry)
+            self.order.accept(entry)
         # Small snapshots are read to their end. For others, the head is enough.
-        self._walking = self._order.first is None or self._parser.ended
+        self._walking = self.order.first is None or self._parser.ended
 
     def _search_end(self) -> None:
         data = b""
@@ -388,7 +380,7 @@ class QuickV2:
             return None
         if pos + name_size + header + payload != marker or not name_size:
             return None
-        first = self._order.first
-        if first is None or not first.sequence <= sequence <= self._order.most:
+        first = self.order.first
+        if first is None or not first.sequence <= sequence <= self.order.most:
             return None
         return Entry(data[pos : pos + name_size], time_ns, sequence, header, payload, None, None, start)

@@ -7,11 +7,12 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field, replace
-from typing import Any, BinaryIO, Callable, Union
+from typing import Any, BinaryIO
 
 from ..._base.times import ZERO, format_ns
 from ..._nats.model import StreamState
 from ..._nats.subjects import matches
+from ..codec.s2 import Stop
 from ..reader import Consumer, Snapshot
 from ..sources import parse_source
 from ..v1.writer import V1Writer
@@ -20,8 +21,6 @@ from ..v2.writer import V2Writer
 from .selection import Selection
 from .splice import can_splice, can_splice_v1, splice, splice_v1
 from .stream_meta import StreamMeta
-
-Stop = Union[Callable[[], bool], None]
 
 _MOST_KNOWN = 100_000
 _RECORD, _HEADER_SIZE = 30, 4
