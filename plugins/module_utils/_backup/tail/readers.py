@@ -15,7 +15,6 @@ import re
 import time
 import typing as t
 from array import array
-from collections.abc import Iterator
 
 from ..._base.progress import meter
 from ..._base.times import ZERO, parse_ns
@@ -468,14 +467,15 @@ class SingleReader:
         """Read what lives at `head` up to this sequence. Without a head, do nothing. Raises TailError."""
         if head is None:
             return
-        first, gone = max(self._intake.position + 1, head.first), head.gone
-        count = sequence - first + 1 - gone.between(first, sequence).count
+        first = max(self._intake.position + 1, head.first)
+        live = Ranges(((first, sequence),) if first <= sequence else ()).without(head.gone)
+        count = live.count
         if count > _MOST:
             raise TailError(
                 self._name,
                 f"there are too many new messages ({count:,}) to read individually, and no consumer can read them.",
             )
-        present = _outside(gone, first, sequence)
+        present = live.each()
         while wanted := [each for _number, each in zip(range(self._window), present)]:
             began = time.monotonic()
             answers = await asyncio.gather(*(self._js.message(self._name, each) for each in wanted))
@@ -483,7 +483,7 @@ class SingleReader:
             self._intake.doubt()
             for found in answers:
                 if found is not None:
-                    self._intake.take(_message(found))
+                    self._intake.take(as_message(found))
                 if slow:
                     self._intake.doubt()
             await self._intake.release()
@@ -496,14 +496,7 @@ class SingleReader:
         """Nothing to do."""
 
 
-def _outside(gone: Ranges, first: int, last: int) -> Iterator[int]:
-    for begin, end in gone.between(first, last).pairs:
-        yield from range(first, begin)
-        first = end + 1
-    yield from range(first, last + 1)
-
-
-def _message(found: StoredMessage) -> Message:
+def as_message(found: StoredMessage) -> Message:
     size = len(found.data)
     return Message(found.sequence, parse_ns(found.time), found.subject, found.headers, size, found.data)
 
@@ -590,9 +583,9 @@ async def quiet_moment(js: JetStream, name: str, stall: float) -> tuple[StreamIn
     """Return the stream and what is deleted in it. `None` if something was deleted while it was read."""
     info = await js.stream_info(name)
     first, last, messages = info.state.first_seq, info.state.last_seq, info.state.messages
-    found = await _pushed(js, info, stall) if info.config.get("retention", "limits") == "limits" else None
-    if found is None:
-        found = await _one_by_one(js, name, first, messages)
+    sequences, keeps = _Sequences(), info.config.get("retention", "limits") == "limits"
+    pushed = keeps and await read_pushed(js, info, sequences, stall, bare=True)
+    found = sequences.found if pushed else await _one_by_one(js, name, first, messages)
     present = Ranges.of(each for each in found if each <= last)
     after = (await js.stream_info(name)).state
     stored = int(after["last_seq"]) - last
@@ -601,19 +594,18 @@ async def quiet_moment(js: JetStream, name: str, stall: float) -> tuple[StreamIn
     return info, Ranges(((max(first, 1), last),)).without(present)
 
 
-async def _pushed(js: JetStream, info: StreamInfo, stall: float) -> list[int] | None:
-    """The sequences that a consumer delivers. `None` if the account allows no consumer."""
-    sequences = _Sequences()
-    reader = PushReader(js, info, sequences, stall, bare=True)
+async def read_pushed(js: JetStream, info: StreamInfo, taker: Taker, stall: float, *, bare: bool = False) -> bool:
+    """Read up to the end of `info` with a consumer. Returns false if the account's tiers or limits allow none."""
+    reader = PushReader(js, info, taker, stall, bare=bare)
     try:
         await reader.reach(info.last_seq)
     except ApiError as exc:
         if exc.err_code not in NO_CONSUMER:
             raise
-        return None
+        return False
     finally:
-        await reader.close()
-    return sequences.found
+        await asyncio.shield(reader.close())
+    return True
 
 
 async def _one_by_one(js: JetStream, name: str, sequence: int, messages: int) -> list[int]:

@@ -6,13 +6,10 @@
 
 from __future__ import annotations
 
-import asyncio
 import typing as t
 
-from ..._backup.tail.readers import PushReader
-from ..._base.times import parse_ns
+from ..._backup.tail.readers import as_message, read_pushed
 from ..._nats.api import JetStream
-from ..._nats.errors import NO_CONSUMER, ApiError
 from ..._nats.model import StreamInfo
 from ..._snapshot.v2.reader import Message
 
@@ -44,21 +41,12 @@ async def _pushed(js: JetStream, info: StreamInfo, taker: _Taker) -> bool:
     """Read with a consumer. Returns false if the account's tiers or limits allow none."""
     if taker.position < info.last_seq:
         await js.link.room(info, taker.start())
-    reader = PushReader(js, info, taker, _STALL)
-    try:
-        await reader.reach(info.last_seq)
-    except ApiError as exc:
-        if exc.err_code not in NO_CONSUMER:
-            raise
-        return False
-    finally:
-        await asyncio.shield(reader.close())
-    return True
+    return await read_pushed(js, info, taker, _STALL)
 
 
 async def _one_by_one(js: JetStream, info: StreamInfo, taker: _Taker) -> None:
     while taker.position < info.last_seq and (one := await js.message(info.name, taker.start(), next_of=">")):
-        taker.take(Message(one.sequence, parse_ns(one.time), one.subject, one.headers, len(one.data), one.data))
+        taker.take(as_message(one))
         await taker.release()
 
 
