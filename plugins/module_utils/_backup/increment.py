@@ -76,16 +76,12 @@ async def take_increment(
     """
     started = now()
     manifest = t.cast("Manifest", before.manifest)
+    broken = functools.partial(Note, "continuity_broken", stream=source.info.name)
     chain_end = functools.partial(previous.chain_end, before)
     try:
         last = chain_end() if _ends_short(manifest) else await worker.call(chain_end)
     except (FormatError, OSError) as exc:
-        return Note(
-            "continuity_broken",
-            f"the last incremental backup is unreadable: {exc}",
-            cause="increment_damaged",
-            stream=source.info.name,
-        )
+        return broken(f"the last incremental backup is unreadable: {exc}", cause="increment_damaged")
     writer = IncrementWriter(before, stage, previous)
     done = False
     try:
@@ -132,18 +128,13 @@ async def take_increment(
         written, size = finish() if writer.is_small else await worker.call(finish)
         done = True
     except ContinuityError as exc:
-        return Note("continuity_broken", exc.reason, cause="stream_changed", stream=source.info.name)
+        return broken(exc.reason, cause="stream_changed")
     except DeniedError as exc:
         return Note("increment_denied", exc.reason, stream=source.info.name)
     except TailError as exc:
         return exc.reason
     except FormatError as exc:
-        return Note(
-            "continuity_broken",
-            f"an earlier incremental backup is damaged: {exc}",
-            cause="increment_damaged",
-            stream=source.info.name,
-        )
+        return broken(f"an earlier incremental backup is damaged: {exc}", cause="increment_damaged")
     finally:
         if not done:
             await worker.call(writer.abandon)

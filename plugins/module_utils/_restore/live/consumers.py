@@ -21,7 +21,6 @@ from ..._nats.errors import (
     CONSUMER_NOT_FOUND,
     INVALID_RESET,
     ApiError,
-    NatsError,
     PermissionDeniedError,
     RequestTimeoutError,
 )
@@ -114,30 +113,14 @@ async def finish_consumers(
     ]
     for record in absent:
         if record.name in silent:
-            warnings.append(
-                Note(
-                    "consumer_missing",
-                    f"consumer {stream} > {record.name} was restored but is not responding yet. Check that it elects "
-                    "a leader.",
-                    cause="no_answer",
-                    stream=stream,
-                    consumer=record.name,
-                )
-            )
+            text = "was restored but is not responding yet. Check that it elects a leader."
+            warnings.append(_missing(stream, record, text, cause="no_answer"))
             continue
         try:
             difference = await recreate_consumer(js, record, info, retention)
         except ApiError as exc:
-            warnings.append(
-                Note(
-                    "consumer_missing",
-                    f"consumer {stream} > {record.name} {_why_absent(record)} and could not be recreated: "
-                    f"{str(exc).rstrip('.')}.",
-                    cause="create_failed",
-                    stream=stream,
-                    consumer=record.name,
-                )
-            )
+            text = f"{_why_absent(record)} and could not be recreated: {str(exc).rstrip('.')}."
+            warnings.append(_missing(stream, record, text, cause="create_failed"))
             continue
         created.append(record.name)
         warnings += recreated_warnings(record, stream, difference)
@@ -235,9 +218,7 @@ async def recreate_consumer(
     if not why:
         try:
             return await create_at(js, stream, own_config(record), floor + 1)
-        except NatsError as exc:
-            if not isinstance(exc, (ApiError, PermissionDeniedError, RequestTimeoutError)):
-                raise
+        except (ApiError, PermissionDeniedError, RequestTimeoutError) as exc:
             why = f"CONSUMER.RESET failed ({exc})"
         try:
             await js.delete_consumer(stream, record.name)
@@ -360,13 +341,12 @@ def ephemeral_left_out(
 ) -> list[Note]:
     """A warning for each ephemeral consumer. No restore brings them back; their clients create them again."""
     return [
-        Note(
-            "consumer_missing",
-            f"consumer {stream} > {one.name} is ephemeral and is not restored. Its client must recreate it.",
-            cause="ephemeral",
-            stream=stream,
-            consumer=one.name,
-        )
+        _missing(stream, one, "is ephemeral and is not restored. Its client must recreate it.", cause="ephemeral")
         for one in records
         if one.name not in wanted and one.name not in present and not one.config.get("sourcing")
     ]
+
+
+def _missing(stream: str, record: ConsumerRecord, what: str, *, cause: str) -> Note:
+    text = f"consumer {stream} > {record.name} {what}"
+    return Note("consumer_missing", text, cause=cause, stream=stream, consumer=record.name)

@@ -13,6 +13,7 @@ Mirrors, and all streams before 2.15, continue after the last copied message.
 
 from __future__ import annotations
 
+import functools
 import json
 import time
 import typing as t
@@ -128,6 +129,7 @@ async def continue_after_restore(
     """
     warnings = []
     for follower in followers:
+        went_back = functools.partial(Note, "origin_went_back", stream=follower.info.name, origin=origin.name)
         if follower.last <= last:
             # Before 2.15, only its messages say how far a stream has copied.
             had = before.last_seq
@@ -137,16 +139,7 @@ async def continue_after_restore(
                     f"{last}, and the source position cannot be determined. {follower.info.name} may miss new "
                     f"messages up to sequence {had}. Delete it, and restore it from the same backup."
                 )
-                warnings.append(
-                    Note(
-                        "origin_went_back",
-                        text,
-                        cause="may_miss",
-                        stream=follower.info.name,
-                        origin=origin.name,
-                        sequences=(last + 1, had),
-                    )
-                )
+                warnings.append(went_back(text, cause="may_miss", sequences=(last + 1, had)))
             continue
         kind = "source" if follower.keys else "origin"
         held = count(before.messages, "message")
@@ -157,28 +150,14 @@ async def continue_after_restore(
             f"{sequences([(last + 1, follower.last)])}."
         )
         if await _moved_to(js, origin, last, follower):
-            warnings.append(
-                Note(
-                    "origin_went_back",
-                    f"{ahead} Sourcing resumes with new messages: opt_start_seq is now {last + 1}.",
-                    cause="continues",
-                    stream=follower.info.name,
-                    origin=origin.name,
-                    sequences=(last + 1, follower.last),
-                )
+            cause, outcome = "continues", f"Sourcing resumes with new messages: opt_start_seq is now {last + 1}."
+        else:
+            cause = "will_miss"
+            outcome = (
+                f"{follower.info.name} will miss new messages up to sequence {follower.last}. Restore it from "
+                "the same backup with on_conflict: replace, or delete and recreate it to copy all messages again."
             )
-            continue
-        warnings.append(
-            Note(
-                "origin_went_back",
-                f"{ahead} {follower.info.name} will miss new messages up to sequence {follower.last}. Restore it from "
-                "the same backup with on_conflict: replace, or delete and recreate it to copy all messages again.",
-                cause="will_miss",
-                stream=follower.info.name,
-                origin=origin.name,
-                sequences=(last + 1, follower.last),
-            )
-        )
+        warnings.append(went_back(f"{ahead} {outcome}", cause=cause, sequences=(last + 1, follower.last)))
     return warnings
 
 
