@@ -128,7 +128,7 @@ async def _has_all_consumers(js: JetStream, source: Source) -> bool:
     A cluster keeps the name of a consumer that the stream has refused, and then fails each snapshot for it.
     """
     listing, known = await js.consumers(source.info.name), {one.name for one in source.consumers or ()}
-    for name in {*listing.missing, *listing.offline, *(one.name for one in listing.items)} - known:
+    for name in listing.names - known:
         if not await is_only_a_name(js, source.info.name, name):
             return False
     return True

@@ -174,7 +174,7 @@ class ConsumerInfo:
         return bool(self.config.get("durable_name"))
 
 
-T = t.TypeVar("T")
+T = t.TypeVar("T", StreamInfo, ConsumerInfo)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -186,8 +186,8 @@ class Listing(t.Generic[T]):
     offline: t.Mapping[str, str] = dataclasses.field(default_factory=dict)
 
     @property
-    def names(self: Listing[StreamInfo]) -> set[str]:
-        """The names of all streams, also of those that did not answer."""
+    def names(self) -> set[str]:
+        """All names, also of those that did not answer."""
         return {info.name for info in self.items} | set(self.missing) | set(self.offline)
 
 

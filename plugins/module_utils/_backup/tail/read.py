@@ -201,7 +201,7 @@ async def take_head(
         if consumers and info.state.consumer_count:
             listing = await js.consumers(name)
         info, gone = await _moment(js, info, limits, more, pause)
-        if listing is None or _count(listing) == info.state.consumer_count:
+        if listing is None or len(listing.names) == info.state.consumer_count:
             return Head(info, gone, _time_of(info), listing)
     raise TailError(name, "consumers are being created and deleted too often to list them consistently.")
 
@@ -209,10 +209,6 @@ async def take_head(
 def _time_of(info: StreamInfo) -> int:
     answered = parse_ns(info.answered_at) if info.answered_at else time.time_ns()
     return max(answered, parse_ns(info.state.last_ts or ZERO))
-
-
-def _count(listing: Listing[ConsumerInfo]) -> int:
-    return len({*(each.name for each in listing.items), *listing.missing, *listing.offline})
 
 
 async def _moment(

@@ -19,7 +19,7 @@ from ..._nats.model import Json, StoredMessage, StreamInfo
 from ..._repository.manifest import source_key
 from ..._snapshot.sources import parse_source
 from .followers import last_copied_live
-from .sources import is_local
+from .sources import entries, is_local
 
 # How many sequences after the backup's last one to compare.
 _LOOK = 16
@@ -38,7 +38,7 @@ async def origin_differences(
     notes: list[Note] = []
     domain = str(js.connection.info.get("domain") or "")
     mirror = info.config.get("mirror")
-    for entry in [*(info.config.get("sources") or []), *([mirror] if mirror else [])]:
+    for entry in entries(info.config):
         name = str(entry.get("name", ""))
         if name == info.name:
             continue

@@ -21,8 +21,7 @@ def with_starts(config: Json, starts: t.Mapping[str, int]) -> tuple[Json, list[s
     for source in config.get("sources") or []:
         start = starts.get(source_key(source), 0)
         if start and not source.get("consumer") and int(source.get("opt_start_seq") or 0) < start:
-            source = {key: value for key, value in source.items() if key != "opt_start_time"}
-            source["opt_start_seq"] = start
+            source = _starting_at(source, start)
             changes.append(f"{source['name']} from {start}")
         sources.append(source)
     return ({**config, "sources": sources} if changes else config), changes
@@ -35,12 +34,13 @@ def start_from(config: Json, keys: t.AbstractSet[str], start: int) -> Json | Non
         if source_key(source) in keys:
             if source.get("consumer"):
                 return None
-            source = {
-                **{key: value for key, value in source.items() if key != "opt_start_time"},
-                "opt_start_seq": start,
-            }
+            source = _starting_at(source, start)
         sources.append(source)
     return {**config, "sources": sources}
+
+
+def _starting_at(source: Json, start: int) -> Json:
+    return {**{key: value for key, value in source.items() if key != "opt_start_time"}, "opt_start_seq": start}
 
 
 def is_local(entry: t.Mapping[str, t.Any], domain: str) -> bool:
@@ -57,8 +57,7 @@ def same_but_starts(wanted: Json, found: Json) -> Json:
         other = starts.get(source_key(source), {})
         start = int(other.get("opt_start_seq") or 0)
         if start > int(source.get("opt_start_seq") or 0):
-            source = {key: value for key, value in source.items() if key != "opt_start_time"}
-            source["opt_start_seq"] = start
+            source = _starting_at(source, start)
         sources.append(source)
     return {**wanted, "sources": sources} if sources else wanted
 

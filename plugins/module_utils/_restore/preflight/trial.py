@@ -27,6 +27,7 @@ from ..._nats.subjects import may_publish
 from ..._repository.errors import RestoreError
 from ..._repository.manifest import ConsumerRecord
 from ..live.delete import delete_probe
+from .consumers import of_clients
 from .relax import Requests, may_create, probe_config, relax_after, trial_name
 
 _STREAM_FULL = 10027
@@ -220,12 +221,10 @@ async def _delete(js: JetStream, name: str) -> None:
 def _kinds(records: t.Sequence[ConsumerRecord]) -> list[tuple[str, Json]]:
     """One consumer of each kind. Consumers are of one kind if they differ only in fields without limits."""
     kinds: dict[str, tuple[str, Json]] = {}
-    for record in records:
-        if record.config.get("sourcing") or record.config.get("direct"):
-            continue
-        kept = {key: value for key, value in record.config.items() if key not in _OWN and value is not None}
-        kept["push"] = bool(record.config.get("deliver_subject"))
-        kinds.setdefault(json.dumps(kept, sort_keys=True), (record.name, record.config))
+    for name, config in of_clients(records):
+        kept = {key: value for key, value in config.items() if key not in _OWN and value is not None}
+        kept["push"] = bool(config.get("deliver_subject"))
+        kinds.setdefault(json.dumps(kept, sort_keys=True), (name, config))
     return list(kinds.values())[:_MOST_KINDS]
 
 

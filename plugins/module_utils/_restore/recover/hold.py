@@ -71,7 +71,7 @@ async def hold(
     """
     listing = await js.streams()
     missing = set(listing.missing)
-    there = {*missing, *listing.offline, *(info.name for info in listing.items)}
+    there = listing.names
     holding = _Holding(js, path, record, Servers(js), placement, check=check)
     jobs = [
         holding.one(manifest, gone=False)
