@@ -231,17 +231,12 @@ class Sender:
         self._connection.flow.arrived(self._sizes.popleft())
         if index == "1" and not self._first.done():
             self._first.set_result(not dropped)
-            if dropped:
-                return
-            self._answered += 1
-            if message.data:
-                self._refused(message.data)
-            return
-        if dropped:
+        elif dropped:
             self._give_up_soon()
-            return
-        self._answered += 1
-        self._window.release()
+        else:
+            self._window.release()
+        if not dropped:
+            self._answered += 1
         if message.data:
             self._refused(message.data)
 
