@@ -29,6 +29,7 @@ from .errors import (
     ProtocolError,
     RequestTimeoutError,
     SystemAccountError,
+    or_none,
 )
 from .leafnodes import Link
 from .model import ConsumerInfo, Json, Listing, StoredMessage, StreamInfo
@@ -307,12 +308,7 @@ class JetStream:
 
     async def find_stream(self, name: str) -> StreamInfo | None:
         """Return one stream, or `None` if it does not exist."""
-        try:
-            return await self.stream_info(name)
-        except ApiError as exc:
-            if exc.error == "stream_not_found":
-                return None
-            raise
+        return await or_none(self.stream_info(name), "stream_not_found")
 
     async def _pages(self, subject: str, key: str, what: str) -> tuple[list[Json], list[str], dict[str, str]]:
         each = await self.link.entries(subject, key, what)
@@ -402,11 +398,7 @@ class JetStream:
         try:
             await self.call(subject, what=what)
         except AnswerLostError:
-            try:
-                await self.call(subject, what=what)
-            except ApiError as exc:
-                if exc.err_code != CONSUMER_NOT_FOUND:
-                    raise
+            await or_none(self.call(subject, what=what), CONSUMER_NOT_FOUND)
 
     async def message(
         self, stream: str, sequence: int = 0, *, last_of: str = "", next_of: str = "", payload: bool = True
@@ -427,12 +419,9 @@ class JetStream:
         if next_of:
             request["next_by_subj"] = next_of
         what = f"message {last_of or sequence} of {stream}"
-        try:
-            answer = await self.call(f"STREAM.MSG.GET.{stream}", request, what=what)
-        except ApiError as exc:
-            if exc.err_code == 10037:
-                return None
-            raise
+        answer = await or_none(self.call(f"STREAM.MSG.GET.{stream}", request, what=what), 10037)
+        if answer is None:
+            return None
         raw = answer["message"]
         return StoredMessage(
             sequence=int(raw["seq"]),

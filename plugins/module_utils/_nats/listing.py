@@ -10,7 +10,7 @@ import asyncio
 import typing as t
 
 from .api import JetStream
-from .errors import CONSUMER_NOT_FOUND, ApiError
+from .errors import CONSUMER_NOT_FOUND, ApiError, or_none
 from .leafnodes import LONGEST_SUBJECT
 from .model import ConsumerInfo, Json, Listing, StreamInfo
 
@@ -32,12 +32,7 @@ async def with_consumers(
         if info.state.consumer_count == 0:
             return Listing(())
         async with slots:
-            try:
-                return await js.consumers(info.name)
-            except ApiError as exc:
-                if exc.error == "stream_not_found":
-                    return None
-                raise
+            return await or_none(js.consumers(info.name), "stream_not_found")
 
     every = list(streams)
     found = await asyncio.gather(*map(one, every))

@@ -12,7 +12,7 @@ from __future__ import annotations
 from ..._base.paths import is_probe
 from ..._base.waiting import Deadline
 from ..._nats.api import JetStream
-from ..._nats.errors import ApiError, NatsError, PermissionDeniedError, RequestTimeoutError
+from ..._nats.errors import ApiError, NatsError, PermissionDeniedError, RequestTimeoutError, or_none
 from ..._nats.model import Json, StreamInfo
 from ..._repository.errors import ConflictError, LockedError
 from ..errors import OccupiedError
@@ -24,10 +24,7 @@ _CLEAN_UP = 20.0
 async def delete_if_there(js: JetStream, name: str, seen: StreamInfo | None = None) -> None:
     """Delete a stream without any safeguard. With `seen`, a timeout is an error only if that stream still exists."""
     try:
-        await js.delete_stream(name)
-    except ApiError as exc:
-        if exc.error != "stream_not_found":
-            raise
+        await or_none(js.delete_stream(name), "stream_not_found")
     except RequestTimeoutError:
         # A cluster may not answer if somebody creates the stream again at once.
         if seen is None or ((now := await js.find_stream(name)) is not None and now.is_same(seen)):
@@ -38,11 +35,7 @@ async def delete_probe(js: JetStream, name: str) -> None:
     """Delete a trial stream or a reservation, if it exists."""
     if not is_probe(name):
         raise ValueError(f"{name} is not a probe stream")
-    try:
-        await js.delete_stream(name)
-    except ApiError as exc:
-        if exc.error != "stream_not_found":
-            raise
+    await or_none(js.delete_stream(name), "stream_not_found")
 
 
 async def delete_leftover(js: JetStream, leftover: StreamInfo) -> None:

@@ -14,7 +14,7 @@ from ..._base.progress import meter
 from ..._base.text import listing as listing_of
 from ..._base.waiting import until
 from ..._nats.api import JetStream
-from ..._nats.errors import AnswerLostError, ApiError, RequestTimeoutError
+from ..._nats.errors import AnswerLostError, ApiError, RequestTimeoutError, or_none
 from ..._nats.model import Json, Listing, StreamInfo
 from ..._repository.errors import ConflictError
 
@@ -32,16 +32,14 @@ async def delete_unanswered(js: JetStream, name: str) -> None:
     """Delete a stream whose leader is dead. The meta group deletes it, although no answer comes."""
     for _try in range(2):
         try:
-            await js.call(f"STREAM.DELETE.{name}", timeout=PATIENCE, what=f"delete stream {name}")
+            deletion = js.call(f"STREAM.DELETE.{name}", timeout=PATIENCE, what=f"delete stream {name}")
+            await or_none(deletion, "stream_not_found")
         except AnswerLostError:
             # A stream that somebody has created meanwhile answers.
             if await state_of(js, name) in (OFFLINE, SILENT):
                 continue
         except RequestTimeoutError:
             pass
-        except ApiError as exc:
-            if exc.error != "stream_not_found":
-                raise
         return
 
 
