@@ -34,6 +34,15 @@ def chained(backup: Backup) -> bool:
     return backup.manifest is not None and backup.manifest.chain is not None
 
 
+def open_messages(backup: Backup, data: str, until_ns: int | None = None, stop: Stop | None = None) -> Snapshot:
+    """As `open_backup`, also for a backup without increments."""
+    from ..._snapshot.reader import open_snapshot  # noqa: PLC0415  few runs need it, and it loads slowly
+
+    if chained(backup):
+        return open_backup(backup, data, until_ns, stop)
+    return open_snapshot(data, stop, backup.known_bytes)
+
+
 def open_backup(backup: Backup, data: str, until_ns: int | None = None, stop: Stop | None = None) -> ChainSnapshot:
     """Open a backup with increments as one archive. `data`: the path of its data file.
 

@@ -19,7 +19,6 @@ from ..._base.notes import Note
 from ..._base.times import now
 from ..._nats.model import StreamInfo
 from ..._snapshot.errors import FormatError
-from ..._snapshot.reader import open_snapshot
 from ..._store.place import StoreError, ignoring
 from ..._store.store import Store
 from ..checks.backup import inspect
@@ -27,7 +26,7 @@ from ..checks.compare import advised
 from ..checks.recovery import FindOverlap, Overlap, Recovery, time_range
 from ..errors import BackupError, InvalidBackupError
 from ..local import merge_log
-from ..local.chain import chained, open_backup
+from ..local.chain import open_messages
 from ..local.set_file import Vanished
 from ..local.sets import BackupSet
 from ..local.stream_directory import directory_of
@@ -210,12 +209,7 @@ def _overlap(own: BackupSet, old: Manifest) -> Overlap | None:
     backup, (first_ns, last_ns) = inspect(directory_of(own.path, old.stream), "none"), time_range(old)
     count = latest = 0
     try:
-        opened = (
-            open_backup(backup, backup.data)
-            if chained(backup)
-            else open_snapshot(backup.data, known=backup.known_bytes)
-        )
-        for message in opened.messages(payloads=False):
+        for message in open_messages(backup, backup.data).messages(payloads=False):
             if message.time_ns > last_ns:
                 return Overlap(count, latest, message.sequence)
             count, latest = count + (message.time_ns >= first_ns), message.time_ns

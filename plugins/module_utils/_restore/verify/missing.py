@@ -23,11 +23,11 @@ from ..._nats.errors import PermissionDeniedError, TooLargeError
 from ..._nats.model import StreamInfo, is_queue
 from ..._repository.checks.backup import Backup
 from ..._repository.checks.suspect import Suspicion
-from ..._repository.local.chain import chained, open_backup, selection_in
+from ..._repository.local.chain import open_messages, selection_in
 from ..._repository.local.consumer_states import completed
 from ..._snapshot.check.engine import choose
 from ..._snapshot.ranges import Ranges
-from ..._snapshot.reader import Consumer, Snapshot, open_snapshot
+from ..._snapshot.reader import Consumer
 from ..._snapshot.removal import chunks_of, time_to_live
 from ..._snapshot.rewrite.selection import Selection
 from ..._snapshot.v2.reader import Message
@@ -343,11 +343,7 @@ class Content:
 
     def __init__(self, backup: Backup, stop: t.Callable[[], bool]) -> None:
         source, selection, edit = backup.unwritten or (backup, Selection(), None)
-        snapshot: Snapshot = (
-            open_backup(source, source.data, selection.until_ns, stop)
-            if chained(source)
-            else open_snapshot(source.data, stop, source.known_bytes)
-        )
+        snapshot = open_messages(source, source.data, selection.until_ns, stop)
         self.archive = dataclasses.replace(snapshot, decode=choose(source.known_bytes).decode, edit=edit)
         self._source = source
         self._selection = selection_in(self.archive, selection)
