@@ -6,12 +6,12 @@
 
 from __future__ import annotations
 
-import contextlib
 import dataclasses
 import functools
 import hashlib
 import os
 
+from .._base.directories import remove_file
 from .._base.files import write_new
 from .._base.notes import Note
 from .._base.threads import Worker
@@ -118,7 +118,7 @@ async def _receive(
             cause="snapshot_failed",
             stream=source.info.name,
         )
-    await worker.call(lambda: _remove(data))
+    await worker.call(lambda: remove_file(data))
     return await receive(consumers=False), [*source.notes, note]
 
 
@@ -132,11 +132,6 @@ async def _has_all_consumers(js: JetStream, source: Source) -> bool:
         if not await is_only_a_name(js, source.info.name, name):
             return False
     return True
-
-
-def _remove(path: str) -> None:
-    with contextlib.suppress(FileNotFoundError):
-        os.unlink(path)
 
 
 def _checked(source: Source, options: BackupOptions, data: str, snapshot: Received) -> SnapshotReport:

@@ -14,7 +14,7 @@ import os
 import time
 import typing as t
 
-from .._base.directories import remove_path
+from .._base.directories import remove_file, remove_path
 from .._base.files import create_file, make_directory, write_new
 from .._base.notes import Note
 from .._base.threads import Worker, in_thread
@@ -290,7 +290,7 @@ async def with_given_up(
     except (SnapshotError, FormatError, ApiError, PermissionDeniedError, RequestTimeoutError):
         return tuple(records)  # a restore names what is not known
     finally:
-        await worker.call(lambda: _remove(path))
+        await worker.call(lambda: remove_file(path))
     if clustered and source_snapshot.format == "V2":
         return tuple(records)  # the stream is on newer servers than this connection
     found = {one.name: sorted(given_up(one)) for one in source_snapshot.consumers if one.name in unclear}
@@ -319,11 +319,6 @@ def _in_stage(stage: str, name: str) -> str:
     with contextlib.suppress(FileExistsError):
         make_directory(stage)
     return os.path.join(stage, name)
-
-
-def _remove(path: str) -> None:
-    with contextlib.suppress(FileNotFoundError):
-        os.unlink(path)
 
 
 # ------------------------------------------------------------
@@ -387,7 +382,7 @@ class IncrementWriter:
         """Remove what was written."""
         if self._disk is not None:
             self._disk[0].close()
-        _remove(self._new)
+        remove_file(self._new)
 
     def finish(self, moment: Moment, manifest: Manifest) -> tuple[Manifest, int]:
         """End the increment, and write the manifest. `manifest` describes the stream at `moment`.

@@ -86,6 +86,12 @@ def remove_tree(name: str, within: int) -> None:
         os.rmdir(name, dir_fd=within)
 
 
+def remove_file(path: str) -> None:
+    """Remove one file. A missing file is fine."""
+    with contextlib.suppress(FileNotFoundError):
+        os.unlink(path)
+
+
 def remove_path(path: str) -> None:
     """Remove an absolute path as `remove_tree` does. A missing path is fine."""
     if not os.path.isabs(path):
